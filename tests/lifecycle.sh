@@ -224,7 +224,7 @@ WITH member AS (
        AND NOT EXISTS (SELECT FROM pg_operator o WHERE o.oprcode = p.oid AND p.proargnames IS NULL)
 )
 SELECT name, argument FROM function
- WHERE :'program' !~ ('\m' || name || '\(') OR argument <> '' AND :'program' !~ ('\m' || argument || ' => ')
+ WHERE :'program' !~ ('\m' || name || '\(') OR argument <> '' AND :'program' !~ ('\m' || argument || '"? => ')
 UNION
 SELECT c.relname, a.attname FROM pg_class c JOIN member m ON m.classid = 'pg_class'::regclass AND m.objid = c.oid
   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
