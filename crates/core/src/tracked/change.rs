@@ -1,0 +1,188 @@
+//! An event of a tracked table's stream, read as a change of a row.
+//!
+//! Invariant: reading needs no schema and cannot fail, so every site reads an event alike, whoever wrote it.
+
+use uuid::Uuid;
+
+use super::row::number;
+use super::{ADD, CLASH, DELETED, INSERTED, LATE, SEEN, UPDATED, YIELDED};
+use crate::clock::Clock;
+use crate::decimal::Decimal;
+use crate::fold::{Causality, EventPosition, REVERTED};
+use crate::hlc::Hlc;
+use crate::json::{Json, Object};
+use crate::view::{Document, Step};
+
+/// A change of a row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Change {
+    /// Id of the event.
+    pub id: Uuid,
+    /// Position of the event.
+    pub mark: EventPosition,
+    /// Effect on the row.
+    pub action: Action,
+    /// The clash that the event settles.
+    pub clash: Option<Box<Clash>>,
+    /// Positions of later events with the same id.
+    pub(super) others: Vec<EventPosition>,
+    late_since: Option<Hlc>,
+    seen: Option<Clock>,
+}
+
+/// Effect of an event on a row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Action {
+    /// Begins a life of the row, which lasts until a delete has seen it.
+    Insert(Write),
+    /// Changes the row, as long as an insert lives that it has seen.
+    Update(Write),
+    /// Ends the lives that it has seen.
+    Delete,
+    /// Replaces or undoes values of the write that [`Change::clash`] names.
+    Yield(Write),
+    /// Takes out the event from whose id its own is derived.
+    Revert,
+    /// Does nothing, for this reason.
+    Invalid(&'static str),
+}
+
+/// The values that an event gives to columns.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Write {
+    /// New values.
+    pub values: Vec<(String, Json)>,
+    /// Amounts to add.
+    pub amounts: Vec<(String, Decimal)>,
+}
+
+/// Two rows that had one unique value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Clash {
+    /// Id of the write that gives way.
+    pub of: Uuid,
+    /// Columns in which that write is undone.
+    pub undone: Vec<String>,
+    /// Name of the constraint at the site that noticed.
+    pub constraint: String,
+    /// Key of the row that keeps the value.
+    pub holder: String,
+}
+
+impl Change {
+    /// Reads an event. `data` has the members of its data, or None if that is no object.
+    pub fn read(
+        id: Uuid,
+        mark: EventPosition,
+        kind: &str,
+        data: Option<Vec<(String, Json)>>,
+        meta: Option<&dyn Document>,
+    ) -> Change {
+        let member = |name: &str| meta?.at(&[Step::Name(name.to_owned())]);
+        let clash = member(CLASH).and_then(|json| Clash::read(&json)).map(Box::new);
+        let write = |action: fn(Write) -> Action| Write::read(data).map_or_else(Action::Invalid, action);
+        let action = match kind {
+            INSERTED => write(Action::Insert),
+            UPDATED => write(Action::Update),
+            YIELDED if clash.is_some() => write(Action::Yield),
+            DELETED => Action::Delete,
+            REVERTED => Action::Revert,
+            _ => Action::Invalid("its type is not Inserted, Updated or Deleted"),
+        };
+        let late_since = member(LATE).and_then(|json| text(&json)?.parse().ok());
+        let seen = member(SEEN).and_then(|json| text(&json)?.parse().ok());
+        Change { id, mark, action, clash, others: Vec::new(), late_since, seen }
+    }
+
+    /// Returns the values of an insert or update.
+    pub fn write(&self) -> Option<&Write> {
+        match &self.action {
+            Action::Insert(write) | Action::Update(write) => Some(write),
+            _ => None,
+        }
+    }
+
+    /// Returns true if the author's site held the other event.
+    pub(super) fn has_seen(&self, other: &Change, causality: &impl Causality) -> bool {
+        let came_with_it = |mark: &EventPosition| {
+            let mut heads = self.seen.iter().flat_map(Clock::iter);
+            heads.any(|head| (head.site, head.lane) == (mark.site, mark.lane) && head.seq >= mark.seq)
+        };
+        let mut marks = std::iter::once(&other.mark).chain(&other.others);
+        marks.any(|mark| *mark < self.mark && (came_with_it(mark) || causality.happened_before(mark, &self.mark)))
+    }
+
+    /// Returns true if the author's row showed the other event too.
+    pub(super) fn knew_of(&self, other: &Change, causality: &impl Causality) -> bool {
+        let was_late = other.mark.site != self.mark.site && self.late_since.is_some_and(|hlc| other.mark.hlc >= hlc);
+        !was_late && self.has_seen(other, causality)
+    }
+}
+
+impl Action {
+    /// Returns the type of events with this effect.
+    pub fn kind(&self) -> Option<&'static str> {
+        match self {
+            Action::Insert(_) => Some(INSERTED),
+            Action::Update(_) => Some(UPDATED),
+            Action::Delete => Some(DELETED),
+            Action::Yield(_) => Some(YIELDED),
+            Action::Revert => Some(REVERTED),
+            Action::Invalid(_) => None,
+        }
+    }
+}
+
+impl Write {
+    fn read(data: Option<Vec<(String, Json)>>) -> Result<Write, &'static str> {
+        const NO_NUMBERS: &str = "its member \"gundb.add\" is not an object of finite numbers";
+        let mut values = data.ok_or("its data is not an object")?;
+        let amounts = match values.iter().position(|(name, _)| name == ADD).map(|at| values.remove(at).1) {
+            None => Vec::new(),
+            Some(Json::Object(amounts)) => {
+                let amounts = amounts.entries().iter().map(|(name, json)| Some((name.clone(), number(json)?)));
+                amounts.collect::<Option<_>>().ok_or(NO_NUMBERS)?
+            }
+            Some(_) => return Err(NO_NUMBERS),
+        };
+        Ok(Write { values, amounts })
+    }
+
+    /// Returns the columns that are set or added to.
+    pub fn columns(&self) -> impl Iterator<Item = &str> {
+        let added = self.amounts.iter().map(|(name, _)| name.as_str());
+        self.values.iter().map(|(name, _)| name.as_str()).chain(added)
+    }
+}
+
+impl Clash {
+    /// Reads the member [`CLASH`] of an event's meta.
+    pub fn read(json: &Json) -> Option<Clash> {
+        let Json::Object(object) = json else { return None };
+        let Json::Array(undone) = object.get("undone")? else { return None };
+        Some(Clash {
+            of: text(object.get("of")?)?.parse().ok()?,
+            undone: undone.iter().map(|name| text(name).map(str::to_owned)).collect::<Option<_>>()?,
+            constraint: text(object.get("constraint")?)?.to_owned(),
+            holder: text(object.get("holder")?)?.to_owned(),
+        })
+    }
+
+    /// Returns the member [`CLASH`] of an event's meta.
+    pub fn to_json(&self) -> Json {
+        let members = [
+            ("of", Json::String(self.of.to_string())),
+            ("undone", Json::Array(self.undone.iter().cloned().map(Json::String).collect())),
+            ("constraint", Json::String(self.constraint.clone())),
+            ("holder", Json::String(self.holder.clone())),
+        ];
+        Json::Object(Object::of(members.map(|(name, json)| (name.to_owned(), json)).into()))
+    }
+}
+
+pub(super) fn text(json: &Json) -> Option<&str> {
+    match json {
+        Json::String(text) => Some(text),
+        _ => None,
+    }
+}

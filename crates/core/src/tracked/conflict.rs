@@ -1,0 +1,141 @@
+//! Writes that a row does not show, although no author who knew of them has overwritten them.
+
+use std::collections::BTreeMap;
+
+use super::change::{Action, Change};
+use super::history::History;
+use super::row::{Cell, Fold};
+use crate::fold::Causality;
+use crate::json::{Json, Object};
+
+/// A write that lost.
+#[derive(Debug, Clone)]
+pub struct RowConflict<'a> {
+    /// Way in which the write lost.
+    pub kind: ConflictKind,
+    /// The column, or None for the whole write.
+    pub column: Option<&'a str>,
+    /// The later write, the delete, or the event that has settled the clash. Reverting it brings the loser back.
+    pub winner: &'a Change,
+    /// Value that the column shows.
+    pub winner_value: Json,
+    /// The write that lost.
+    pub other: &'a Change,
+    /// Value that was lost; an object if there is no column.
+    pub other_value: Json,
+}
+
+/// Way in which a write lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConflictKind {
+    /// A concurrent write of the column came later.
+    Overwritten,
+    /// The row was deleted by somebody who did not know of the write.
+    Deleted,
+    /// Another row had the unique value first.
+    Clash,
+}
+
+impl<'c, C: Causality> History<'c, C> {
+    /// Returns the conflicts of the row. Columns of which `is_time` holds do not conflict by themselves if they came
+    /// with other changes, as an `updated_at` does.
+    pub fn conflicts(&self, is_time: impl Fn(&str) -> bool) -> Vec<RowConflict<'_>> {
+        let fold = self.fold();
+        let overwritten = self.overwritten(&fold);
+        let has_more = |change: &Change| change.write().is_some_and(|write| !write.columns().all(&is_time));
+        let is_real =
+            |one: &RowConflict<'_>| !one.column.is_some_and(&is_time) || !(has_more(one.winner) || has_more(one.other));
+        let is_listed = |one: &&RowConflict<'_>| overwritten.iter().any(|o| o.other.id == one.other.id && is_real(o));
+        let mut conflicts: Vec<_> = overwritten.iter().filter(is_listed).cloned().collect();
+        conflicts.extend(self.deleted(&fold));
+        conflicts.extend(self.clashes(&fold));
+        conflicts
+    }
+
+    fn overwritten<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
+        let mut unseen: BTreeMap<&str, Vec<Cell<'a>>> = BTreeMap::new();
+        for change in self.changes.iter().filter(|change| fold.counts(change)) {
+            for (column, value) in change.write().iter().flat_map(|write| &write.values) {
+                if let Some(cell) = fold.cell(change, column, value).filter(|_| !self.crdts.contains(column)) {
+                    let cells = unseen.entry(column).or_default();
+                    cells.retain(|earlier| !change.knew_of(earlier.change, self.causality));
+                    cells.push(cell);
+                }
+            }
+        }
+        let mut conflicts = Vec::new();
+        for (column, cells) in unseen {
+            let Some((winner, others)) = cells.split_last() else { continue };
+            conflicts.extend(others.iter().filter(|other| other.value() != winner.value()).map(|other| RowConflict {
+                kind: ConflictKind::Overwritten,
+                column: Some(column),
+                winner: winner.change,
+                winner_value: winner.value().into_owned(),
+                other: other.change,
+                other_value: other.value().into_owned(),
+            }));
+        }
+        conflicts
+    }
+
+    fn deleted<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
+        let standing = || self.changes.iter().filter(|change| !fold.is_reverted(change));
+        let deletes: Vec<_> = standing().filter(|change| change.action == Action::Delete).collect();
+        let lost = standing().filter(|change| change.write().is_some() && !fold.counts(change));
+        let lost = lost.filter(|write| !deletes.iter().rev().any(|delete| delete.knew_of(write, self.causality)));
+        let conflict = |write: &'a Change| {
+            let delete = deletes.iter().find(|delete| !write.knew_of(delete, self.causality))?;
+            Some(RowConflict::of_whole(ConflictKind::Deleted, delete, write))
+        };
+        lost.filter_map(conflict).collect()
+    }
+
+    fn clashes<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
+        let mut conflicts = Vec::new();
+        for winner in self.changes.iter().filter(|change| change.clash.is_some() && !fold.is_reverted(change)) {
+            let Some((clash, other)) = winner.clash.as_ref().zip(self.first_write(winner)) else { continue };
+            match &winner.action {
+                Action::Delete if fold.lives.is_empty() && !fold.is_reverted(other) => {
+                    conflicts.push(RowConflict::of_whole(ConflictKind::Clash, winner, other));
+                }
+                Action::Yield(replaced) if fold.counts(other) => {
+                    for (column, value) in other.write().iter().flat_map(|write| &write.values) {
+                        let Some(cell) = fold.row.cells.get(column.as_str()) else { continue };
+                        let is_undone = clash.undone.contains(column) && cell.change.mark < other.mark;
+                        let is_replaced = cell.source == winner.id && replaced.columns().any(|name| name == column);
+                        if (is_undone || is_replaced) && *cell.value() != *value {
+                            conflicts.push(RowConflict {
+                                kind: ConflictKind::Clash,
+                                column: Some(column),
+                                winner,
+                                winner_value: cell.value().into_owned(),
+                                other,
+                                other_value: value.clone(),
+                            });
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        conflicts
+    }
+
+    /// Returns the insert or update that gave way in a clash, through any earlier replacements of its value.
+    fn first_write<'a>(&'a self, settlement: &'a Change) -> Option<&'a Change> {
+        let earlier = |change: &&Change| {
+            let of = change.clash.as_ref()?.of;
+            self.changes.iter().find(|other| other.id == of && other.mark < change.mark)
+        };
+        std::iter::successors(Some(settlement), earlier).find(|change| change.write().is_some())
+    }
+}
+
+impl<'a> RowConflict<'a> {
+    fn of_whole(kind: ConflictKind, winner: &'a Change, other: &'a Change) -> RowConflict<'a> {
+        let write = other.write().cloned().unwrap_or_default();
+        let amounts = write.amounts.into_iter().map(|(column, amount)| (column, Json::String(format!("add {amount}"))));
+        let other_value = Json::Object(Object::of(write.values.into_iter().chain(amounts).collect()));
+        RowConflict { kind, column: None, winner, winner_value: Json::Null, other, other_value }
+    }
+}

@@ -1,0 +1,161 @@
+//! The changes of one key, and what a table must write because of them.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use uuid::Uuid;
+
+use super::change::{Action, Change, Write};
+use super::row::{Fold, Row};
+use crate::decimal::Decimal;
+use crate::fold::{Causality, EventPosition, revert_id};
+use crate::json::Json;
+
+/// The changes of a key in total order, each id once.
+#[derive(Debug, Clone)]
+pub struct History<'c, C> {
+    pub(super) changes: Vec<Change>,
+    pub(super) crdts: &'c [String],
+    pub(super) causality: &'c C,
+}
+
+/// A change of a column in a table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Patch<'a> {
+    /// Set this value.
+    Set(Cow<'a, Json>),
+    /// Add this amount.
+    Add(Decimal),
+    /// Merge this CRDT value.
+    Merge(Cow<'a, Json>),
+    /// Set the column's default, since none of its writes counts any more.
+    Reset,
+}
+
+impl<'c, C: Causality> History<'c, C> {
+    /// Orders the changes of a key. `crdts` are the columns whose values merge.
+    pub fn new(mut changes: Vec<Change>, crdts: &'c [String], causality: &'c C) -> Self {
+        changes.sort_unstable_by_key(|change| (change.id, change.mark));
+        changes.dedup_by(|later, first| {
+            first.others.extend((later.id == first.id).then_some(later.mark));
+            later.id == first.id
+        });
+        changes.sort_unstable_by_key(|change| change.mark);
+        History { changes, crdts, causality }
+    }
+
+    /// Returns the changes.
+    pub fn changes(&self) -> &[Change] {
+        &self.changes
+    }
+
+    pub(super) fn fold(&self) -> Fold<'_, 'c, C> {
+        Fold::of(&self.changes, self.crdts, self.causality)
+    }
+
+    /// Returns the row, or None if there is none.
+    pub fn row(&self) -> Option<Row<'_>> {
+        let fold = self.fold();
+        (!fold.lives.is_empty()).then_some(fold.row)
+    }
+
+    /// Passes each change to `found`, with the row after it.
+    pub fn each_state<E>(&self, mut found: impl FnMut(&Change, Option<&Row<'_>>) -> Result<(), E>) -> Result<(), E> {
+        let mut fold = Fold::of(&[], self.crdts, self.causality);
+        for (at, change) in self.changes.iter().enumerate() {
+            match change.action {
+                Action::Update(_) => fold.take(change),
+                _ => fold = Fold::of(self.changes.split_at(at + 1).0, self.crdts, self.causality),
+            }
+            found(change, (!fold.lives.is_empty()).then_some(&fold.row))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the patches for a table that lacks the new changes, or None if there is no row.
+    pub fn patches(&self, is_new: impl Fn(&EventPosition) -> bool) -> Option<BTreeMap<&str, Patch<'_>>> {
+        let row = self.row()?;
+        let are_updates = self.are_updates(&is_new);
+        let writes = self.changes.iter().filter(|change| !are_updates || is_new(&change.mark));
+        let mut patches = BTreeMap::new();
+        for column in writes.filter_map(Change::write).flat_map(Write::columns) {
+            let patch = || row.cells.get(column).map_or(Patch::Reset, |cell| Patch::Set(cell.value()));
+            patches.entry(column).or_insert_with(patch);
+        }
+        Some(patches)
+    }
+
+    /// Like [`History::patches`] for an existing row, from a history without the updates before the first new change.
+    /// So the cost does not grow with the age of a row. Returns None if the whole history is needed.
+    ///
+    /// `summed` are the columns to which amounts may ever have been added. The ids of new changes must be new.
+    pub fn recent_patches(
+        &self,
+        is_new: impl Fn(&EventPosition) -> bool,
+        summed: &[String],
+    ) -> Option<BTreeMap<&str, Patch<'_>>> {
+        let fold = self.fold();
+        if fold.lives.is_empty() || !self.are_updates(&is_new) {
+            return None;
+        }
+        let mut patches = BTreeMap::new();
+        for change in self.changes.iter().skip_while(|change| !is_new(&change.mark)) {
+            let Some(write) = change.write().filter(|_| fold.counts(change)) else { continue };
+            for (column, _) in &write.values {
+                let cell = fold.row.cells.get(column.as_str()).filter(|_| !summed.contains(column))?;
+                if self.crdts.contains(column) {
+                    patches.insert(column.as_str(), Patch::Merge(cell.value()));
+                } else if cell.change.id == change.id && is_new(&change.mark) {
+                    patches.insert(column.as_str(), Patch::Set(cell.value()));
+                }
+            }
+            for (column, amount) in &write.amounts {
+                if !summed.contains(column) {
+                    return None;
+                }
+                if is_new(&change.mark)
+                    && let Patch::Add(sum) = patches.entry(column.as_str()).or_insert(Patch::Add(Decimal::zero()))
+                {
+                    *sum = sum.plus(amount);
+                }
+            }
+        }
+        Some(patches)
+    }
+
+    /// Returns true if all new changes are updates with ids of their own.
+    fn are_updates(&self, is_new: &impl Fn(&EventPosition) -> bool) -> bool {
+        let mut new = self.changes.iter().filter(|change| is_new(&change.mark) || change.others.iter().any(is_new));
+        new.all(|change| matches!(change.action, Action::Update(_)) && change.others.is_empty())
+    }
+
+    /// Returns the changes that are neither reverts nor reverted.
+    pub fn standing(&self) -> Vec<&Change> {
+        let fold = self.fold();
+        self.changes.iter().filter(|change| change.action != Action::Revert && !fold.is_reverted(change)).collect()
+    }
+
+    /// Returns the id that a revert must name to take out a standing change: its own, or that of its last revert.
+    pub fn to_revert(&self, change: &Change) -> Uuid {
+        let next = |id: &Uuid| Some(revert_id(id)).filter(|id| self.holds(id));
+        std::iter::successors(Some(change.id), next).last().unwrap_or(change.id)
+    }
+
+    /// Returns true if a change has this id.
+    pub fn holds(&self, id: &Uuid) -> bool {
+        self.changes.iter().any(|change| change.id == *id)
+    }
+
+    /// Returns the standing changes that no table can have written, each with the reason why it has no effect.
+    pub fn invalid(&self) -> Vec<(&Change, &'static str)> {
+        let inserts: Vec<_> = self.changes.iter().filter(|change| matches!(change.action, Action::Insert(_))).collect();
+        let reason = |change: &Change| match change.action {
+            Action::Invalid(reason) => Some(reason),
+            Action::Update(_) if !inserts.iter().any(|insert| change.has_seen(insert, self.causality)) => {
+                Some("it updates a row that its author did not have")
+            }
+            _ => None,
+        };
+        self.standing().into_iter().filter_map(|change| Some((change, reason(change)?))).collect()
+    }
+}

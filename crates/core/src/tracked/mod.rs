@@ -1,0 +1,75 @@
+//! Tracked tables: ordinary tables whose changes are events, and whose rows every site derives from these events.
+//!
+//! Invariant: a row is a function of the events with its key. Types, member names and ids never change, since sites
+//! exchange them.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `change` | an event, read as a change of a row |
+//! | `history` | the changes of one key |
+//! | `row` | the row that they give |
+//! | `conflict` | writes that lost |
+//! | `clash` | two rows with one unique value: which gives way, and how |
+//! | `lineage` | sites that share a table, and those that began it apart |
+//! | `key_blocks` | the share of each site in the values of a sequence |
+
+mod change;
+mod clash;
+mod conflict;
+mod history;
+pub mod key_blocks;
+mod lineage;
+mod row;
+
+pub use change::{Action, Change, Clash, Write};
+pub use clash::{Concession, Settlement, UniqueColumn, tied_groups};
+pub use conflict::{ConflictKind, RowConflict};
+pub use history::{History, Patch};
+pub use lineage::{Lineage, Membership};
+pub use row::{Cell, Row, merge_crdts, number};
+
+use uuid::Uuid;
+
+use crate::id::StreamId;
+
+/// Type of the event of a new row. Its data is the whole row.
+pub const INSERTED: &str = "Inserted";
+/// Type of the event of a changed row. Its data is the columns that changed, and those tied to them.
+pub const UPDATED: &str = "Updated";
+/// Type of the event of a deleted row. Its data is empty.
+pub const DELETED: &str = "Deleted";
+/// Type of the event by which a write gives up a unique value. It counts in the place of that write. Its data is the
+/// replaced values; its meta has a [`CLASH`].
+pub const YIELDED: &str = "gundb.Yielded";
+/// Type of the definition by which a site says that it tracks a table, and with which columns.
+pub const TABLE_TRACKED: &str = "TableTracked";
+
+/// Member of an event's data: an object with the amounts that it adds to columns.
+pub const ADD: &str = "gundb.add";
+/// Member of the meta of an event that settles a [`Clash`].
+pub const CLASH: &str = "gundb.clash";
+/// Member of an event's meta: the stamp from which on its author's row lacked events that the site held.
+pub const LATE: &str = "gundb.late";
+/// Member of an event's meta: the clock of events that arrived in its own transaction, which its epoch does not cover.
+pub const SEEN: &str = "gundb.seen";
+
+/// Namespace of the ids of rows that a table had before it was tracked: `uuid_v5(NAMESPACE_URL, 'gundb:row')`. Part of
+/// the format: it never changes.
+pub const ROW_NAMESPACE: Uuid = Uuid::from_u128(0x07c2d7fc_2060_59d7_873c_968f38e26441);
+
+/// Returns the id of the event of a row that a table had before it was tracked, from the event's data. Two sites that
+/// had the same row give it the same event, so its sums count once.
+pub fn row_id(stream: StreamId, data: &str) -> Uuid {
+    Uuid::new_v5(&ROW_NAMESPACE, &[stream.0.as_bytes(), data.as_bytes()].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_id_of_a_row_never_changes() {
+        let id = row_id(StreamId(Uuid::from_u128(1)), "42");
+        assert_eq!(id.to_string(), "6eabd1db-737a-5bfc-8a5e-da95cb7544e2");
+    }
+}
