@@ -64,6 +64,6 @@ sql -c "SELECT new, known, pending FROM gundb.import_bundle(pg_read_binary_file(
 } >"$out/digests"
 pg_dump -d shop >"$out/dump.sql"
 tar -C "$cluster_home" -czf "$out/edge.tar.gz" edge
-cargo test --test released -- --ignored record_sessions
+cargo test --workspace --exclude gundb --test released -- --ignored record_sessions
 target/venv-python/bin/python clients/python/tests/test_released.py >"$out/python"
 ls -l "$out"
