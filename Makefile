@@ -103,6 +103,10 @@ test-mixed: extension-15 ## Sites of the last release and of this version exchan
 	@$(PROGRAM)
 	@tests/mixed.sh
 
+test-postgis: extension-15 ## Geometries in a tracked table arrive byte for byte; installs Debian's PostGIS
+	@tests/setup.sh postgis
+	@tests/clusters.sh -- --ignored postgis
+
 test-docs: $(VERSIONS:%=extension-%) ## What the documents say to run runs, and prints what they say (TESTS='README.md docs/edge.md' for some)
 	@$(PROGRAM)
 	@tests/docs.sh $(TESTS)
@@ -188,6 +192,9 @@ bench-tables: setup ## A tracked table beside the plain one and a hand-written a
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/tables.sh $(ROWS)
 
+compare-tables: extension-18 ## What two sites show after clashing writes: a tracked table beside logical replication in both directions
+	@benches/clashes.sh
+
 bench-growth: setup ## How cost grows with events, streams, lanes, clocks and sites, as curves (hours; GROWTH_QUICK=1 minutes)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
@@ -237,6 +244,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use sim \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

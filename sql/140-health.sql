@@ -11,7 +11,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
-                    copies, clocks, adoption, rebuild, foreign_keys, standing}'::text[])
+                    copies, clocks, adoption, rebuild, foreign_keys, standing, tables}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -182,6 +182,13 @@ BEGIN
                             ELSE 'To replace the original by this copy, stop the original, then run SELECT gundb.take_over(); here. To keep both, run SELECT gundb.new_identity(''name''); here.' END
           INTO status, message, what_to_do
           FROM gundb.standing() s;
+
+    WHEN 'tables' THEN
+        SELECT coalesce((array_agg(p.status))[1], 'OK'), coalesce(string_agg(p.message, ' '), 'No tracked table has a problem.'),
+               string_agg(DISTINCT p.what_to_do, ' ')
+          INTO status, message, what_to_do
+          FROM (SELECT * FROM gundb.table_problems() t
+                 ORDER BY array_position('{CRITICAL, WARNING, UNKNOWN, OK}', t.status), t.message) p;
     END CASE;
     IF facts IS NOT NULL THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_health(json_build_object(check_health.name, facts));

@@ -6,18 +6,21 @@
 
 COMMENT ON COLUMN gundb.conflict.kind IS
     'lww: two authors wrote the same column of a row. delete: one author deleted a row, and another changed it. id: '
-    'two events with different content have the same id.';
+    'two events with different content have the same id. In tracked tables also deleted: a write to a row that '
+    'another author deleted; clash: a write gave way to a row that had its unique value first; orphan: a row has no '
+    'parent.';
 COMMENT ON COLUMN gundb.conflict.stream IS 'Stream of the events.';
-COMMENT ON COLUMN gundb.conflict.view IS 'View that shows the conflict; NULL for kind id.';
+COMMENT ON COLUMN gundb.conflict.view IS 'View or tracked table that shows the conflict; NULL for kind id.';
 COMMENT ON COLUMN gundb.conflict.key IS
     'Key of the row, its values separated by a comma and a space; NULL for kind id.';
-COMMENT ON COLUMN gundb.conflict."column" IS 'Column with the conflict; only for kind lww.';
+COMMENT ON COLUMN gundb.conflict."column" IS 'Column with the conflict; NULL if it concerns the whole row.';
 COMMENT ON COLUMN gundb.conflict.winner IS
-    'For kind lww: event whose value the view shows. For kind delete: last event of the row, which stays.';
-COMMENT ON COLUMN gundb.conflict.winner_value IS 'Value that the view shows; only for kind lww.';
+    'For kind lww: event whose value the view shows. For kind delete: last event of the row, which stays. For kinds '
+    'deleted and clash: the event to revert, to bring the write back.';
+COMMENT ON COLUMN gundb.conflict.winner_value IS 'Value that the view shows, for kinds lww and clash.';
 COMMENT ON COLUMN gundb.conflict.other IS
-    'For kind lww: event whose value lost, although its author had not seen the winner. For kind delete: the delete.';
-COMMENT ON COLUMN gundb.conflict.other_value IS 'Value that lost; only for kind lww.';
+    'Event whose value lost, although its author had not seen the winner. For kind delete: the delete.';
+COMMENT ON COLUMN gundb.conflict.other_value IS 'Value that lost. For kind orphan: key of the missing parent.';
 COMMENT ON COLUMN gundb.conflict.id IS 'Id that the events share; only for kind id.';
 COMMENT ON COLUMN gundb.conflict.dots IS 'Events with this id, of which the first one counts; only for kind id.';
 COMMENT ON COLUMN gundb.conflict.winner_id IS 'Id of the event that won.';
@@ -94,13 +97,14 @@ COMMENT ON COLUMN gundb.peer_status.problem IS 'Why figures are NULL: the sessio
 
 COMMENT ON COLUMN gundb.pending.kind IS
     'event: a view cannot use the event, or its table rejects the row. key: the event is still missing from a row of '
-    'a view, because another transaction holds the row, or the view''s table rejects it. The other kinds are '
+    'a view, because another transaction holds the row, or the view''s table rejects it. row: the same for a tracked '
+    'table. The other kinds are '
     'transactions of other sites, each shown by its first event. time: its events are in the future. stream: its '
     'stream does not exist here. table: a constraint, index or trigger of yours on the stream''s table rejects it. '
     'behind: it waits for one of these. bundle: a part of something whose rest has not arrived. fork, malformed: it '
     'was refused, because the event contradicts what is stored here or is invalid. unknown: another session locks one '
     'of gundb''s tables, and reason says which session. What waits is tried again at least once a minute.';
-COMMENT ON COLUMN gundb.pending.view IS 'View that lacks the event; NULL for transactions of other sites.';
+COMMENT ON COLUMN gundb.pending.view IS 'View or tracked table that lacks the event; NULL for transactions of other sites.';
 COMMENT ON COLUMN gundb.pending.key IS
     'Key of the row that lacks the event, its values separated by a comma and a space; NULL if there is none or it '
     'cannot be read.';

@@ -18,9 +18,11 @@ CREATE FUNCTION gundb.track_table("table" regclass, stream text DEFAULT NULL) RE
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_track_table';
 COMMENT ON FUNCTION gundb.track_table(regclass, text) IS
     'Gives a table a history: from now on, each change of a row is an event of a stream, whose table is returned. '
-    'gundb.view_history, gundb.view_at and gundb.revert work on the table as on a view. The table itself stays as it '
-    'is. stream: name of the stream; by default that of the table, after its schema if that is not public. Rows that '
-    'exist become events too; writers wait meanwhile. Only the table''s owner may do this.';
+    'gundb.view_history, gundb.view_at, gundb.revert, gundb.check_view and gundb.view_digest work on the table as on a '
+    'view. Rows that exist become events too. If the stream has come from a peer, the table gets its rows, and all '
+    'sites can write to it; error GD017 if rows differ under one key. Run again, it makes events of what changed '
+    'without triggers. stream: name of the stream; by default that of the table, after its schema if that is not '
+    'public. Only the table''s owner may do this.';
 CREATE FUNCTION gundb.untrack_table("table" regclass) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_untrack_table';
 COMMENT ON FUNCTION gundb.untrack_table(regclass) IS

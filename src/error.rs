@@ -106,6 +106,8 @@ impl From<Error> for Failure {
 /// The SQLSTATEs in use: PostgreSQL's first, then ours.
 pub mod state {
     pub const COMPLETED: &[u8; 5] = b"00000";
+    /// A row cannot be written as it is. Unlike other errors of gundb's own, this one only makes the row pending.
+    pub const REFUSED_ROW: &[u8; 5] = b"09000";
     pub const FEATURE_NOT_SUPPORTED: &[u8; 5] = b"0A000";
     pub const INVALID_PARAMETER: &[u8; 5] = b"22023";
     pub const INVALID_TEXT: &[u8; 5] = b"22P02";
@@ -162,6 +164,8 @@ pub mod state {
     pub const VIEW_IS_DERIVED: &[u8; 5] = b"GD014";
     /// A strict view cannot fold the event.
     pub const CANNOT_FOLD: &[u8; 5] = b"GD015";
+    /// Two sites have different rows under one key of a table that they did not share.
+    pub const BEGUN_APART: &[u8; 5] = b"GD017";
     /// The library was not loaded when the server started.
     pub const NOT_PRELOADED: &[u8; 5] = b"GD013";
 }

@@ -36,6 +36,18 @@ boat sync --once
 same 'digests of events' "$(boat digest moves)" "$(shore -c "SELECT gundb.digest('moves')")"
 same 'digests of the view' "$(boat view digest stock)" "$(shore -c "SELECT gundb.view_digest('stock')")"
 
+# These figures include the emulator, so a device needs less.
+begun=${EPOCHREALTIME/[^0-9]/}
+coproc daemon { exec "$GUNDB_PROGRAM" --store "$cluster_home/boat" run 2>&1; }
+read -r -u "${daemon[0]}"
+# shellcheck disable=SC2154 # coproc sets it
+pid=$daemon_PID
+echo "arm64: gundb run has started after $(((${EPOCHREALTIME/[^0-9]/} - begun) / 1000)) ms, emulated"
+boat view digest stock >/dev/null
+echo "arm64: it takes $(awk '/^VmRSS/ {printf "%.1f", $2 / 1000}' "/proc/$pid/status") MB of memory, with the emulator"
+kill "$pid"
+wait "$pid" || true
+
 bytes=$(stat --format=%s "$binary")
 echo "arm64: the binary has $bytes bytes; the limit is 20 MB"
 ((bytes <= 20000000))

@@ -316,6 +316,11 @@ END
     restore "data of $release" "$release" "$release"
     ok "the data of $release is upgraded" sql -d "data of $release" -c 'ALTER EXTENSION gundb UPDATE'
     ok "and shows what it showed before" shows "data of $release" "$release"
+    if grep -q 'gundb\.track(' "$records/dump.sql"; then
+        ok "its tracked table goes on, and can be shared" test "$(sql -d "data of $release" -c 'SET client_min_messages = error' \
+            -c 'UPDATE product SET price = 30' -c "SELECT gundb.track_table('product')" -c 'SELECT begun_at FROM gundb.tracked_table' \
+            -c "SELECT \"row\"->>'price' FROM gundb.view_history('product', '1')" | xargs)" = 'tracked.product paris 40.00 35.00 30.00'
+    fi
     ok "bundles of $release are taken here" imports fresh "$release"
     ok "the edge store of $release opens, and shows what it showed" edge_shows "$release"
 done

@@ -6,6 +6,7 @@
 #   setup.sh bench   also installs the benchmarks' plotting library, and pglogical for comparison
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
+#   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
 #   setup.sh arm64   installs the cross compiler and qemu
 #
 # Invariants: existing software is left alone, so a second run takes no time. Every step is reported. Only Debian
@@ -43,6 +44,10 @@ list_missing() {
     fi
     if [[ ${1-} == bench ]]; then
         need postgresql-15-pglogical test -e /usr/lib/postgresql/15/lib/pglogical.so
+        return
+    fi
+    if [[ ${1-} == postgis ]]; then
+        need postgresql-15-postgis-3 test -e /usr/lib/postgresql/15/lib/postgis-3.so
         return
     fi
     if [[ ${1-} == deploy ]]; then
@@ -164,6 +169,9 @@ if [[ ${1-} == lint ]]; then
     fi
 elif [[ ${1-} == deploy || ${1-} == arm64 ]]; then
     :
+elif [[ ${1-} == postgis ]]; then
+    cp -a --update /usr/lib/postgresql/15/lib/postgis-3.so target/pg/15/lib/postgresql/15/lib/
+    cp -a --update /usr/share/postgresql/15/extension/postgis{.control,--*} target/pg/15/share/postgresql/15/extension/
 elif [[ ${1-} == bench ]]; then
     for wheel in "${PYGAL[@]}"; do install_wheel "$wheel"; done
     cp -a --update /usr/lib/postgresql/15/lib/pglogical*.so target/pg/15/lib/postgresql/15/lib/

@@ -232,7 +232,7 @@ unsafe fn loaded(node: *const pg_sys::Node) -> Result<()> {
     }
     catalog::forget_place()?;
     let database = shared::database()?;
-    for what in [DeferredWork::ViewUpdates, DeferredWork::StagedTransactions, DeferredWork::MissingTables] {
+    for what in DeferredWork::ALL {
         transaction::defer_work(database, what);
     }
     transaction::with(|t| t.peers_changed = true);

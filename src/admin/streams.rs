@@ -344,6 +344,7 @@ sql_function! {
                 catalog::delete_view(&view)?;
             }
             for (table, stream) in catalog::tracked_tables()? {
+                crate::tracking::table::find(table)?.map_or(Ok(()), |tracked| crate::tracking::keys::release(&tracked))?;
                 let stream_table = stream::table_by_name(&stream)?;
                 as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
             }

@@ -15,6 +15,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Judging, Refusal, Verdict, Wait, Waiter};
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::{Dot, Event, Hlc, StreamId, StreamName, Transaction, TransactionId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,6 +80,8 @@ struct Summary {
     ends: Hlc,
     /// Streams that the transaction declares.
     declares: BTreeSet<StreamName>,
+    /// Streams by which it tracks tables.
+    tracks: Vec<String>,
     evidence: Option<Refused>,
 }
 
@@ -164,6 +167,7 @@ impl Work<'_> {
             greatest: chunked.id.xact,
             ends: chunked.id.xact,
             declares: BTreeSet::new(),
+            tracks: Vec::new(),
             evidence: None,
         };
         chunked.each_part(self.local, self.leaves_out, |Part { events, epochs, ends, .. }| {
@@ -177,6 +181,9 @@ impl Work<'_> {
                 let order = event.total_order_key();
                 summary.first = Some(summary.first.map_or(order, |first| first.min(order)));
                 summary.declares.extend(StreamName::declared_by(event));
+                if event.kind == TABLE_TRACKED && event.dot.stream == StreamId::of_name(SYSTEM_STREAM) {
+                    summary.tracks.extend(event.key.clone());
+                }
             }
             summary.events += events.len() as u64;
             let was_well = summary.judging.refusal().is_none();
@@ -228,7 +235,11 @@ impl Work<'_> {
         match (verdict, summary.first) {
             (Verdict::Wait(wait), Some((_, first))) => {
                 let document = match is_new {
-                    true => Some(staged_json::write_in_parts(&summary.judging.waiter(), summary.declares())?),
+                    true => Some(staged_json::write_in_parts(
+                        &summary.judging.waiter(),
+                        summary.declares(),
+                        summary.tracks.clone(),
+                    )?),
                     false => None,
                 };
                 if is_new {

@@ -18,7 +18,7 @@
 //! | `part` | a buffered part of a transaction |
 //! | `store` | stores events in their streams and views |
 //! | `constraints` | constraints that PostgreSQL does not check for replicated rows |
-//! | `rows` | direct heap inserts |
+//! | `rows`, `indexes` | direct inserts into the heap and the indexes |
 //! | `replica_mode` | lets replicated rows pass the stamp trigger |
 //! | `staged_json` | staged transactions as JSON |
 //! | `retries` | retries of waiting transactions |
@@ -29,6 +29,7 @@ mod batch;
 mod chunked;
 mod constraints;
 mod early;
+mod indexes;
 mod local_state;
 mod part;
 mod replica_mode;
@@ -41,7 +42,7 @@ mod testing;
 
 pub use chunked::ChunkedTransaction;
 pub use part::{Part, limits};
-pub use replica_mode::is_replicated_write;
+pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_due, waiting_clock};
 
 use crate::admin::settings;
@@ -115,6 +116,7 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ou
     sites.extend(delivery.transactions.iter().map(|incoming| incoming.transaction.id.site));
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
     let (database, running) = run::open()?;
+    crate::tracking::capture::write_all()?;
     advisory::lock_origins(sites.iter().copied())?;
     let may_wait = database.deferred(DeferredWork::StagedTransactions).may_exist();
     let is_retry = delivery.transactions.is_empty() && delivery.chunked.is_none();

@@ -6,12 +6,14 @@
 //!
 //! Unsafe: PostgreSQL's access methods and executor.
 
+use crate::apply::indexes;
 use crate::catalog;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, to_stored, varlena};
 use crate::pg::jsonb_builder;
 use crate::pg::scan::column;
+use crate::state::stream::Stream;
 use gundb_core::Event;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -20,6 +22,8 @@ use std::ffi::CString;
 /// Maximum rows per batch, and maximum bytes of their texts. COPY has similar limits; greater ones gain nothing.
 const ROWS_MAX: usize = 1_000;
 const BYTES_MAX: usize = 256 << 10;
+/// Minimum rows that are written through a ring of buffers.
+const BULK_MIN: usize = 100;
 
 // Unguarded bindings, so that `try_pg` receives the complete error, for example of a unique index.
 unsafe extern "C-unwind" {
@@ -94,15 +98,15 @@ pub unsafe fn are_plain(relation: pg_sys::Relation, fires: Fires) -> Result<bool
 ///
 /// # Safety
 /// `relation` is open and [`are_plain`].
-pub unsafe fn insert(relation: pg_sys::Relation, events: &[&Event]) -> Result<()> {
-    let mut rows = unsafe { Rows::open(relation) };
+pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, events: &[&Event]) -> Result<()> {
+    let mut rows = unsafe { Rows::open(relation, stream, events.len()) };
     let mut memory = PgMemoryContexts::new("gundb rows");
     let mut rest = events;
     while !rest.is_empty() {
         let (now, later) = rest.split_at(batch(rest));
         // SAFETY: the table is open; no pointers into a batch's memory are kept after it is written.
         unsafe {
-            memory.switch_to(|_| rows.write(now))?;
+            memory.switch_to(|_| rows.write(stream, now))?;
             memory.reset();
         }
         rest = later;
@@ -125,8 +129,9 @@ fn batch(events: &[&Event]) -> usize {
 /// A stream's table, open for writing.
 struct Rows {
     relation: pg_sys::Relation,
-    indexes: pg_sys::CatalogIndexState,
-    estate: *mut pg_sys::EState,
+    /// Present if the table has an index of the user's.
+    executor: Option<(pg_sys::CatalogIndexState, *mut pg_sys::EState)>,
+    /// Null for few rows, which a ring of buffers would only slow down.
     bulk: pg_sys::BulkInsertState,
     slots: Vec<*mut pg_sys::TupleTableSlot>,
     /// Buffer for building jsonb values.
@@ -134,13 +139,13 @@ struct Rows {
 }
 
 impl Rows {
-    unsafe fn open(relation: pg_sys::Relation) -> Rows {
+    unsafe fn open(relation: pg_sys::Relation, stream: &Stream, count: usize) -> Rows {
         unsafe {
             Rows {
                 relation,
-                indexes: pg_sys::CatalogOpenIndexes(relation),
-                estate: pg_sys::CreateExecutorState(),
-                bulk: pg_sys::GetBulkInsertState(),
+                executor: (!indexes::are_own(relation, stream))
+                    .then(|| (pg_sys::CatalogOpenIndexes(relation), pg_sys::CreateExecutorState())),
+                bulk: if count < BULK_MIN { core::ptr::null_mut() } else { pg_sys::GetBulkInsertState() },
                 slots: Vec::new(),
                 formed: Vec::new(),
             }
@@ -148,7 +153,7 @@ impl Rows {
     }
 
     /// Writes rows and their index entries, in the current memory.
-    unsafe fn write(&mut self, events: &[&Event]) -> Result<()> {
+    unsafe fn write(&mut self, stream: &Stream, events: &[&Event]) -> Result<()> {
         unsafe {
             while self.slots.len() < events.len() {
                 let slot = PgMemoryContexts::CurTransactionContext
@@ -158,27 +163,43 @@ impl Rows {
             for (slot, event) in self.slots.iter().zip(events) {
                 fill(*slot, event, &mut self.formed)?;
             }
-            let (relation, indexes, estate, bulk) = (self.relation, self.indexes, self.estate, self.bulk);
-            let slots = &mut self.slots[..events.len()];
-            try_pg(|| {
-                let command = pg_sys::GetCurrentCommandId(true);
-                heap_multi_insert(relation, slots.as_mut_ptr(), slots.len() as i32, command, 0, bulk);
-                for slot in slots.iter() {
-                    ExecInsertIndexTuples(
-                        indexes,
-                        *slot,
-                        estate,
-                        false,
-                        false,
-                        core::ptr::null_mut(),
-                        core::ptr::null_mut(),
-                        #[cfg(any(feature = "pg16", feature = "pg17", feature = "pg18"))]
-                        false,
-                    );
-                    pg_sys::ExecClearTuple(*slot);
-                }
-            })
+            let (relation, bulk, slots) = (self.relation, self.bulk, &mut self.slots[..events.len()]);
+            let command = pg_sys::GetCurrentCommandId(true);
+            try_pg(|| heap_multi_insert(relation, slots.as_mut_ptr(), slots.len() as i32, command, 0, bulk))?;
+            match self.executor {
+                Some((indexes, estate)) => try_pg(|| slots.iter().for_each(|slot| index(indexes, *slot, estate)))?,
+                None => indexes::insert(relation, stream, events, slots)?,
+            }
+            for slot in slots {
+                pg_sys::ExecClearTuple(*slot);
+            }
+            Ok(())
         }
+    }
+}
+
+/// Adds the index entries of a row.
+///
+/// # Safety
+/// Only within `try_pg`. The slot holds a stored row of the table whose indexes are open.
+pub unsafe fn index(
+    indexes: *mut pg_sys::ResultRelInfo,
+    slot: *mut pg_sys::TupleTableSlot,
+    estate: *mut pg_sys::EState,
+) {
+    // SAFETY: the caller's promise.
+    unsafe {
+        ExecInsertIndexTuples(
+            indexes,
+            slot,
+            estate,
+            false,
+            false,
+            core::ptr::null_mut(),
+            core::ptr::null_mut(),
+            #[cfg(any(feature = "pg16", feature = "pg17", feature = "pg18"))]
+            false,
+        );
     }
 }
 
@@ -243,9 +264,13 @@ impl Drop for Rows {
             for slot in &self.slots {
                 pg_sys::ExecDropSingleTupleTableSlot(*slot);
             }
-            pg_sys::FreeBulkInsertState(self.bulk);
-            pg_sys::CatalogCloseIndexes(self.indexes);
-            pg_sys::FreeExecutorState(self.estate);
+            if !self.bulk.is_null() {
+                pg_sys::FreeBulkInsertState(self.bulk);
+            }
+            if let Some((indexes, estate)) = self.executor {
+                pg_sys::CatalogCloseIndexes(indexes);
+                pg_sys::FreeExecutorState(estate);
+            }
         }
     }
 }

@@ -133,6 +133,9 @@ struct WaiterDocument {
     /// Streams that the transaction declares itself; it may wait for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     declares: Vec<String>,
+    /// Streams by which it tracks tables.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    tracks: Vec<String>,
 }
 
 /// The transaction's first and last event in a lane.
@@ -160,7 +163,7 @@ impl TryFrom<&WaiterDocument> for Waiter {
 }
 
 impl WaiterDocument {
-    fn of(waiter: &Waiter, declares: Vec<String>) -> WaiterDocument {
+    fn of(waiter: &Waiter, declares: Vec<String>, tracks: Vec<String>) -> WaiterDocument {
         let lane = |(first, head): &(Dot, LaneHead)| LaneDocument {
             first: first.to_string(),
             seq: head.seq,
@@ -173,6 +176,7 @@ impl WaiterDocument {
             xact: waiter.id.xact.to_string(),
             lanes: waiter.lanes.iter().map(lane).collect(),
             declares,
+            tracks,
         }
     }
 }
@@ -210,8 +214,8 @@ pub fn write(transaction: &Transaction) -> Result<String> {
 }
 
 /// Encodes a transaction whose parts are in `gundb.inbox`, with the streams that it declares.
-pub fn write_in_parts(waiter: &Waiter, declares: Vec<String>) -> Result<String> {
-    text_of(&WaiterDocument::of(waiter, declares))
+pub fn write_in_parts(waiter: &Waiter, declares: Vec<String>, tracks: Vec<String>) -> Result<String> {
+    text_of(&WaiterDocument::of(waiter, declares, tracks))
 }
 
 fn text_of(document: &impl Serialize) -> Result<String> {

@@ -10,8 +10,8 @@ use crate::pg::{spi, subtransaction};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::transaction;
-use crate::{catalog, view};
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use crate::{catalog, tracking, view};
+use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,7 +75,7 @@ fn store_in(open: &OpenStream, events: &[&Event]) -> Result<()> {
     // SAFETY: the table is open.
     if unsafe { rows::are_plain(open.relation(), Fires::Replica)? } {
         // SAFETY: as above.
-        return spi::as_table_owner(stream.table, || unsafe { rows::insert(open.relation(), events) });
+        return spi::as_table_owner(stream.table, || unsafe { rows::insert(open.relation(), stream, events) });
     }
     // Frees the statement's arguments at once, since a large transaction may have many.
     let mut memory = PgMemoryContexts::new("gundb statement");
@@ -114,23 +114,30 @@ impl StoredLanes {
         self.0.iter().map(|(lane, ends)| (*lane, *ends))
     }
 
-    /// Updates the views with the stored events, and records the events in the transaction's state.
+    /// Updates views and tracked tables with the stored events, and records the events in the transaction's state.
     pub fn update_views(&self, database: &Database, local: &LocalState) -> Result<()> {
         let streams = self.0.keys().map(|(stream, ..)| *stream).collect::<BTreeSet<_>>();
-        for stream in streams {
+        // Definitions come first, since they say how tables take the other events.
+        let (system, others): (Vec<_>, Vec<_>) = streams.into_iter().partition(|stream| *stream == system_stream());
+        for stream in system.into_iter().chain(others) {
             let Some(open) = local.stream(stream) else { continue };
             let (mut clock, mut lanes) = (Clock::new(), Vec::new());
             for (&(_, site, lane), &(first, last)) in self.0.iter().filter(|((of, ..), _)| *of == stream) {
                 clock.advance(&Dot { site, stream, lane, seq: last });
                 lanes.push((site, lane, first - 1));
             }
+            // Changes of tracked tables must be events before rows are compared with their events.
+            tracking::capture::write_all()?;
             transaction::with(|t| t.apply(open.stream.table, &clock));
             if open.stream.name == SYSTEM_STREAM {
                 forget_definitions()?;
                 transaction::defer_work(database, DeferredWork::MissingTables);
             }
             // SAFETY: the table is open.
-            unsafe { view::bring_in(open.relation(), &open.stream, &lanes)? };
+            unsafe {
+                tracking::merge::bring_in(open.relation(), &open.stream, &lanes)?;
+                view::bring_in(open.relation(), &open.stream, &lanes)?;
+            }
         }
         Ok(())
     }
@@ -142,5 +149,6 @@ fn forget_definitions() -> Result<()> {
         // SAFETY: the table exists. If it is dropped meanwhile, no cache entry is left to invalidate.
         unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };
     }
+    catalog::tracked_tables()?.into_iter().for_each(|(table, _)| tracking::table::invalidate(table));
     Ok(())
 }

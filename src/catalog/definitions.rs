@@ -45,7 +45,7 @@ pub fn ensure_system_table() -> Result<()> {
 }
 
 /// Appends a definition, and creates the system stream's table if necessary.
-fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -> Result<()> {
+pub(super) fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -> Result<()> {
     as_owner(|| {
         ensure_system_table()?;
         spi::connect(|spi| {

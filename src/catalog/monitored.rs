@@ -1,6 +1,6 @@
 //! Queries of the monitoring functions on gundb's own tables.
 
-use crate::catalog::keeps_sqlstates;
+use crate::catalog::{keeps_sqlstates, shares_tables};
 use crate::error::Result;
 
 /// A query and its tables, which are locked first so that the query never waits for a lock.
@@ -77,11 +77,19 @@ pub const PEERS_ALONE: Monitored = Monitored {
 /// views.
 pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
     let staged = if keeps_sqlstates()? { &STAGED } else { &STAGED_BEFORE_0_3_1 };
-    Ok(PENDING.iter().chain([staged]))
+    Ok(PENDING.iter().chain([staged]).chain(shares_tables()?.then_some(&LATE_ROWS)))
 }
 
 /// Columns of those queries. The id is NULL for events that are stored in their streams.
 pub const PENDING_COLUMNS: [&str; 9] = ["kind", "view", "key", "dot", "reason", "sqlstate", "since", "tries", "id"];
+
+const LATE_ROWS: Monitored = Monitored {
+    tables: &["table_late"],
+    statement: "
+        SELECT 'row'::text, l.relation, l.key, l.dot, l.reason, l.sqlstate, l.since, l.tries, NULL::uuid
+          FROM gundb.table_late l JOIN pg_catalog.pg_class c ON c.oid = l.relation
+         WHERE $2 OR pg_catalog.pg_has_role($1, c.relowner, 'USAGE')",
+};
 
 const STAGED: Monitored = Monitored {
     tables: &["staged"],

@@ -271,6 +271,7 @@ pub fn forget_applied() -> Result<()> {
         return Ok(());
     }
     super::delete_staged_parts()?;
+    super::forget_late_rows(None)?;
     spi::connect(|spi| spi.run_once("TRUNCATE gundb.staged, gundb.refused", Mode::Write).map(drop))
 }
 

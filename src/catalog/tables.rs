@@ -90,7 +90,7 @@ pub fn table_label(table: Oid) -> Result<String> {
     }
 }
 
-pub(super) fn quote_identifier(name: &str) -> String {
+pub fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 

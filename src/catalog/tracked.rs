@@ -16,6 +16,14 @@ pub struct RowEvent {
     pub data: String,
     /// An id that the stream does not have yet.
     pub id: Option<Uuid>,
+    /// Canonical text, if it differs from that of the events around it.
+    pub meta: Option<String>,
+}
+
+impl RowEvent {
+    pub fn new(kind: &'static str, key: String, data: String) -> RowEvent {
+        RowEvent { kind, key, data, id: None, meta: None }
+    }
 }
 
 /// Appends events of a tracked table's rows by a statement.
@@ -26,12 +34,12 @@ pub fn append_row_events(label: &str, events: &[RowEvent], meta: &str) -> Result
         texts(events.iter().map(|event| Some(event.key.as_str()))),
         texts(events.iter().map(|event| Some(event.data.as_str()))),
         arg::array(pg_sys::UUIDOID, ids),
-        arg::text(meta),
+        texts(events.iter().map(|event| Some(event.meta.as_deref().unwrap_or(meta)))),
     ];
     let statement = format!(
         "INSERT INTO {label} (type, key, data, id, meta)
-         SELECT e.type, e.key, e.data::pg_catalog.jsonb, e.id, $5::pg_catalog.jsonb
-           FROM unnest($1, $2, $3, $4) AS e (type, key, data, id)"
+         SELECT e.type, e.key, e.data::pg_catalog.jsonb, e.id, e.meta::pg_catalog.jsonb
+           FROM unnest($1, $2, $3, $4, $5) AS e (type, key, data, id, meta)"
     );
     spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop))
 }
@@ -66,6 +74,45 @@ pub fn ensure_tracked_schema() -> Result<()> {
             spi.run_once(comment, Mode::Write).map(drop)
         })
     })
+}
+
+/// Creates the index by which the inserts, deletes and reverts of a key are found among its many updates.
+pub fn index_history(stream_table: Oid) -> Result<()> {
+    let statement =
+        format!("CREATE INDEX ON {} (key) WHERE key IS NOT NULL AND type <> 'Updated'", table_label(stream_table)?);
+    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+}
+
+/// Gives a stream's table to the owner of a tracked table, and moves it among the histories.
+pub fn adopt_history(stream_table: Oid, table: Oid) -> Result<()> {
+    ensure_tracked_schema()?;
+    // SAFETY: reads the current user.
+    let (label, owner) =
+        (table_label(stream_table)?, spi::as_table_owner(table, || Ok(unsafe { pg_sys::GetUserId() }))?);
+    spi::as_owner(|| {
+        spi::connect(|spi| {
+            super::tables::hand_over(spi, &label, owner)?;
+            spi.run_once(&format!("ALTER TABLE {label} SET SCHEMA {SCHEMA}"), Mode::Write).map(drop)
+        })
+    })
+}
+
+/// Returns the quoted names of the user's triggers that fire for rows of other sites.
+pub fn replica_triggers(table: Oid) -> Result<Vec<String>> {
+    let statement = "SELECT quote_ident(t.tgname) FROM pg_trigger t
+                      WHERE t.tgrelid = $1 AND t.tgenabled IN ('A', 'R') AND t.tgfoid <> $2 ORDER BY 1";
+    let args = [arg::oid(table), arg::oid(extension()?.track_function)];
+    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
+}
+
+/// Returns the number of rows that `gundb.orphans` lists, or None if it would read more than 16 MB.
+pub fn count_orphans(table: Oid) -> Result<Option<u64>> {
+    let statement = "SELECT CASE WHEN count(*) = 0 THEN 0
+                                 WHEN sum(pg_relation_size(k.conrelid)) <= 16 << 20
+                                     THEN (SELECT count(*) FROM gundb.orphans($1)) END
+                       FROM gundb.table_foreign_keys($1) f JOIN pg_constraint k ON k.oid = f";
+    let count = |row: Row| Some(row.int8(1)? as u64);
+    spi::connect(|spi| Ok(spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?.first().and_then(count)))
 }
 
 /// Creates the triggers that track a table, and the one that protects its stream.

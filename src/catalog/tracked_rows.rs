@@ -81,17 +81,26 @@ impl RowAccess {
         Ok(rows.first().map(|row| columns(row).collect()))
     }
 
+    /// Returns the texts of a key if the types of its columns can read them.
+    pub fn readable(&self, key: Vec<String>) -> Result<Vec<String>> {
+        self.key_args(&key).map(|_| key)
+    }
+
     pub fn delete(&self, spi: &Spi, key: &[String]) -> Result<()> {
         let statement = format!("DELETE FROM ONLY {} WHERE {}", self.label, self.condition);
         self.write(spi, &statement, &self.key_args(key)?)
     }
 
-    pub fn update(&self, spi: &Spi, key: &[String], cells: &[Cell]) -> Result<()> {
+    /// Sets some columns to values, and those at other positions to their defaults.
+    pub fn update(&self, spi: &Spi, key: &[String], cells: &[Cell], defaults: &[usize]) -> Result<()> {
         let mut args = self.key_args(key)?;
         let mut sets = Vec::with_capacity(cells.len());
         for cell in cells {
             args.push(self.arg(cell.place, cell.text.as_deref())?);
             sets.push(format!("{} = ${}", self.column(cell.place)?.name, args.len()));
+        }
+        for place in defaults {
+            sets.push(format!("{} = DEFAULT", self.column(*place)?.name));
         }
         let statement = format!("UPDATE ONLY {} SET {} WHERE {}", self.label, sets.join(", "), self.condition);
         self.write(spi, &statement, &args)

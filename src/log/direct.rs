@@ -28,14 +28,15 @@ pub unsafe fn is_possible(relation: pg_sys::Relation, stream: &Stream) -> Result
     }
 }
 
-/// Appends events with the same meta, a canonical text, and updates the stream's views.
+/// Appends events, and updates the stream's views. `meta` is the canonical text for those that have none of their own.
 ///
 /// # Safety
 /// `relation` is the stream's open table, and appending [`is_possible`].
 pub unsafe fn append(relation: pg_sys::Relation, stream: &Stream, new: Vec<RowEvent>, meta: &str) -> Result<()> {
     let writer = Writer::open()?;
     let mut events = Vec::with_capacity(new.len());
-    for RowEvent { kind, key, data, id } in new {
+    for RowEvent { kind, key, data, id, meta: own } in new {
+        let meta = own.as_deref().unwrap_or(meta);
         let content = Content { kind, key: Some(&key), data: &data, meta };
         // SAFETY: the caller's promise.
         let c = unsafe { coordinates(relation, stream, &writer, &content, id.map(Uuid::into_bytes))? };
@@ -55,7 +56,7 @@ pub unsafe fn append(relation: pg_sys::Relation, stream: &Stream, new: Vec<RowEv
     }
     // SAFETY: as above.
     unsafe {
-        rows::insert(relation, &events.iter().collect::<Vec<_>>())?;
+        rows::insert(relation, stream, &events.iter().collect::<Vec<_>>())?;
         if stream.views.is_empty() { Ok(()) } else { fold_appended(relation) }
     }
 }

@@ -17,6 +17,11 @@ struct Index<'a> {
     columns: &'a [i16],
 }
 
+const BUT_UPDATES: &str = "(key IS NOT NULL), (type <> 'Updated'::text)";
+
+const SITE: i16 = column::SITE as i16 + 1;
+const LANE: i16 = column::LANE as i16 + 1;
+const SEQ: i16 = column::SEQ as i16 + 1;
 const ID: i16 = column::ID as i16 + 1;
 const KEY: i16 = column::KEY as i16 + 1;
 const HLC: i16 = column::HLC as i16 + 1;
@@ -38,6 +43,49 @@ pub unsafe fn on_id(relation: pg_sys::Relation) -> Option<Oid> {
 /// As for [`on_id`].
 pub unsafe fn on_key(relation: pg_sys::Relation) -> Option<Oid> {
     unsafe { find(relation, |index| index.columns == [KEY, HLC] && has_all_keys(index)) }
+}
+
+/// The index on key `WHERE type <> 'Updated'`, which the history of a tracked table has.
+///
+/// # Safety
+/// As for [`on_id`].
+pub unsafe fn on_key_but_updates(relation: pg_sys::Relation) -> Option<Oid> {
+    let fits = |index: &Index| index.columns == [KEY] && unsafe { text(relation, predicate(index)) } == BUT_UPDATES;
+    unsafe { find(relation, fits) }
+}
+
+/// Returns those of these indexes that have exactly the columns, expression and predicate that gundb gives them.
+///
+/// # Safety
+/// As for [`on_id`].
+pub unsafe fn unaltered(relation: pg_sys::Relation, indexes: impl Iterator<Item = Oid>) -> Vec<Oid> {
+    // SAFETY: the index is open while it is read.
+    let is_unaltered = |oid: &Oid| unsafe {
+        let index = pg_sys::index_open(*oid, pg_sys::AccessShareLock as i32);
+        let form = &*(*index).rd_index;
+        let expressions = text(relation, pg_sys::RelationGetIndexExpressions(index));
+        let predicate = text(relation, pg_sys::RelationGetIndexPredicate(index));
+        let is_known = matches!(
+            (form.indkey.values.as_slice(form.indnatts as usize), expressions.as_str(), predicate.as_str()),
+            ([SITE, LANE, SEQ] | [HLC], "", "")
+                | ([ID, SITE, 0], "((lane)::bigint >> 16)", "")
+                | ([KEY, HLC], "", "(key IS NOT NULL)")
+                | ([KEY], "", BUT_UPDATES)
+        ) && form.indimmediate;
+        pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
+        is_known
+    };
+    indexes.filter(is_unaltered).collect()
+}
+
+/// Returns expressions over a table as SQL, separated by commas.
+unsafe fn text(relation: pg_sys::Relation, expressions: *mut pg_sys::List) -> String {
+    // SAFETY: the relation is open; the text is NUL-terminated.
+    unsafe {
+        let context = pg_sys::deparse_context_for(c"e".as_ptr(), (*relation).rd_id);
+        let text = pg_sys::deparse_expression(expressions.cast(), context, false, false);
+        core::ffi::CStr::from_ptr(text).to_string_lossy().into_owned()
+    }
 }
 
 /// The index on hlc, if the user has not dropped it.

@@ -205,7 +205,9 @@ fn pending(call: Call, with_ids: bool) -> Result<Datum> {
     let columns = &catalog::PENDING_COLUMNS[..catalog::PENDING_COLUMNS.len() - usize::from(!with_ids)];
     // SAFETY: reads the current user.
     let args = [arg::oid(unsafe { pg_sys::GetUserId() }), arg::bool(sees_all)];
-    for query in catalog::pending()?.filter(|query| sees_all || query.tables.contains(&"view_definition")) {
+    for query in
+        catalog::pending()?.filter(|query| sees_all || matches!(query.tables, ["view_definition" | "table_late", ..]))
+    {
         match lock(query.tables)? {
             Ok(_readable) => push(&rows, &query.first_columns(columns), &args)?,
             Err(locked) => {

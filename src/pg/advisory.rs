@@ -15,6 +15,7 @@ const KEY_TAG: u16 = 8;
 const ORIGIN_TAG: u16 = 9;
 const DATABASE_TAG: u16 = 10;
 const NAME_TAG: u16 = 11;
+const ROWS_TAG: u16 = 12;
 const LOCKTAG_ADVISORY: u8 = 10;
 const USER_LOCKMETHOD: u8 = 2;
 
@@ -58,7 +59,10 @@ fn tag(a: u32, b: u32, kind: u16) -> pg_sys::LOCKTAG {
 
 /// Takes a lane of a stream if it is free.
 pub fn try_lock_lane(stream: Oid, number: u32) -> bool {
-    let tag = tag(stream.to_u32(), number, LANE_TAG);
+    try_lock(tag(stream.to_u32(), number, LANE_TAG))
+}
+
+fn try_lock(tag: pg_sys::LOCKTAG) -> bool {
     // SAFETY: a valid tag; conditional, so it never waits.
     let result = unsafe { pg_sys::LockAcquire(&tag, pg_sys::ExclusiveLock as i32, false, true) };
     result != pg_sys::LockAcquireResult::LOCKACQUIRE_NOT_AVAIL
@@ -68,6 +72,17 @@ pub fn try_lock_lane(stream: Oid, number: u32) -> bool {
 /// wait for each other, which is harmless.)
 pub fn lock_key(stream: Oid, key: &str) -> Result<()> {
     lock(tag(stream.to_u32(), hash(key.as_bytes()), KEY_TAG))
+}
+
+/// Waits for every other transaction that writes rows of a tracked table because of their events. With `ShareLock` it
+/// only keeps them away.
+pub fn lock_rows(table: Oid, mode: u32) -> Result<()> {
+    lock_in(tag(table.to_u32(), 0, ROWS_TAG), mode)
+}
+
+/// Takes the exclusive lock of [`lock_rows`] if it is free.
+pub fn try_lock_rows(table: Oid) -> bool {
+    try_lock(tag(table.to_u32(), 0, ROWS_TAG))
 }
 
 /// Waits for every other transaction that applies events of these sites, since the events of a site come in order.

@@ -15,6 +15,12 @@ pub struct AttemptError {
     pub sqlstate: String,
 }
 
+impl AttemptError {
+    pub fn new(sqlstate: &[u8; 5], reason: String) -> AttemptError {
+        AttemptError { reason, sqlstate: String::from_utf8_lossy(sqlstate).into_owned() }
+    }
+}
+
 /// Maximum time that an attempt waits for a lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum LockTimeout {

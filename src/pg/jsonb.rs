@@ -98,6 +98,21 @@ fn member<'a>(bytes: &'a [u8], name: &str) -> Option<(u32, &'a [u8])> {
     entries.next().ok()
 }
 
+/// Returns the members of an object, or None for any other value.
+pub fn members(bytes: &[u8]) -> Option<Vec<(String, Json)>> {
+    let count = (word(bytes, 0).ok().filter(|header| header & OBJECT != 0)? & COUNT) as usize;
+    let mut entries = Entries { bytes, data: 4 + 8 * count, index: 0, start: 0 };
+    let mut members = Vec::with_capacity(count.min(bytes.len()));
+    for _ in 0..count {
+        members.push((utf8(entries.next().ok()?.1).ok()?.to_owned(), Json::Null));
+    }
+    for (_, json) in &mut members {
+        let (kind, value) = entries.next().ok()?;
+        *json = leaf(kind, value)?;
+    }
+    Some(members)
+}
+
 /// An element of an array.
 fn element(bytes: &[u8], index: usize) -> Option<(u32, &[u8])> {
     let header = word(bytes, 0).ok()?;

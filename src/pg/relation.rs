@@ -66,3 +66,12 @@ pub unsafe fn attribute(descriptor: pg_sys::TupleDesc, i: usize) -> *const pg_sy
         pg_sys::TupleDescAttr(descriptor, i as i32)
     }
 }
+
+/// Returns the elements of one of PostgreSQL's lists.
+///
+/// # Safety
+/// `list` is null, or a list that outlives the slice.
+pub unsafe fn cells<'a>(list: *const pg_sys::List) -> &'a [pg_sys::ListCell] {
+    // SAFETY: the caller's promise.
+    unsafe { list.as_ref().map_or(&[], |list| core::slice::from_raw_parts(list.elements, list.length as usize)) }
+}

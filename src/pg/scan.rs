@@ -77,6 +77,8 @@ pub enum EventScan<'a> {
     Lane { index: pg_sys::Oid, site: SiteId, lane: Lane, after: u64 },
     /// Events of a key, by the index over (key, hlc).
     Key { index: pg_sys::Oid, key: &'a str },
+    /// All events with a key, by the same index, key by key.
+    Keys { index: pg_sys::Oid },
     /// Events of a key with a stamp of at least `from`, by the same index, in order of stamps.
     KeyFrom { index: pg_sys::Oid, key: &'a str, from: Hlc },
     /// Events with a stamp of at least `from`, by the index over hlc, in order of stamps.
@@ -141,6 +143,7 @@ pub unsafe fn walk(
                 let text = varlena(text.as_bytes());
                 (index, vec![equals_text(text)], Some(text))
             }
+            EventScan::Keys { index } => (index, Vec::new(), None),
             EventScan::KeyFrom { index, key: text, from } => {
                 let text = varlena(text.as_bytes());
                 let from = compares(1, Strategy::AtLeast, to_stored(from.to_bits()));

@@ -94,6 +94,7 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     if deleted != events.len() {
         return Err(internal(format!("read {} events of a lane, but deleted {deleted}", events.len())));
     }
+    crate::tracking::merge::mark_late(&ahead.table.name, &events)?;
     Ok(events)
 }
 

@@ -290,6 +290,9 @@ fn is_here(clock: &Clock) -> Result<bool> {
     if !held.is_some_and(|held| covers(&held, clock)) {
         return Ok(false);
     }
+    if shared::database()?.deferred(DeferredWork::TableRows).may_exist() && catalog::rows_lack_any_of(clock)? {
+        return Ok(false);
+    }
     Ok(!shared::database()?.deferred(DeferredWork::ViewUpdates).may_exist() || !catalog::lacks_any_of(clock)?)
 }
 

@@ -1,5 +1,5 @@
 //! Automatic creation of tables for streams of peers: in `gundb.stream_schema`, owned by the extension's owner, without
-//! grants.
+//! grants. Histories of tracked tables go to their own schema, since the table itself needs the name.
 //!
 //! Must hold: a table is created only for a stream that a trusted definer has declared, and that is either accepted
 //! from some peer or has imported events. A stream that was dropped here does not come back. A new table needs a lock
@@ -59,7 +59,8 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
 
 /// Creates the table of a stream, under another name if its own is taken. Returns whether the stream has a table.
 fn create_table(name: &str) -> Result<bool> {
-    let schema = settings::stream_schema();
+    let is_history = catalog::tracked_at(name)?.is_some();
+    let schema = if is_history { catalog::SCHEMA.to_owned() } else { settings::stream_schema() };
     if schema == "gundb" || schema.starts_with("pg_") {
         catalog::record_table_problem(name, Some(&format!("gundb.stream_schema cannot be \"{schema}\"")), None)?;
         return Ok(false);
@@ -70,6 +71,9 @@ fn create_table(name: &str) -> Result<bool> {
         let as_made = (number > 1).then_some(table.as_str());
         let made = attempt(LockTimeout::Short, || {
             catalog::lock_streams()?;
+            if is_history {
+                catalog::ensure_tracked_schema()?;
+            }
             // Another transaction may have created the table meanwhile.
             match catalog::stream_table(name)? {
                 Some(_) => Ok(()),

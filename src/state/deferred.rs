@@ -15,6 +15,13 @@ pub enum DeferredWork {
     StagedTransactions,
     /// Streams that other sites have declared and that may lack a table here.
     MissingTables,
+    /// Late rows of tracked tables.
+    TableRows,
+}
+
+impl DeferredWork {
+    pub const ALL: [DeferredWork; 4] =
+        [Self::ViewUpdates, Self::StagedTransactions, Self::MissingTables, Self::TableRows];
 }
 
 /// The flag for one kind of deferred work, in shared memory.

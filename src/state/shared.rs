@@ -58,6 +58,8 @@ pub struct Database {
     refusals: PgSpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
+    /// Flag for late rows of tracked tables.
+    late_rows: DeferredFlag,
     /// Flag for waiting transactions of other sites.
     staged: DeferredFlag,
     /// Flag for streams that may lack a table here.
@@ -275,6 +277,7 @@ unsafe extern "C-unwind" fn startup() {
                     offences: PgSpinLock::new(Mailbox::EMPTY),
                     refusals: PgSpinLock::new(Mailbox::EMPTY),
                     late: DeferredFlag::unknown(),
+                    late_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
                     declared: DeferredFlag::unknown(),
                     waiters: core::mem::zeroed(),
@@ -422,6 +425,7 @@ pub fn forget_database(oid: pg_sys::Oid) {
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
         slot.late.forget();
+        slot.late_rows.forget();
         slot.staged.forget();
         slot.declared.forget();
         slot.wanted.store(false, Ordering::Release);
@@ -519,6 +523,7 @@ impl Database {
     pub fn deferred(&self, work: DeferredWork) -> &DeferredFlag {
         match work {
             DeferredWork::ViewUpdates => &self.late,
+            DeferredWork::TableRows => &self.late_rows,
             DeferredWork::StagedTransactions => &self.staged,
             DeferredWork::MissingTables => &self.declared,
         }

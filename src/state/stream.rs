@@ -30,8 +30,12 @@ pub struct Stream {
     pub by_id: Oid,
     /// Index on (key, hlc), if it exists; it covers all events, or all with a key.
     pub by_key: Option<Oid>,
+    /// Index on the keys of all events but those of type `Updated`, if it exists.
+    pub by_key_but_updates: Option<Oid>,
     /// Index on hlc, if it exists.
     pub by_hlc: Option<Oid>,
+    /// Those of these indexes that are as gundb made them.
+    pub own_indexes: Vec<Oid>,
     /// Views of the stream.
     pub views: Vec<ViewTable>,
     /// True if only defined event types may be appended.
@@ -232,6 +236,9 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
         let primary_key = primary_key(relation)?;
         let by_id = index::on_id(relation).ok_or_else(|| lacks_index(&label))?;
         let (by_key, by_hlc) = (index::on_key(relation), index::on_hlc(relation));
+        let by_key_but_updates = index::on_key_but_updates(relation);
+        let indexes = [Some(primary_key), Some(by_id), by_hlc, by_key, by_key_but_updates];
+        let own_indexes = index::unaltered(relation, indexes.into_iter().flatten());
         let views = if is_maintained(relation, catalog::extension()?.maintain_function) {
             ViewTable::of_stream(&name)?
         } else {
@@ -253,6 +260,8 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
             primary_key,
             by_id,
             by_key,
+            by_key_but_updates,
+            own_indexes,
             by_hlc,
             views,
             closed,

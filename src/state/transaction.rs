@@ -373,7 +373,7 @@ pub fn commit_prepared() -> Result<()> {
         return Ok(());
     }
     let Some(database) = shared::database_if_any() else { return Ok(()) };
-    for what in [DeferredWork::ViewUpdates, DeferredWork::StagedTransactions, DeferredWork::MissingTables] {
+    for what in DeferredWork::ALL {
         defer_work(database, what);
     }
     with(|t| {

@@ -12,7 +12,6 @@ use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::spi;
-use crate::state::changes::Place;
 use crate::tracking::changes::write_moves;
 use crate::tracking::content::{Before, Content};
 use crate::tracking::events::Appender;
@@ -60,8 +59,8 @@ pub unsafe fn write_rows(relation: pg_sys::Relation, tracked: &Tracked, snapshot
         unsafe {
             each(relation, snapshot.get(), |row| {
                 let (key, data) = (content.key(row)?, content.data(Before::Nothing, row)?.unwrap_or_default());
-                let id = Some(row_id(stream, &key));
-                appender.push(RowEvent { kind: INSERTED, key, data, id })
+                let id = Some(row_id(stream, &data));
+                appender.push(RowEvent { id, ..RowEvent::new(INSERTED, key, data) })
             })?;
         }
         appender.flush()
@@ -91,8 +90,7 @@ pub unsafe fn catch_up(
             if u32::from(status) & pg_sys::VISIBILITYMAP_ALL_VISIBLE != 0 {
                 continue;
             }
-            for offset in 1..=versions.last_offset(block) {
-                let place = Place { block, offset };
+            for place in versions.changed_since(since.get(), block) {
                 let Some(version) = versions.at(place) else { continue };
                 let is_shown = match until {
                     Some(until) => versions.shows(until.get(), &version),

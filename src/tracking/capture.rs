@@ -17,9 +17,9 @@ use crate::sql_function;
 use crate::state::changes::{First, TableChanges};
 use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
-use crate::tracking::rows;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::versions::{self, place_of};
+use crate::tracking::versions::{self, are_written, place_of};
+use crate::tracking::{merge, refusal, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -36,9 +36,15 @@ sql_function! {
             if restore::is_open() {
                 return Ok(Datum::null());
             }
+            if let Some(arriving) = merge::table_being_written() {
+                return Err(refusal::repeated_everywhere((*trigger.tg_relation).rd_id, arriving)?.into());
+            }
             match trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK {
                 pg_sys::TRIGGER_EVENT_TRUNCATE => truncate(trigger.tg_relation)?,
-                event => note(trigger, event),
+                event => {
+ refusal::refuse_unfit_row(trigger, event)?;
+ note(trigger, event);
+}
             }
         }
         Ok(Datum::null())
@@ -110,7 +116,10 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         for Changed { relation, tracked, changes } in tables {
             let expected = expected.filter(|expected| expected.table == tracked.table);
             // SAFETY: the relation is open.
-            spi::as_table_owner(tracked.table, || unsafe { write(relation, &tracked, &changes, expected) })?;
+            let keys = spi::as_table_owner(tracked.table, || unsafe { write(relation, &tracked, &changes, expected) })?;
+            if !keys.is_empty() {
+                merge::rewrite(&tracked, keys, &tracked.crdts)?;
+            }
             // SAFETY: opened below.
             unsafe { pg_sys::relation_close(relation, pg_sys::NoLock as i32) };
         }
@@ -118,13 +127,6 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
     })?;
     are_written();
     Ok(())
-}
-
-/// Records that whatever the transaction has written up to now is in events.
-pub fn are_written() {
-    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
-    let command = unsafe { pg_sys::GetCurrentCommandId(true) };
-    transaction::with(|t| t.changes.are_written_before(command + 1));
 }
 
 /// A table with its changes.

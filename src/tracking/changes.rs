@@ -14,8 +14,8 @@ use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::table::Tracked;
+use crate::tracking::told::Told;
 use crate::tracking::versions::{Version, Versions};
-use crate::view::tracked::Told;
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
@@ -38,7 +38,7 @@ pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of(relation) };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
-    let mut writer = Writer { versions, content, appender, expected: None, moves: Vec::new() };
+    let mut writer = Writer { versions, content, appender, expected: None, moves: Vec::new(), unmerged: Vec::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -62,7 +62,8 @@ pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &
     writer.appender.flush()
 }
 
-/// Writes the changes of a table as events.
+/// Writes the changes of a table as events. Returns the keys of rows whose CRDT values are yet to be merged with those
+/// that they have replaced.
 ///
 /// # Safety
 /// `relation` is the tracked table, open.
@@ -71,11 +72,11 @@ pub unsafe fn write(
     tracked: &Tracked,
     changes: &TableChanges,
     expected: Option<&Expected>,
-) -> Result<()> {
+) -> Result<Vec<String>> {
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of(relation) };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
-    let mut writer = Writer { versions, content, appender, expected, moves: Vec::new() };
+    let mut writer = Writer { versions, content, appender, expected, moves: Vec::new(), unmerged: Vec::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -96,7 +97,8 @@ pub unsafe fn write(
     for i in 0..writer.moves.len() {
         in_memory(&mut || writer.write_move(changes, i))?;
     }
-    writer.appender.flush()
+    writer.appender.flush()?;
+    Ok(writer.unmerged)
 }
 
 /// A row that left its key, or came to it.
@@ -125,6 +127,7 @@ struct Writer<'a> {
     appender: Appender,
     expected: Option<&'a Expected>,
     moves: Vec<Move>,
+    unmerged: Vec<String>,
 }
 
 impl<'a> Writer<'a> {
@@ -224,7 +227,7 @@ impl<'a> Writer<'a> {
                 if self.expected_at(&key).is_some_and(Option::is_none) {
                     return Ok(());
                 }
-                self.push(changes, number, RowEvent { kind: DELETED, key, data: "{}".to_owned(), id: None })
+                self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()))
             }
             Way::CameFor(other) => {
                 let place = self.moves[other as usize].place;
@@ -244,7 +247,7 @@ impl<'a> Writer<'a> {
         };
         // SAFETY: as above.
         let data = unsafe { self.content.data(before, row)? };
-        data.map_or(Ok(()), |data| self.push(changes, number, RowEvent { kind, key, data, id: None }))
+        data.map_or(Ok(()), |data| self.push(changes, number, RowEvent::new(kind, key, data)))
     }
 
     fn updated(&mut self, changes: &TableChanges, number: usize, before: &Row, row: &Row) -> Result<()> {
@@ -252,10 +255,13 @@ impl<'a> Writer<'a> {
         unsafe {
             let key = self.expected.map(|_| self.content.key(row)).transpose()?;
             let told = key.and_then(|key| self.expected_at(&key)).and_then(Option::as_ref);
+            if told.is_none() && self.content.needs_merge(before, row)? {
+                self.unmerged.push(self.content.key(row)?);
+            }
             let before = told.map_or(Before::Row(before), Before::Told);
             let Some(data) = self.content.data(before, row)? else { return Ok(()) };
             let key = self.content.key(row)?;
-            self.push(changes, number, RowEvent { kind: UPDATED, key, data, id: None })
+            self.push(changes, number, RowEvent::new(UPDATED, key, data))
         }
     }
 

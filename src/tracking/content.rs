@@ -10,14 +10,17 @@
 //! Unsafe: datums, and variables behind settings.
 
 use crate::admin::settings;
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
+use crate::tracking::column::{Column, Form};
 use crate::tracking::events;
-use crate::tracking::table::{Column, Form, Tracked};
-use crate::view::tracked::Told;
-use gundb_core::json::{Limits, Printer, TooLarge, canonical_text};
+use crate::tracking::table::Tracked;
+use crate::tracking::told::{Told, UNLIMITED};
+use gundb_core::Decimal;
+use gundb_core::json::{Json, Limits, Printer, TooLarge, canonical_text};
+use gundb_core::tracked::{self, ADD, merge_crdts};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum};
 use std::borrow::Cow;
@@ -31,16 +34,22 @@ unsafe extern "C-unwind" {
 }
 
 /// Settings on which the text of values depends, set as pg_dump sets them while the value lives.
-struct Settings {
+pub struct Settings {
     date_style: core::ffi::c_int,
     interval_style: core::ffi::c_int,
     float_digits: core::ffi::c_int,
     bytea: core::ffi::c_int,
     timezone: *mut pg_sys::pg_tz,
+    array_nulls: bool,
+}
+
+thread_local! {
+    // SAFETY: PostgreSQL keeps a time zone for the life of the backend.
+    static UTC: *mut pg_sys::pg_tz = unsafe { pg_sys::pg_tzset(c"UTC".as_ptr()) };
 }
 
 impl Settings {
-    fn pin() -> Settings {
+    pub fn pin() -> Settings {
         // SAFETY: variables of this backend. To change the settings themselves would take longer than to print a row.
         unsafe {
             let pinned = Settings {
@@ -49,13 +58,15 @@ impl Settings {
                 float_digits: pg_sys::extra_float_digits,
                 bytea: bytea_output,
                 timezone: pg_sys::session_timezone,
+                array_nulls: pg_sys::Array_nulls,
             };
             pg_sys::DateStyle = pg_sys::USE_ISO_DATES as i32;
             pg_sys::IntervalStyle = pg_sys::INTSTYLE_POSTGRES as i32;
             pg_sys::extra_float_digits = 1;
             // BYTEA_OUTPUT_HEX
             bytea_output = 1;
-            pg_sys::session_timezone = pg_sys::pg_tzset(c"UTC".as_ptr());
+            pg_sys::session_timezone = UTC.with(|zone| *zone);
+            pg_sys::Array_nulls = true;
             pinned
         }
     }
@@ -70,6 +81,7 @@ impl Drop for Settings {
             pg_sys::extra_float_digits = self.float_digits;
             bytea_output = self.bytea;
             pg_sys::session_timezone = self.timezone;
+            pg_sys::Array_nulls = self.array_nulls;
         }
     }
 }
@@ -98,13 +110,32 @@ impl Value<'_> {
 }
 
 /// The columns of a row: values and null flags.
+#[derive(Clone)]
 pub struct Row {
     pub values: Vec<Datum>,
     pub nulls: Vec<bool>,
 }
 
 impl Row {
-    fn value(&self, column: &Column) -> Option<Datum> {
+    /// # Safety
+    /// The slot holds a row, into which the values point.
+    pub unsafe fn of_slot(slot: *mut pg_sys::TupleTableSlot) -> Row {
+        // SAFETY: the caller's promise.
+        unsafe {
+            let columns = (*(*slot).tts_tupleDescriptor).natts;
+            pg_sys::slot_getsomeattrs(slot, columns);
+            Row {
+                values: core::slice::from_raw_parts((*slot).tts_values, columns as usize).to_vec(),
+                nulls: core::slice::from_raw_parts((*slot).tts_isnull, columns as usize).to_vec(),
+            }
+        }
+    }
+
+    pub fn set(&mut self, place: usize, value: Option<Datum>) {
+        (self.values[place], self.nulls[place]) = (value.unwrap_or(Datum::null()), value.is_none());
+    }
+
+    pub fn value(&self, column: &Column) -> Option<Datum> {
         (!self.nulls[column.place]).then(|| self.values[column.place])
     }
 }
@@ -166,30 +197,41 @@ impl<'a> Content<'a> {
         Ok(printer.finish())
     }
 
-    /// Returns the data of an event: the columns that differ from what was there before. None if none does.
+    /// Returns the data of an event: the columns that differ from what was there before, and those tied to them. None
+    /// if none does.
     ///
     /// # Safety
     /// Both are rows of the table.
     pub unsafe fn data(&mut self, before: Before, row: &Row) -> Result<Option<String>> {
         let _settings = Settings::pin();
         let tracked = self.tracked;
-        let mut printer = Printer::new(self.limit);
-        printer.begin_object().map_err(too_large)?;
-        let mut is_empty = true;
+        let mut groups = Vec::new();
         for (number, column) in tracked.columns.iter().enumerate() {
             // SAFETY: the caller's promise.
             let is_same = match before {
-                Before::Nothing => false,
+                Before::Nothing => break,
                 Before::Row(before) => unsafe { is_same(column, before, row) },
                 Before::Told(told) => match &told[number] {
                     Some(json) => unsafe { self.json(number, row.value(column))? == *json },
                     None => true,
                 },
             };
-            if is_same {
+            groups.extend((!is_same).then_some(column.group));
+        }
+        let is_whole = matches!(before, Before::Nothing);
+        if !is_whole && groups.is_empty() {
+            return Ok(None);
+        }
+        let (mut printer, mut amounts) = (Printer::new(self.limit), Vec::new());
+        printer.begin_object().map_err(too_large)?;
+        for (number, column) in
+            tracked.columns.iter().enumerate().filter(|(_, c)| is_whole || groups.contains(&c.group))
+        {
+            // SAFETY: as above.
+            if let Some(amount) = unsafe { self.amount(number, before, row)? } {
+                amounts.push(format!("{}: {amount}", Json::String(column.property.clone())));
                 continue;
             }
-            is_empty = false;
             printer.key(&column.property).map_err(too_large)?;
             match row.value(column) {
                 None => printer.null().map_err(too_large)?,
@@ -197,8 +239,79 @@ impl<'a> Content<'a> {
                 Some(value) => unsafe { self.value(number, value)?.print(&mut printer).map_err(too_large)? },
             }
         }
-        printer.end_object().map_err(too_large)?;
-        Ok((!is_empty).then(|| printer.finish()))
+        if amounts.is_empty() {
+            printer.end_object().map_err(too_large)?;
+            return Ok(Some(printer.finish()));
+        }
+        printer.key(ADD).map_err(too_large)?;
+        printer
+            .number(&format!("{{{}}}", amounts.join(", ")))
+            .and_then(|()| printer.end_object())
+            .map_err(too_large)?;
+        Ok(Some(canonical_text(printer.as_str(), UNLIMITED).map_err(|_| events::too_large())?))
+    }
+
+    /// Returns the amount that a change adds to a summed column, or None if the event must have the column's value.
+    ///
+    /// # Safety
+    /// Both are rows of the table.
+    pub unsafe fn amount(&mut self, number: usize, before: Before, row: &Row) -> Result<Option<Decimal>> {
+        let column = &self.tracked.columns[number];
+        if !column.is_sum || column.scale.is_none() {
+            return Ok(None);
+        }
+        // SAFETY: the caller's promise.
+        let mut value_in = |row: &Row| unsafe { self.parsed(number, row.value(column)) };
+        let after = value_in(row)?;
+        if let Json::String(text) = after {
+            return Err(Error::new(state::OUT_OF_RANGE, format!("summed column \"{}\" cannot be {text}", column.name))
+                .hint("Write a finite number.")
+                .into());
+        }
+        let before = match before {
+            Before::Nothing => Some(Decimal::zero()),
+            Before::Row(before) => tracked::number(&value_in(before)?),
+            Before::Told(_) => None,
+        };
+        Ok(tracked::number(&after).zip(before).map(|(after, before)| after.plus(&before.negated())))
+    }
+
+    /// Returns whether a change has replaced a CRDT value by one that lacks some of it.
+    ///
+    /// # Safety
+    /// Both are rows of the table.
+    pub unsafe fn needs_merge(&mut self, before: &Row, row: &Row) -> Result<bool> {
+        for (number, column) in self.tracked.columns.iter().enumerate() {
+            // SAFETY: the caller's promise.
+            unsafe {
+                if column.is_crdt && !is_same(column, before, row) {
+                    let after = self.parsed(number, row.value(column))?;
+                    if merge_crdts(&self.parsed(number, before.value(column))?, &after) != after {
+                        return Ok(true);
+                    }
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns a row as events would give it.
+    ///
+    /// # Safety
+    /// The row is one of the table's.
+    pub unsafe fn told(&mut self, row: &Row) -> Result<Told> {
+        let columns = self.tracked.columns.iter().enumerate();
+        // SAFETY: the caller's promise.
+        columns.map(|(number, column)| unsafe { self.json(number, row.value(column)) }.map(Some)).collect()
+    }
+
+    /// Like [`Content::json`], parsed.
+    ///
+    /// # Safety
+    /// The value is one of the column's.
+    pub unsafe fn parsed(&mut self, number: usize, value: Option<Datum>) -> Result<Json> {
+        // SAFETY: the caller's promise.
+        Ok(Json::parse(&unsafe { self.json(number, value)? }, UNLIMITED).map_err(|_| events::too_large())?)
     }
 
     /// Returns a value of a column as JSON, as it stands in an event.
@@ -266,7 +379,7 @@ impl<'a> Content<'a> {
 
 /// Returns whether a text is JSON that jsonb prints in the same way.
 fn is_canonical(text: &str) -> bool {
-    canonical_text(text, Limits::default()).is_ok_and(|canonical| canonical == text)
+    gundb_core::json::is_canonical(text, Limits::default())
 }
 
 /// Returns JSON as it stands in an event.
@@ -277,7 +390,10 @@ fn of_json(text: Cow<str>, is_canonical: bool) -> Value {
 
 /// Returns whether two rows have the same bytes in a column. A value that is stored out of line and did not change is
 /// not read.
-unsafe fn is_same(column: &Column, before: &Row, after: &Row) -> bool {
+///
+/// # Safety
+/// Both are rows of the column's table.
+pub unsafe fn is_same(column: &Column, before: &Row, after: &Row) -> bool {
     let (a, b) = (before.values[column.place], after.values[column.place]);
     match (before.nulls[column.place], after.nulls[column.place]) {
         (true, true) => return true,
@@ -285,7 +401,8 @@ unsafe fn is_same(column: &Column, before: &Row, after: &Row) -> bool {
         _ => return false,
     }
     if column.by_value {
-        return a.value() == b.value();
+        // Bytes beyond the type's length may differ.
+        return (a.value() ^ b.value()) << (8 * (size_of::<usize>() - column.length as usize)) == 0;
     }
     // SAFETY: values of the column's type.
     unsafe {

@@ -1,7 +1,8 @@
 //! Statements that change tables: what was changed before them becomes events first, and a tracked table keeps its key
 //! and the names that events have for its columns.
 //!
-//! Must hold: a column keeps its name in events for as long as it exists, so a renamed column keeps its history.
+//! Must hold: a column keeps its name in events for as long as it exists, so a renamed column keeps its history. No
+//! later column gets that name, so sites that run the same migrations agree on the names.
 //!
 //! Unsafe: parse nodes.
 
@@ -10,8 +11,12 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::spi::as_table_owner;
 use crate::state::transaction;
-use crate::tracking::capture::{are_written, write_all};
+use crate::tracking::capture::write_all;
+use crate::tracking::column::Column;
+use crate::tracking::declarations::declare_layout;
 use crate::tracking::table::{self, Tracked};
+use crate::tracking::versions::are_written;
+use crate::tracking::{merge, refusal};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -120,28 +125,37 @@ pub fn after(statement: Statement) -> Result<()> {
             .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label)))
             .into());
         }
-        keep_properties(&before, &columns)
+        keep_properties(&before, &columns)?;
     }
+    let Some(now) = table::find(before.table)? else { return Ok(()) };
+    for column in now.columns.iter().filter(|column| column.is_sum) {
+        let was_fit = |old: &Column| old.place == column.place && refusal::refuse_sum(&before, old).is_ok();
+        if before.columns.iter().any(was_fit) {
+            refusal::refuse_sum(&now, column)?;
+        }
+    }
+    catalog::hasten_late_rows(now.table)?;
+    if now.properties == before.properties { Ok(()) } else { share_columns(&before, &now) }
+}
+
+/// Tells other sites of a table's changed columns, and fills new ones with what other sites have written to them.
+fn share_columns(before: &Tracked, now: &Tracked) -> Result<()> {
+    let Some(origin) = now.declarations.origin else { return Ok(()) };
+    let new = now.columns.iter().filter(|column| !before.properties.contains_key(&column.place));
+    let known = new.map(|column| column.property.clone()).filter(|property| now.declarations.knows(property));
+    let known = known.collect::<Vec<_>>();
+    declare_layout(&now.stream, &now.layout(origin))?;
+    table::invalidate(now.table);
+    if known.is_empty() { Ok(()) } else { merge::rewrite_all(now, Some(&known)) }
 }
 
 /// Makes the trigger's arguments say what events call the columns, if they have changed.
 fn keep_properties(before: &Tracked, columns: &BTreeMap<usize, String>) -> Result<()> {
-    let had = before.columns.iter().map(|column| (column.place, column.property.as_str())).collect::<BTreeMap<_, _>>();
-    let mut arguments = vec![before.stream.clone()];
-    for (place, name) in columns {
-        let property = match had.get(place) {
-            Some(property) => (*property).to_owned(),
-            None => {
-                // A column that was renamed may still have the name in events.
-                let is_taken = |name: &str| had.iter().any(|(other, p)| *p == name && columns.contains_key(other));
-                let others = (2..).map(|number| format!("{name}~{number}"));
-                core::iter::once(name.clone()).chain(others).find(|name| !is_taken(name)).unwrap_or_default()
-            }
-        };
-        if property != *name {
-            arguments.extend([name.clone(), property]);
-        }
-    }
+    let dropped = before.arguments[1..].chunks_exact(2).filter(|pair| pair[0].is_empty()).map(|pair| &pair[1]);
+    let used = dropped.chain(before.properties.values().map(|(_, property)| property)).cloned().collect();
+    let kept =
+        columns.iter().map(|(place, name)| (name.clone(), before.properties.get(place).map(|had| had.1.clone())));
+    let arguments = table::arguments_for(&before.stream, kept.collect(), used);
     if arguments == before.arguments {
         return Ok(());
     }

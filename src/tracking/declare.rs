@@ -1,113 +1,296 @@
-//! `track_table` and `untrack_table`.
+//! `track_table`, `track_table_with` and `untrack_table`.
 
-use crate::admin::object_access;
+use crate::admin::{name_of_site, object_access};
 use crate::catalog::{self, Place, SCHEMA};
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Result, internal, state};
+use crate::log::run;
 use crate::pg::boundary;
+use crate::pg::call::Call;
+use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, as_table_owner};
+use crate::replication::link_configuration;
 use crate::sql_function;
 use crate::state::{stream, transaction};
 use crate::tracking::begin::Snapshot;
-use crate::tracking::refusal::refuse_unfit;
+use crate::tracking::column::Column;
+use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_layout, own_sites};
+use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
+use crate::tracking::rows::with_relation;
 use crate::tracking::table::Tracked;
-use crate::tracking::{begin, capture, sync, table};
+use crate::tracking::versions::are_written;
+use crate::tracking::{begin, capture, join, keys, merge, sync, table};
 use crate::types::stream_name;
+use crate::view::build::clock_of;
 use crate::view::lock;
-use gundb_core::quantity;
+use crate::view::online_build::with_stream;
+use gundb_core::{SiteId, StreamId, quantity};
 use pgrx::pg_sys::{self, Datum, Oid};
+use std::collections::BTreeSet;
+
+/// The arguments of `track_table_with`.
+#[derive(Default)]
+struct Options<'a> {
+    stream: Option<&'a str>,
+    sum: Option<Vec<String>>,
+    exclude: Option<Vec<String>>,
+    theirs: bool,
+}
 
 sql_function! {
     /// `track_table(table, stream)`
-    fn gundb_track_table(call) {
-        let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
-        refuse_unfit(table)?;
-        // Two sessions that track one table wait for each other, but those who write to it do not.
-        as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
-        if let Some(tracked) = table::find(table)? {
-            return again(&tracked);
-        }
-        let name = match call.text(1) {
-            Some(name) => name.to_owned(),
-            None => catalog::stream_name_of_table(table)?,
-        };
-        let name = stream_name(&name)?;
-        begin(table, name.as_str())
+    fn gundb_track_table(call) { track(call, &Options { stream: call.text(1), ..Options::default() }) }
+}
+
+sql_function! {
+    /// `track_table_with(table, sum, exclude, theirs, stream)`
+    fn gundb_track_table_with(call) {
+        let (sum, exclude, theirs) = (call.text_array(1)?, call.text_array(2)?, call.required(call.bool(3), "theirs")?);
+        track(call, &Options { sum, exclude, theirs, stream: call.text(4) })
     }
 }
 
-/// Begins to track a table.
-fn begin(table: Oid, name: &str) -> Result<Datum> {
-    as_owner(catalog::lock_streams)?;
-    let history = history_of_table(table, name)?;
-    let stream_table = history.map_or_else(|| create_stream(table, name), Ok)?;
-    // SAFETY: the relation is open, and locked against changes of its definition.
-    unsafe {
-        let relation = pg_sys::relation_open(table, pg_sys::NoLock as i32);
-        let arguments = vec![name.to_owned()];
-        let described = table::describe(relation, arguments.clone())?;
-        let mut snapshot = Snapshot::latest()?;
-        if history.is_none() {
-            begin::write_rows(relation, &described, &snapshot)?;
-            let later = Snapshot::latest()?;
-            begin::catch_up(relation, &described, &snapshot, Some(&later))?;
-            snapshot = later;
-        }
-        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-        lock::briefly(&[lock::writers(table)], || Ok(()))?;
-        as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &arguments))?;
-        let relation = pg_sys::relation_open(table, pg_sys::NoLock as i32);
-        match history {
-            None => begin::catch_up(relation, &described, &snapshot, None)?,
-            Some(_) => sync::write(relation, &described).map(drop)?,
-        }
-        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-    }
-    capture::are_written();
-    Ok(Datum::from(stream_table))
-}
-
-/// Makes events of whatever a tracked table has that its history lacks.
-fn again(tracked: &Tracked) -> Result<Datum> {
-    let label = catalog::quoted_table(tracked.table)?;
-    lock::briefly(&[lock::writers(tracked.table)], || Ok(()))?;
+fn track(call: Call, options: &Options) -> Result<Datum> {
+    let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
+    refuse_unfit(table)?;
+    // Two sessions that track one table wait for each other, but those who write to it do not.
+    as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
     capture::write_all()?;
-    // SAFETY: the relation is open, and nobody else writes to it.
-    let written = unsafe {
-        let relation = pg_sys::relation_open(tracked.table, pg_sys::NoLock as i32);
-        let written = sync::write(relation, tracked)?;
-        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-        written
+    let tracked = match table::find(table)? {
+        Some(tracked) => again(table, tracked.stream_table()?, options)?,
+        None => {
+            let name =
+                options.stream.map_or_else(|| catalog::stream_name_of_table(table), |name| Ok(name.to_owned()))?;
+            let name = stream_name(&name)?;
+            as_owner(catalog::lock_streams)?;
+            match history_of_table(table, name.as_str())? {
+                None => begin(table, name.as_str(), options)?,
+                Some(stream_table) => resume(table, name.as_str(), stream_table, options)?,
+            }
+        }
     };
-    boundary::notice(match written {
-        0 => format!("table {label} is tracked already, and its history is complete"),
-        _ => format!("table {label} is tracked already; {} added to its history", quantity(written, "event")),
-    })?;
-    capture::are_written();
-    Ok(Datum::from(crate::admin::table_of(&tracked.stream)?))
+    are_written();
+    if tracked.declarations.origin.is_some() {
+        keys::maintain(&tracked, false)?;
+        for sequence in catalog::sequences_of(table)? {
+            if as_table_owner(table, || sequence.is_used_up())? {
+                boundary::notice_with_hint(
+                    format!("sequence {} has no keys until another site has answered this one", sequence.label),
+                    "Over a connection that takes a moment. SELECT * FROM gundb.key_block; shows the keys.",
+                )?;
+            }
+        }
+    }
+    Ok(Datum::from(tracked.stream_table()?))
 }
 
-/// Returns the table of a stream that is the history of a table which is no longer tracked or no longer exists.
+/// Begins the history of a table.
+fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
+    let stream_table = create_stream(table, name)?;
+    let arguments = arguments_among(table, name, None)?;
+    let origin = Declarations::read(name)?.origin.map_or_else(run::site, Ok)?;
+    let tracked = declare(table, arguments, origin, Choices::default(), options)?;
+    let mut snapshot = Snapshot::latest()?;
+    // SAFETY: the relation is open, and locked against changes of its definition.
+    with_relation(table, |relation| unsafe { begin::write_rows(relation, &tracked, &snapshot) })?;
+    catalog::index_history(stream_table)?;
+    let mut catch_up = || {
+        let earlier = core::mem::replace(&mut snapshot, Snapshot::latest()?);
+        // SAFETY: as above.
+        with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &earlier, Some(&snapshot)) })
+    };
+    catch_up()?;
+    lock::briefly(&[lock::writers(table)], catch_up)?;
+    as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
+    // SAFETY: as above.
+    with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &snapshot, None) })?;
+    Ok(tracked)
+}
+
+/// Tracks a table whose history exists. If other sites share it, the table follows the history; else the other way.
+fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Result<Tracked> {
+    lock::briefly(&[lock::writers(table), lock::readers(stream_table)], || Ok(()))?;
+    catalog::adopt_history(stream_table, table)?;
+    index(stream_table)?;
+    let (declarations, own) = (Declarations::read(name)?, own_sites()?);
+    let origin = declarations.origin.or(declarations.origins().next()).map_or_else(run::site, Ok)?;
+    let is_shared = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site))
+        || has_events_of_others(stream_table, &own)?;
+    let arguments = arguments_among(table, name, Some((&declarations, origin)))?;
+    let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
+    as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
+    if is_shared {
+        join::give_rows(&tracked, options.theirs)?;
+        merge::rewrite_all(&tracked, None)?;
+    } else {
+        sync::write(&tracked)?;
+    }
+    Ok(tracked)
+}
+
+/// Makes events of whatever a tracked table has that its history lacks, and unites it with a table that another site
+/// has begun apart.
+fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
+    let label = catalog::quoted_table(table)?;
+    lock::briefly(&[lock::writers(table), lock::appenders(stream_table)], || Ok(()))?;
+    index(stream_table)?;
+    let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    let (declarations, arguments) = (&before.declarations, before.arguments.clone());
+    // Without `theirs` only the later beginning gives way, or two sites could each revert their own rows.
+    let first = declarations.origins().find(|origin| !options.theirs || Some(*origin) != declarations.origin);
+    let origin = first.or(declarations.origin).map_or_else(run::site, Ok)?;
+    let is_new_origin = Some(origin) != declarations.origin && catalog::shares_tables()?;
+    if is_new_origin && (first.is_some() || has_events_of_others(stream_table, &own_sites()?)?) {
+        sync::write(&before)?;
+        join::give_way(&before, origin, options.theirs)?;
+        let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
+        merge::rewrite_all(&tracked, None)?;
+        boundary::notice(format!("table {label} now shares the rows of the other sites"))?;
+        return Ok(tracked);
+    }
+    let tracked = declare(table, arguments, origin, declarations.choices(), options)?;
+    boundary::notice(match sync::write(&tracked)? {
+        0 => format!("table {label} is tracked already, and its history is complete"),
+        written => format!("table {label} is tracked already; {} added to its history", quantity(written, "event")),
+    })?;
+    Ok(tracked)
+}
+
+/// Tells other sites whatever is new about a table, and returns the table as it is tracked from now on.
+fn declare(
+    table: Oid,
+    arguments: Vec<String>,
+    origin: SiteId,
+    mut choices: Choices,
+    options: &Options,
+) -> Result<Tracked> {
+    // SAFETY: the relation is open.
+    let describe =
+        |choices| with_relation(table, |relation| unsafe { table::describe(relation, arguments.clone(), choices) });
+    let plain = describe(Some(Choices::default()))?;
+    if !catalog::shares_tables()? {
+        return Ok(plain);
+    }
+    choose(&plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
+    choose(&plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
+    if let Some(both) = choices.sum.iter().find(|property| choices.exclude.contains(property)) {
+        return Err(Error::new(state::INVALID_PARAMETER, format!("cannot both sum and exclude \"{both}\"")).into());
+    }
+    let (layout, own) = (plain.layout(origin), own_sites()?);
+    let layouts = || plain.declarations.layouts(Some(origin));
+    if let Some((site, other)) =
+        layouts().rfind(|(site, _)| !own.contains(site)).filter(|(_, other)| other.key != layout.key)
+    {
+        let (label, site) = (catalog::quoted_table(table)?, name_of_site(site)?);
+        return Err(Error::new(state::WRONG_OBJECT, format!("table {label} has another primary key than at {site}"))
+            .hint(format!("Give it the primary key ({}).", other.key.join(", ")))
+            .into());
+    }
+    let here = run::site()?;
+    if layouts().rfind(|(site, _)| *site == here).is_none_or(|(_, last)| last.columns != layout.columns) {
+        declare_layout(&plain.stream, &layout)?;
+    }
+    if choices != plain.declarations.last_choices(Some(origin), false) {
+        declare_choices(&plain.stream, origin, choices)?;
+    }
+    table::invalidate(table);
+    describe(None)
+}
+
+/// Replaces chosen properties by those of the named columns, if any are named, and checks their columns.
+fn choose(
+    plain: &Tracked,
+    chosen: &mut Vec<String>,
+    names: Option<&[String]>,
+    refuse: fn(&Tracked, &Column) -> Result<()>,
+) -> Result<()> {
+    if let Some(names) = names {
+        if let Some(name) = names.iter().find(|name| plain.columns.iter().all(|column| column.name != **name)) {
+            let label = catalog::quoted_table(plain.table)?;
+            return Err(
+                Error::new(b"42703", format!("table {label} has no column \"{name}\" that can be written")).into()
+            );
+        }
+        // Columns that only other sites have yet keep their choice.
+        chosen.retain(|property| plain.columns.iter().all(|column| column.property != *property));
+        chosen
+            .extend(plain.columns.iter().filter(|column| names.contains(&column.name)).map(|one| one.property.clone()));
+        chosen.sort();
+    }
+    plain.columns.iter().filter(|column| chosen.contains(&column.property)).try_for_each(|column| refuse(plain, column))
+}
+
+/// Returns the trigger's arguments for a table, whose columns get the properties that the sites of an origin last had
+/// for columns of their names.
+fn arguments_among(table: Oid, stream: &str, among: Option<(&Declarations, SiteId)>) -> Result<Vec<String>> {
+    let layouts = among.iter().flat_map(|(declarations, origin)| declarations.layouts(Some(*origin)));
+    let layouts = layouts.map(|(_, layout)| &layout.columns).collect::<Vec<_>>();
+    // SAFETY: the relation is open.
+    let names = with_relation(table, |relation| Ok(unsafe { table::column_names(relation) }))?;
+    // The table is at the stage of its migrations whose layout is most like it.
+    let distance = |at: &usize| {
+        let shared = names.values().filter(|name| layouts[*at].contains_key(*name)).count();
+        names.len() + layouts[*at].len() - 2 * shared
+    };
+    let stage = (0..layouts.len()).rev().min_by_key(distance);
+    let first = stage.and_then(|stage| layouts.iter().position(|layout| *layout == layouts[stage]));
+    let earlier = &layouts[..first.map_or(0, |first| first + 1)];
+    let columns = names.into_values().map(|name| {
+        let property = earlier.last().and_then(|layout| layout.get(&name)).cloned();
+        (name, property)
+    });
+    Ok(table::arguments_for(stream, columns.collect(), earlier.iter().flat_map(|one| one.values().cloned()).collect()))
+}
+
+fn has_events_of_others(stream_table: Oid, own: &BTreeSet<SiteId>) -> Result<bool> {
+    let clock = with_stream(stream_table, |_, stream| clock_of(stream, Visibility::Latest))?;
+    Ok(clock.iter().any(|head| !own.contains(&head.site)))
+}
+
+/// Gives a history the index that finds the inserts and deletes of a key, unless it has it.
+fn index(stream_table: Oid) -> Result<()> {
+    let has_it = with_stream(stream_table, |_, stream| Ok(stream.by_key_but_updates.is_some()))?;
+    if has_it { Ok(()) } else { catalog::index_history(stream_table) }
+}
+
+/// Returns the table of a stream that is the history of no table here: it came from other sites, or its table is no
+/// longer tracked or no longer exists.
 fn history_of_table(table: Oid, name: &str) -> Result<Option<Oid>> {
-    let taken =
-        |hint: String| Error::new(state::DUPLICATE_OBJECT, format!("stream \"{name}\" already exists")).hint(hint);
     let label = catalog::quote_literal(&catalog::quoted_table(table)?);
-    let use_another = format!(
-        "Give the table's events a stream of another name: SELECT gundb.track_table({label}, stream => '...');"
-    );
+    let use_another = format!("a stream of another name: SELECT gundb.track_table({label}, stream => '...');");
+    let own = own_sites()?;
+    let tracked_at = catalog::tracked_at(name)?.filter(|site| !own.contains(site));
     let Some(stream_table) = stream::table_by_name(name)? else {
-        let Some(site) = catalog::declared_elsewhere(name)? else { return Ok(None) };
-        let site = crate::admin::name_of_site(&site)?;
+        let Some(site) = tracked_at.or(catalog::declared_elsewhere(name)?) else { return Ok(None) };
+        if is_on_its_way(name)? {
+            return create_stream(table, name).map(Some);
+        }
+        let site = name_of_site(&site)?;
         return Err(Error::new(state::DUPLICATE_OBJECT, format!("stream \"{name}\" was begun at {site}"))
-            .hint(use_another)
+            .hint(format!(
+                "To share that table, get its stream first, by gundb.add_peer() and gundb.sync_now(). To keep this \
+                 table apart, give it {use_another}"
+            ))
             .into());
     };
-    if !catalog::is_history(stream_table)? || catalog::table_tracked_by(name)?.is_some() {
-        return Err(taken(use_another).into());
+    let taken = Error::new(state::DUPLICATE_OBJECT, format!("stream \"{name}\" already exists"))
+        .hint(format!("Give the table's events {use_another}"));
+    let has_come = tracked_at.is_some() && Declarations::read(name)?.origin.is_none();
+    let is_history = catalog::is_history(stream_table)?;
+    if !is_history && !has_come || catalog::table_tracked_by(name)?.is_some() {
+        return Err(taken.into());
     }
-    if !catalog::may_own(stream_table)? {
-        return Err(taken(use_another).detail("It is the history of an earlier table of another owner.").into());
+    if !(catalog::may_own(stream_table)? || is_history && has_come) {
+        return Err(taken.detail("It is the history of an earlier table of another owner.").into());
     }
     Ok(Some(stream_table))
+}
+
+/// Returns true if another site's table was declared here, and its stream has no table only because no event has come.
+fn is_on_its_way(name: &str) -> Result<bool> {
+    Ok(Declarations::read(name)?.origins().next().is_some()
+        && catalog::declared_without_table()?.iter().any(|declared| declared.name == name)
+        && !catalog::staged_streams(true)?.contains(&StreamId::of_name(name))
+        && (!catalog::has_peered()? || link_configuration::is_taken(name)?))
 }
 
 /// Creates the stream for a table's events, which belongs to the table's owner.
@@ -126,14 +309,13 @@ sql_function! {
     fn gundb_untrack_table(call) {
         let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
         let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
-        if !catalog::may_own(table)? {
-            let label = catalog::quoted_table(table)?;
-            return Err(Error::new(state::PRIVILEGE, format!("must be owner of table {label}")).into());
-        }
+        refuse_stranger(table)?;
         // What this transaction has changed still belongs to the history.
         capture::write_all()?;
         let stream_table = stream::table_by_name(&tracked.stream)?;
         as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
+        catalog::forget_late_rows(Some(table))?;
+        keys::release(&tracked)?;
         Ok(call.void())
     }
 }

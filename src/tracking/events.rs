@@ -7,10 +7,14 @@ use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::log::direct;
 use crate::pg::executor;
+use crate::state::deferred::DeferredWork;
 use crate::state::stream::{self, Stream};
+use crate::state::{shared, transaction};
 use crate::tracking::table::Tracked;
+use gundb_core::json::Object;
 use gundb_core::limits::KEY_BYTES_MAX;
-use gundb_core::{Limits, canonical_text};
+use gundb_core::tracked::{LATE, SEEN};
+use gundb_core::{Json, Limits, canonical_text};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
@@ -42,6 +46,8 @@ pub fn appending<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
 /// Events on their way into a stream.
 pub struct Appender {
     pub stream: Rc<Stream>,
+    /// The tracked table.
+    table: Oid,
     relation: pg_sys::Relation,
     /// True if no statement is needed.
     is_direct: bool,
@@ -60,20 +66,7 @@ impl Appender {
 
     /// Opens the stream of a table, as the table's owner.
     pub fn open(tracked: &Tracked) -> Result<Appender> {
-        let name = &tracked.stream;
-        let Some(table) = stream::table_by_name(name)? else {
-            let label = catalog::quoted_table(tracked.table)?;
-            return Err(Error::new(
-                state::UNDEFINED_STREAM,
-                format!("stream \"{name}\" of tracked table {label} does not exist"),
-            )
-            .detail("The table was perhaps restored without its stream, as by pg_dump -t.")
-            .hint(format!(
-                "Begin a new history: SELECT gundb.untrack_table({label}), gundb.track_table({label});",
-                label = catalog::quote_literal(&label)
-            ))
-            .into());
-        };
+        let table = tracked.stream_table()?;
         // SAFETY: the relation stays open until the value drops.
         unsafe {
             let relation = pg_sys::relation_open(table, pg_sys::RowExclusiveLock as i32);
@@ -81,7 +74,17 @@ impl Appender {
             let is_direct = direct::is_possible(relation, &stream)?;
             let memory = PgMemoryContexts::new("gundb events of a table");
             let (context, meta) = (None, "{}".to_owned());
-            Ok(Appender { stream, relation, is_direct, context, meta, waiting: Vec::new(), bytes: 0, memory })
+            Ok(Appender {
+                stream,
+                table: tracked.table,
+                relation,
+                is_direct,
+                context,
+                meta,
+                waiting: Vec::new(),
+                bytes: 0,
+                memory,
+            })
         }
     }
 
@@ -110,14 +113,48 @@ impl Appender {
         if self.waiting.len() >= Self::EVENTS_MAX || self.bytes >= Self::BYTES_MAX { self.flush() } else { Ok(()) }
     }
 
+    /// Like [`Appender::push`], with one more member in the event's meta.
+    pub fn push_noting(&mut self, mut event: RowEvent, name: &str, value: Json) -> Result<()> {
+        self.note(&mut event, name, value);
+        self.push(event)
+    }
+
+    fn note(&self, event: &mut RowEvent, name: &str, value: Json) {
+        let mut members = match Json::parse(event.meta.as_ref().unwrap_or(&self.meta), Limits::default()) {
+            Ok(Json::Object(meta)) => meta.entries().to_vec(),
+            _ => Vec::new(),
+        };
+        members.push((name.to_owned(), value));
+        event.meta = Some(Json::Object(Object::of(members)).to_string());
+    }
+
+    /// Notes in events where their rows showed less, or more, than their epoch covers.
+    fn note_knowledge(&self, events: &mut [RowEvent]) -> Result<()> {
+        if let Some(clock) = transaction::with(|t| t.applied.get(&self.stream.table.to_u32()).map(ToString::to_string))
+        {
+            events.iter_mut().for_each(|event| self.note(event, SEEN, Json::String(clock.clone())));
+        }
+        if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
+            let stamps = catalog::late_stamps(self.table, events.iter().map(|event| event.key.as_str()))?;
+            // Events with given ids are gundb's own, which judges by events and not by rows.
+            for event in events.iter_mut().filter(|event| event.id.is_none()) {
+                if let Some(stamp) = stamps.get(&event.key) {
+                    self.note(event, LATE, Json::String(stamp.to_string()));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Appends the events that are waiting.
     pub fn flush(&mut self) -> Result<()> {
-        let Appender { stream, relation, meta, memory, .. } = self;
-        let events = core::mem::take(&mut self.waiting);
+        let mut events = core::mem::take(&mut self.waiting);
         self.bytes = 0;
         if events.is_empty() {
             return Ok(());
         }
+        self.note_knowledge(&mut events)?;
+        let Appender { stream, relation, meta, memory, .. } = self;
         let append = || match self.is_direct {
             // SAFETY: the relation is open.
             true => unsafe { direct::append(*relation, stream, events, meta) },
@@ -146,5 +183,5 @@ impl Drop for Appender {
 pub fn too_large() -> Error {
     let limit = settings::max_event_bytes() / 1024;
     Error::new(state::EVENT_TOO_LARGE, format!("the row is larger than gundb.max_event_size ({limit} kB)"))
-        .hint("Raise gundb.max_event_size, or keep large values in a table that is not tracked.")
+        .hint("Raise gundb.max_event_size, or exclude the large column by gundb.track_table_with().")
 }

@@ -1,33 +1,47 @@
-//! Tracked tables: ordinary tables whose changes are events, so that they have a history.
+//! Tracked tables: ordinary tables whose changes are events, and which show the events of all sites.
 //!
-//! Must hold: after each commit, a row of the table is what its events give, in each column that events speak of.
+//! Must hold: after each commit, a row of the table is what its events give, in each column that events speak of, or it
+//! is listed as late. [`gundb_core::tracked`] says what events give.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `table` | a tracked table as a backend knows it |
+//! | `table`, `column`, `constraints` | a tracked table as a backend knows it |
+//! | `declarations` | statements of all sites about it |
 //! | `capture` | the trigger that notes changed rows; writing of events just before commit |
 //! | `changes` | changed rows, turned into events |
-//! | `versions` | versions of rows |
-//! | `content` | the text of values and keys |
-//! | `events` | events on their way into the stream |
-//! | `rows` | all rows of a table |
-//! | `begin` | events for the rows that a table has when it gets tracked |
-//! | `sync` | events for what distinguishes a table from its history |
-//! | `declare` | SQL functions that start and stop tracking |
-//! | `refusal` | tables that cannot be tracked |
-//! | `ddl` | statements that change tables |
+//! | `versions`, `rows` | versions of rows; all rows of a table |
+//! | `content`, `told` | the text of values and keys, from rows and from events |
+//! | `events`, `histories` | events on their way into the stream; events read by key |
+//! | `merge` | events, written into the table |
+//! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
+//! | `begin`, `join` | events for the rows of the first site, and of later ones |
+//! | `sync` | differences between a table and its history |
+//! | `keys` | blocks of keys for sequences |
+//! | `ddl`, `once` | migrations of the schema, and of data |
 //! | `undo` | reverts, applied to the table |
+//! | `past`, `inspect` | earlier states; checks, conflicts and health |
 
 mod begin;
 pub mod capture;
 mod changes;
+mod column;
+mod constraints;
 mod content;
 pub mod ddl;
+mod declarations;
 mod declare;
 mod events;
-mod refusal;
+mod histories;
+pub mod inspect;
+mod join;
+pub mod keys;
+pub mod merge;
+mod once;
+pub mod past;
+pub mod refusal;
 mod rows;
 mod sync;
 pub mod table;
+mod told;
 pub mod undo;
 mod versions;

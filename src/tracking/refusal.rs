@@ -1,8 +1,15 @@
-//! Tables that cannot be tracked, each with the reason and the way out.
+//! Tables, choices and rows that cannot be tracked, each with the reason and the way out.
+//!
+//! Unsafe: trigger data.
 
+use crate::admin::settings;
 use crate::catalog::{self, Trackable};
 use crate::error::{Error, Result, state};
-use pgrx::pg_sys::Oid;
+use crate::tracking::column::Column;
+use crate::tracking::constraints::{Constraint, Kind};
+use crate::tracking::content::{Before, Content, Row, is_same};
+use crate::tracking::table::{self, Tracked};
+use pgrx::pg_sys::{self, Oid};
 
 const USE_STREAM: &str = "For a log that only grows, use a stream: SELECT gundb.create_stream('name').";
 
@@ -10,9 +17,7 @@ const USE_STREAM: &str = "For a log that only grows, use a stream: SELECT gundb.
 pub fn refuse_unfit(table: Oid) -> Result<()> {
     let facts = catalog::trackable(table)?;
     let label = catalog::quoted_table(table)?;
-    if !catalog::may_own(table)? {
-        return Err(Error::new(state::PRIVILEGE, format!("must be owner of table {label}")).into());
-    }
+    refuse_stranger(table)?;
     let Some((why, hint)) = objection(table, &facts, &label)? else { return Ok(()) };
     let error = Error::new(state::WRONG_OBJECT, format!("cannot track \"{}\": {why}", facts.name));
     Err(match hint {
@@ -72,4 +77,106 @@ fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(Strin
         return unless(&why, "Use a key of text, integer, uuid or date.".to_owned());
     }
     Ok(None)
+}
+
+/// Raises an error unless the caller owns a table.
+pub fn refuse_stranger(table: Oid) -> Result<()> {
+    if catalog::may_own(table)? {
+        return Ok(());
+    }
+    Err(Error::new(state::PRIVILEGE, format!("must be owner of table {}", catalog::quoted_table(table)?)).into())
+}
+
+/// Raises an error if a column cannot be summed.
+pub fn refuse_sum(tracked: &Tracked, column: &Column) -> Result<()> {
+    let (label, name) = (catalog::quoted_table(tracked.table)?, catalog::quote_identifier(&column.name));
+    let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
+        ("it is part of the primary key".to_owned(), "Leave the column out of sum.".to_owned())
+    } else if let Some(constraint) = tracked.constraints.iter().find(|one| one.places.contains(&column.place)) {
+        let name = &constraint.name;
+        (
+            format!("constraint \"{name}\" cannot hold over sites, two of which may each take the last one"),
+            "Drop the constraint, and check those who write here by a trigger; or use a column of type gundb.bcounter; \
+             or leave the column out of sum."
+                .to_owned(),
+        )
+    } else if column.scale.is_none() {
+        let why = "it is neither an integer nor a numeric with a fixed scale".to_owned();
+        (why, format!("ALTER TABLE {label} ALTER {name} TYPE numeric(12,3);"))
+    } else if !column.is_not_null {
+        ("it may be NULL".to_owned(), format!("ALTER TABLE {label} ALTER {name} SET NOT NULL;"))
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(state::WRONG_OBJECT, format!("cannot sum \"{}\": {why}", column.name)).hint(hint).into())
+}
+
+/// Raises an error if a column cannot stay each site's own.
+pub fn refuse_exclusion(tracked: &Tracked, column: &Column) -> Result<()> {
+    let (label, name) = (catalog::quoted_table(tracked.table)?, catalog::quote_identifier(&column.name));
+    let binds = |one: &&Constraint| {
+        one.places.contains(&column.place) && (one.places.len() > 1 || matches!(one.kind, Kind::Unique(_)))
+    };
+    let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
+        ("it is part of the primary key".to_owned(), "Leave the column out of exclude.".to_owned())
+    } else if let Some(constraint) = tracked.constraints.iter().find(binds) {
+        let why = format!("constraint \"{}\" could refuse rows of other sites", constraint.name);
+        (why, "Drop the constraint, or leave the column out of exclude.".to_owned())
+    } else if column.is_not_null && !column.has_default {
+        let why = "rows of other sites would have no value for it".to_owned();
+        (why, format!("ALTER TABLE {label} ALTER {name} SET DEFAULT ...;"))
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(state::WRONG_OBJECT, format!("cannot exclude \"{}\": {why}", column.name)).hint(hint).into())
+}
+
+/// Raises in a row's own statement the errors that its event would raise at commit: it is too large, or a sum is not a
+/// number.
+///
+/// # Safety
+/// The data of a row trigger of a tracked table.
+pub unsafe fn refuse_unfit_row(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
+    unsafe extern "C-unwind" {
+        fn toast_raw_datum_size(value: pg_sys::Datum) -> usize;
+    }
+    /// The text of a value is seldom longer than this many times its bytes.
+    const GROWTH: usize = 8;
+    let (old, new, tuple) = match event {
+        pg_sys::TRIGGER_EVENT_INSERT => (None, trigger.tg_trigslot, trigger.tg_trigtuple),
+        pg_sys::TRIGGER_EVENT_UPDATE => (Some(trigger.tg_trigslot), trigger.tg_newslot, trigger.tg_newtuple),
+        _ => return Ok(()),
+    };
+    // SAFETY: the caller's promise.
+    unsafe {
+        let (tracked, limit) = (table::of_relation(trigger.tg_relation)?, settings::max_event_bytes());
+        let may_be_nan = |column: &Column| column.is_sum && !column.by_value;
+        // Compression saves at most 255 parts of 256.
+        let may_be_large = u32::from((*(*tuple).t_data).t_infomask) & pg_sys::HEAP_HASEXTERNAL != 0
+            || (*tuple).t_len as usize * 256 > limit;
+        if !may_be_large && !tracked.columns.iter().any(may_be_nan) {
+            return Ok(());
+        }
+        let (old, new) = (old.map(|slot| Row::of_slot(slot)), Row::of_slot(new));
+        let (before, mut content, mut bytes) =
+            (old.as_ref().map_or(Before::Nothing, Before::Row), Content::of(&tracked), 0);
+        for (number, column) in tracked.columns.iter().enumerate().filter(|(_, column)| column.length == -1) {
+            if old.as_ref().is_none_or(|old| !is_same(column, old, &new)) {
+                content.amount(number, Before::Nothing, &new)?;
+                bytes += new.value(column).map_or(0, |value| toast_raw_datum_size(value));
+            }
+        }
+        if bytes * GROWTH > limit { content.data(before, &new).map(drop) } else { Ok(()) }
+    }
+}
+
+/// Returns the error for a trigger that changes a tracked table because a row has arrived.
+pub fn repeated_everywhere(changed: Oid, arriving: Oid) -> Result<Error> {
+    let (changed, label) = (catalog::quoted_table(changed)?, catalog::quoted_table(arriving)?);
+    let triggers = catalog::replica_triggers(arriving)?.join(", ENABLE TRIGGER ");
+    let why = format!(
+        "a trigger changes tracked table {changed} for rows that arrive, which every site would do again; run ALTER \
+         TABLE {label} ENABLE TRIGGER {triggers};"
+    );
+    Ok(Error::new(state::REFUSED_ROW, why))
 }

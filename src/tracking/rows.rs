@@ -27,7 +27,7 @@ pub unsafe fn delete_all(relation: pg_sys::Relation, tracked: &Tracked) -> Resul
         // SAFETY: the caller's promise.
         unsafe {
             each(relation, snapshot.get(), |row| {
-                appender.push(RowEvent { kind: DELETED, key: content.key(row)?, data: "{}".to_owned(), id: None })
+                appender.push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned()))
             })?;
         }
         appender.flush()
@@ -37,7 +37,7 @@ pub unsafe fn delete_all(relation: pg_sys::Relation, tracked: &Tracked) -> Resul
 /// Calls `found` for each row that a snapshot shows. What it allocates through PostgreSQL is freed after each row.
 ///
 /// # Safety
-/// `relation` is open.
+/// `relation` is open, and a snapshot is active.
 pub unsafe fn each(
     relation: pg_sys::Relation,
     snapshot: pg_sys::Snapshot,
@@ -45,7 +45,7 @@ pub unsafe fn each(
 ) -> Result<()> {
     let mut memory = PgMemoryContexts::new("gundb rows of a table");
     // SAFETY: opened and closed here; a row's values live until the next one is read.
-    spi::with_latest_snapshot(|| unsafe {
+    unsafe {
         let methods = &*(*relation).rd_tableam;
         let (Some(begin), Some(next), Some(end)) = (methods.scan_begin, methods.scan_getnextslot, methods.scan_end)
         else {
@@ -57,20 +57,24 @@ pub unsafe fn each(
         let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
         let (none, no_parallel) = (core::ptr::null_mut(), core::ptr::null_mut());
         let scan = begin(relation, snapshot, 0, none, no_parallel, options);
-        let columns = (*(*relation).rd_att).natts;
-        let mut row = Row { values: Vec::new(), nulls: Vec::new() };
         while next(scan, pg_sys::ScanDirection::ForwardScanDirection, slot) {
-            pg_sys::slot_getsomeattrs(slot, columns);
-            row.values.clear();
-            row.values.extend_from_slice(core::slice::from_raw_parts((*slot).tts_values, columns as usize));
-            row.nulls.clear();
-            row.nulls.extend_from_slice(core::slice::from_raw_parts((*slot).tts_isnull, columns as usize));
-            memory.switch_to(|_| found(&row))?;
+            memory.switch_to(|_| found(&Row::of_slot(slot)))?;
             memory.reset();
             check_interrupts()?;
         }
         end(scan);
         pg_sys::ExecDropSingleTupleTableSlot(slot);
         Ok(())
-    })
+    }
+}
+
+/// Runs `f` with a table open for reading. The lock stays.
+pub fn with_relation<T>(table: pg_sys::Oid, f: impl FnOnce(pg_sys::Relation) -> Result<T>) -> Result<T> {
+    // SAFETY: after an error, the rollback closes the relation.
+    unsafe {
+        let relation = pg_sys::relation_open(table, pg_sys::AccessShareLock as i32);
+        let value = f(relation)?;
+        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        Ok(value)
+    }
 }

@@ -2,16 +2,24 @@
 //!
 //! A table is tracked if it has a trigger that calls `gundb.track`. The trigger's first argument is the name of the
 //! stream with the table's events. Further arguments come in pairs: a column, and the property that events have for it,
-//! if that is not the column's name. So renames, dumps and restores keep everything.
+//! if that is not the column's name. The property of a dropped column has an empty name. So renames, dumps and restores
+//! keep everything.
 //!
 //! Unsafe: relation and index descriptors.
 
 use crate::catalog;
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Result, internal, state};
 use crate::pg::relation::{attribute, find_primary_key, triggers};
+use crate::state::stream;
+use crate::tracking::column::Column;
+use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
+use crate::tracking::declarations::Choices;
+use crate::tracking::declarations::{Declarations, Layout};
+use gundb_core::SiteId;
+use gundb_core::tracked::{ADD, tied_groups};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CStr;
 use std::rc::Rc;
 
@@ -25,56 +33,68 @@ pub struct Tracked {
     pub key: Vec<usize>,
     /// The arguments of the trigger.
     pub arguments: Vec<String>,
+    /// Name and property by position, also of excluded columns.
+    pub properties: BTreeMap<usize, (String, String)>,
+    pub constraints: Vec<Constraint>,
+    pub declarations: Declarations,
+    /// Properties of the columns whose values merge.
+    pub crdts: Vec<String>,
+    /// Properties to which events may add amounts.
+    pub ever_summed: Vec<String>,
 }
 
-/// A column of a tracked table.
-pub struct Column {
-    /// Position in the table, counted from 0.
-    pub place: usize,
-    pub name: String,
-    /// Name in events.
-    pub property: String,
-    pub by_value: bool,
-    pub length: i16,
-    pub form: Form,
-    /// Output function of the type.
-    pub output: Oid,
-}
+impl Tracked {
+    /// Returns the columns that events have, other than those of the key.
+    pub fn value_columns(&self) -> impl Iterator<Item = &Column> {
+        self.columns.iter().enumerate().filter(|(number, _)| !self.key.contains(number)).map(|(_, column)| column)
+    }
 
-/// The way in which a type's values become text.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Form {
-    Text,
-    Boolean,
-    Smallint,
-    Integer,
-    Bigint,
-    /// A number that the output function prints.
-    Number,
-    Json,
-    Jsonb,
-    /// Any other type: the text that the output function prints.
-    Printed,
-}
+    /// Returns the properties of the columns that are written together, group by group.
+    pub fn groups(&self) -> impl Iterator<Item = Vec<String>> {
+        let mut groups = BTreeMap::<usize, Vec<String>>::new();
+        self.value_columns().for_each(|column| groups.entry(column.group).or_default().push(column.property.clone()));
+        groups.into_values()
+    }
 
-impl Form {
-    fn of(base: Oid) -> Form {
-        match base {
-            pg_sys::TEXTOID | pg_sys::VARCHAROID | pg_sys::BPCHAROID => Form::Text,
-            pg_sys::BOOLOID => Form::Boolean,
-            pg_sys::INT2OID => Form::Smallint,
-            pg_sys::INT4OID => Form::Integer,
-            pg_sys::INT8OID => Form::Bigint,
-            pg_sys::NUMERICOID | pg_sys::FLOAT4OID | pg_sys::FLOAT8OID => Form::Number,
-            pg_sys::JSONOID => Form::Json,
-            pg_sys::JSONBOID => Form::Jsonb,
-            _ => Form::Printed,
+    /// Returns the numbers of the unique and exclusion constraints.
+    pub fn unique_constraints(&self) -> impl Iterator<Item = usize> {
+        (0..self.constraints.len()).filter(|number| matches!(self.constraints[*number].kind, Kind::Unique(_)))
+    }
+
+    pub fn unique_index(&self, constraint: usize) -> Result<&UniqueIndex> {
+        match &self.constraints[constraint].kind {
+            Kind::Unique(index) => Ok(index),
+            _ => Err(internal("a constraint has no index")),
         }
+    }
+
+    /// Returns the table as other sites are told of it.
+    pub fn layout(&self, origin: SiteId) -> Layout {
+        let key = self.key.iter().map(|number| self.columns[*number].property.clone()).collect();
+        Layout { origin: origin.0, key, columns: self.properties.values().cloned().collect() }
+    }
+
+    /// Returns the table with the events.
+    pub fn stream_table(&self) -> Result<Oid> {
+        let name = &self.stream;
+        if let Some(table) = stream::table_by_name(name)? {
+            return Ok(table);
+        }
+        let label = catalog::quoted_table(self.table)?;
+        Err(Error::new(state::UNDEFINED_STREAM, format!("stream \"{name}\" of tracked table {label} does not exist"))
+            .detail("The table was perhaps restored without its stream, as by pg_dump -t.")
+            .hint(format!(
+                "Begin a new history: SELECT gundb.untrack_table({label}), gundb.track_table({label});",
+                label = catalog::quote_literal(&label)
+            ))
+            .into())
     }
 }
 
 thread_local! {
     static KNOWN: RefCell<BTreeMap<u32, Rc<Tracked>>> = const { RefCell::new(BTreeMap::new()) };
+    /// All tracked tables by their streams, with the value of `CHANGES` before they were read.
+    static BY_STREAM: RefCell<Option<(u64, BTreeMap<String, Oid>)>> = const { RefCell::new(None) };
     /// Number of cache invalidations.
     static CHANGES: Cell<u64> = const { Cell::new(0) };
 }
@@ -95,6 +115,30 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
             known.remove(&relation.to_u32());
         }
     });
+}
+
+/// Makes all sessions read a table's declarations again, this one at once.
+pub fn invalidate(table: Oid) {
+    // SAFETY: a tuple of pg_class, released after use. The table may have been dropped.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
+        if !tuple.is_null() {
+            pg_sys::CacheInvalidateRelcacheByTuple(tuple);
+            pg_sys::ReleaseSysCache(tuple);
+        }
+        pg_sys::GetCurrentCommandId(true);
+        pg_sys::CommandCounterIncrement();
+    }
+}
+
+/// Returns the table that a stream has the events of, if there is one. Takes no lock on it.
+pub fn of_stream(stream: &str) -> Result<Option<Oid>> {
+    let changes = CHANGES.get();
+    if BY_STREAM.with_borrow(|known| known.as_ref().is_none_or(|(before, _)| *before != changes)) {
+        let tables = catalog::tracked_tables()?.into_iter().map(|(table, stream)| (stream, table));
+        BY_STREAM.set(Some((changes, tables.collect())));
+    }
+    Ok(BY_STREAM.with_borrow(|known| known.as_ref()?.1.get(stream).copied()))
 }
 
 /// Returns a table if it is tracked.
@@ -145,42 +189,70 @@ unsafe fn arguments(relation: pg_sys::Relation) -> Result<Option<Vec<String>>> {
     }
 }
 
+/// Returns the trigger's arguments for columns with these properties. Those that have none get one that was never `used`.
+pub fn arguments_for(stream: &str, columns: Vec<(String, Option<String>)>, mut used: BTreeSet<String>) -> Vec<String> {
+    let (mut arguments, mut dropped) = (vec![stream.to_owned()], used.clone());
+    used.insert(ADD.to_owned());
+    for (name, property) in columns {
+        let mut names = core::iter::once(name.clone()).chain((2..).map(|number| format!("{name}~{number}")));
+        let property = property.or_else(|| names.find(|name| used.insert(name.clone()))).unwrap_or_default();
+        dropped.remove(&property);
+        if property != name {
+            arguments.extend([name, property]);
+        }
+    }
+    arguments.extend(dropped.into_iter().flat_map(|property| [String::new(), property]));
+    arguments
+}
+
 unsafe fn read(relation: pg_sys::Relation) -> Result<Tracked> {
     unsafe {
         match arguments(relation)? {
-            Some(arguments) => describe(relation, arguments),
+            Some(arguments) => describe(relation, arguments, None),
             None => Err(not_tracked((*relation).rd_id)?.into()),
         }
     }
 }
 
-/// Returns a table as it is tracked with a trigger that has these arguments.
+/// Returns a table as it is tracked with a trigger that has these arguments, and with these choices or the declared ones.
 ///
 /// # Safety
 /// `relation` is open.
-pub unsafe fn describe(relation: pg_sys::Relation, arguments: Vec<String>) -> Result<Tracked> {
-    unsafe {
-        let table = (*relation).rd_id;
-        let properties = arguments[1..].chunks_exact(2).map(|pair| (pair[0].as_str(), pair[1].as_str()));
-        let properties = properties.collect::<BTreeMap<_, _>>();
-        let descriptor = (*relation).rd_att;
-        let names = column_names(relation);
-        let mut columns = Vec::new();
-        for place in 0..(*descriptor).natts as usize {
-            let attribute = &*attribute(descriptor, place);
-            let Some(name) = names.get(&place).cloned() else { continue };
-            let property = properties.get(name.as_str()).map_or(name.clone(), |property| (*property).to_owned());
-            let (mut output, mut is_varlena) = (Oid::INVALID, false);
-            pg_sys::getTypeOutputInfo(attribute.atttypid, &mut output, &mut is_varlena);
-            let form = Form::of(pg_sys::getBaseType(attribute.atttypid));
-            let (by_value, length) = (attribute.attbyval, attribute.attlen);
-            columns.push(Column { place, name, property, by_value, length, form, output });
+pub unsafe fn describe(
+    relation: pg_sys::Relation,
+    arguments: Vec<String>,
+    choices: Option<Choices>,
+) -> Result<Tracked> {
+    let stream = arguments[0].clone();
+    let declarations = Declarations::read(&stream)?;
+    let choices = choices.unwrap_or_else(|| declarations.choices());
+    // SAFETY: the caller's promise.
+    let (table, names, key, constraints) =
+        unsafe { ((*relation).rd_id, column_names(relation), key_places(relation)?, constraints::of(relation)) };
+    let renamed = arguments[1..].chunks_exact(2).map(|pair| (&pair[0], &pair[1])).collect::<BTreeMap<_, _>>();
+    let with_property =
+        |name: String| (name.clone(), renamed.get(&name).map_or(name.clone(), |other| (*other).clone()));
+    let properties = names.into_iter().map(|(place, name)| (place, with_property(name))).collect::<BTreeMap<_, _>>();
+    // A key never changes, so it ties nothing.
+    let named =
+        |constraint: &Constraint| constraint.places.iter().copied().filter(|place| !key.contains(place)).collect();
+    let groups = tied_groups(constraints.iter().map(named));
+    let mut columns = Vec::new();
+    for (place, (name, property)) in &properties {
+        // SAFETY: a column of the open table.
+        let mut column = Column::of(&unsafe { *attribute((*relation).rd_att, *place) }, name.clone(), property.clone());
+        column.group = *groups.iter().find(|group| group.contains(place)).and_then(|all| all.first()).unwrap_or(place);
+        column.is_sum = choices.sum.contains(property) && !key.contains(place);
+        column.is_crdt &= declarations.origin.is_some();
+        if key.contains(place) || !choices.exclude.contains(property) {
+            columns.push(column);
         }
-        columns.sort_by(|a, b| (a.property.len(), &a.property).cmp(&(b.property.len(), &b.property)));
-        let key = key_places(relation)?;
-        let key = key.iter().filter_map(|place| columns.iter().position(|column| column.place == *place)).collect();
-        Ok(Tracked { table, stream: arguments[0].clone(), columns, key, arguments })
     }
+    columns.sort_by(|a, b| (a.property.len(), &a.property).cmp(&(b.property.len(), &b.property)));
+    let key = key.iter().filter_map(|place| columns.iter().position(|column| column.place == *place)).collect();
+    let crdts = columns.iter().filter(|column| column.is_crdt).map(|column| column.property.clone()).collect();
+    let ever_summed = declarations.ever_summed();
+    Ok(Tracked { table, stream, columns, key, arguments, properties, constraints, declarations, crdts, ever_summed })
 }
 
 /// Returns the names of the columns that events have, by their positions. Generated columns follow from the others.

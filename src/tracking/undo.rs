@@ -4,17 +4,20 @@
 //! write. If a trigger makes something else of a row, that is a change like any other, and becomes an event.
 
 use crate::catalog::{self, Cell, RowAccess};
-use crate::error::{Error, Result, internal, state};
-use crate::pg::spi;
+use crate::error::{ErrorClass, Result, internal};
+use crate::pg::scan::Visibility;
+use crate::pg::{advisory, spi, subtransaction};
 use crate::state::stream::Stream;
 use crate::tracking::capture::{write_all, write_expecting};
 use crate::tracking::changes::Expected;
 use crate::tracking::content::Content;
 use crate::tracking::events::appending;
-use crate::tracking::table::{self, Tracked};
-use crate::view::tracked::{Told, own_text, told};
-use gundb_core::{Json, Limits};
-use std::collections::{BTreeSet, HashMap};
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::table;
+use crate::tracking::told::{Told, key_texts, own_text, told};
+use gundb_core::tracked::Patch;
+use pgrx::pg_sys;
+use std::collections::BTreeSet;
 
 /// Runs `f`, which appends reverts. If the stream is that of a tracked table, what the transaction has changed there
 /// becomes events first.
@@ -29,50 +32,55 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     let tracked = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     catalog::note_reverts(&stream.name)?;
     let access = catalog::row_access(table)?;
-    let mut rows = HashMap::new();
-    for (key, row) in told(&tracked, stream.table, &keys)? {
-        write(&tracked, &access, &key, row.as_ref())?;
-        rows.insert(key, row);
-    }
+    // Otherwise events could arrive unseen for a row that is about to come back.
+    advisory::lock_rows(table, pg_sys::ShareLock)?;
+    let rows = with_histories(&tracked, Visibility::Latest, |histories| {
+        keys.into_iter().map(|key| write(histories, &access, &key).map(|row| (key, row))).collect()
+    })?;
     write_expecting(Some(&Expected { table, rows }))
 }
 
-/// Writes a row as its events give it. Columns that have the value already are left alone.
-fn write(tracked: &Tracked, access: &RowAccess, key: &str, told: Option<&Told>) -> Result<()> {
-    let key = key_texts(tracked, key)?;
+/// Writes a row as its events give it, and returns that. Columns that have the value already are left alone.
+fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<Told>> {
+    let tracked = histories.tracked;
+    let texts = match subtransaction::attempt(|| key_texts(tracked, key).and_then(|texts| access.readable(texts)))? {
+        // An event that was written by hand may have a key that no row can have.
+        Err(failure) if failure.class() == ErrorClass::Refusal => return Ok(None),
+        texts => texts?,
+    };
     spi::connect_as_caller(|spi| {
-        let (row, told) = match (access.lock(spi, &key)?, told) {
-            (None, None) => return Ok(()),
-            (Some(_), None) => return access.delete(spi, &key),
-            (row, Some(told)) => (row, told),
-        };
-        let mut content = Content::of(tracked);
-        let mut cells = Vec::new();
-        for (number, (column, json)) in tracked.columns.iter().zip(told).enumerate() {
-            let Some(json) = json else { continue };
-            let value = row.as_ref().map(|row| row.get(&column.place).copied().flatten());
+        let (row, mut content) = (access.lock(spi, &texts)?, Content::of(tracked));
+        let mut present = |number: usize| {
+            let value = row.as_ref().map(|row| row.get(&tracked.columns[number].place).copied().flatten());
             // SAFETY: a value of the column.
-            if value.is_none_or(|value| unsafe { content.json(number, value) }.is_ok_and(|present| present != *json)) {
-                cells.push(Cell { place: column.place, text: own_text(json) });
+            value.map(|value| unsafe { content.json(number, value) }).transpose()
+        };
+        for (number, text) in tracked.key.iter().zip(&texts) {
+            // Or it may spell the key of another row differently.
+            if present(*number)?.is_some_and(|json| own_text(&json).as_ref() != Some(text)) {
+                return Ok(None);
+            }
+        }
+        let history = histories.of(key)?;
+        let Some((told, patches)) = history.row().map(|row| told(tracked, &row)).zip(history.patches(|_| true)) else {
+            return row.map_or(Ok(()), |_| access.delete(spi, &texts)).map(|()| None);
+        };
+        let (mut cells, mut defaults) = (Vec::new(), Vec::new());
+        for (number, (column, json)) in tracked.columns.iter().zip(&told).enumerate() {
+            let is_reset = patches.get(column.property.as_str()) == Some(&Patch::Reset);
+            if let Some(at) = tracked.key.iter().position(|other| *other == number) {
+                cells.extend(row.is_none().then(|| Cell { place: column.place, text: Some(texts[at].clone()) }));
+            } else if json.is_some() && present(number)? != *json {
+                cells.push(Cell { place: column.place, text: json.as_deref().and_then(own_text) });
+            } else if is_reset && (column.has_default || !column.is_not_null) {
+                defaults.push(column.place);
             }
         }
         match row {
-            None => access.insert(spi, &cells),
-            Some(_) if cells.is_empty() => Ok(()),
-            Some(_) => access.update(spi, &key, &cells),
+            None => access.insert(spi, &cells)?,
+            Some(_) if cells.is_empty() && defaults.is_empty() => {}
+            Some(_) => access.update(spi, &texts, &cells, &defaults)?,
         }
+        Ok(Some(told))
     })
-}
-
-/// Returns the texts of a key's columns.
-fn key_texts(tracked: &Tracked, key: &str) -> Result<Vec<String>> {
-    if tracked.key.len() == 1 {
-        return Ok(vec![key.to_owned()]);
-    }
-    let malformed = || Error::new(state::WRONG_STATE, format!("\"{key}\" is not a key of the tracked table"));
-    let Ok(Json::Array(parts)) = Json::parse(key, Limits::default()) else { return Err(malformed().into()) };
-    if parts.len() != tracked.key.len() {
-        return Err(malformed().into());
-    }
-    Ok(parts.iter().map(|part| own_text(&part.to_string()).unwrap_or_default()).collect())
 }

@@ -8,6 +8,7 @@
 //! Unsafe: the heap.
 
 use crate::state::changes::Place;
+use crate::state::transaction;
 use crate::tracking::content::Row;
 use pgrx::itemptr::{item_pointer_get_both, item_pointer_set_all};
 use pgrx::pg_sys::{self, CommandId, Datum, HeapTupleHeader};
@@ -98,15 +99,26 @@ impl Versions {
         self.shows(now, version)
     }
 
-    /// Returns the last offset that is in use on a page.
-    pub fn last_offset(&self, block: u32) -> u16 {
-        // SAFETY: the block exists; its buffer is released here.
+    /// Returns the versions on a page that may have been written or removed since a snapshot.
+    pub fn changed_since(&self, snapshot: pg_sys::Snapshot, block: u32) -> Vec<Place> {
+        // SAFETY: the block exists; its buffer is locked while it is read, and released here.
         unsafe {
+            let oldest = (*snapshot).xmin.into_inner();
+            let is_recent = |id: pg_sys::TransactionId| id.into_inner().wrapping_sub(oldest) as i32 >= 0;
             let buffer = pg_sys::ReadBuffer(self.relation, block);
             pg_sys::LockBuffer(buffer, SHARE);
-            let offset = pg_sys::PageGetMaxOffsetNumber(pg_sys::BufferGetPage(buffer));
+            let page = pg_sys::BufferGetPage(buffer);
+            let count = pg_sys::PageGetMaxOffsetNumber(page);
+            let items = (*page.cast::<pg_sys::PageHeaderData>()).pd_linp.as_slice(count.into());
+            let is_changed = |item: &pg_sys::ItemIdData| {
+                let header = &*page.add(item.lp_off() as usize).cast::<pg_sys::HeapTupleHeaderData>();
+                let is_multi = u32::from(header.t_infomask) & pg_sys::HEAP_XMAX_IS_MULTI != 0;
+                is_multi || is_recent(header.t_choice.t_heap.t_xmin) || is_recent(header.t_choice.t_heap.t_xmax)
+            };
+            let changed = (1..).zip(items).filter(|(_, item)| item.lp_flags() == pg_sys::LP_NORMAL && is_changed(item));
+            let places = changed.map(|(offset, _)| Place { block, offset }).collect();
             pg_sys::UnlockReleaseBuffer(buffer);
-            offset
+            places
         }
     }
 
@@ -210,4 +222,11 @@ unsafe fn new_file(relation: pg_sys::Relation) -> pg_sys::SubTransactionId {
     unsafe {
         (*relation).rd_firstRelfilelocatorSubid
     }
+}
+
+/// Records that whatever the transaction has written up to now is in events.
+pub fn are_written() {
+    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
+    let command = unsafe { pg_sys::GetCurrentCommandId(true) };
+    transaction::with(|t| t.changes.are_written_before(command + 1));
 }

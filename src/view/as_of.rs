@@ -6,12 +6,13 @@
 
 use crate::catalog;
 use crate::error::{Error, ErrorClass, Result, state};
-use crate::log::{causality, clock_at};
+use crate::log::clock_at;
 use crate::pg::call::Call;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::spi::Mode;
 use crate::pg::subtransaction::attempt;
 use crate::state::stream::Stream;
+use crate::tracking::past;
 use crate::view::batch::{BETWEEN, key_text, read};
 use crate::view::build::{self, Events};
 use crate::view::duplicate_ids;
@@ -22,7 +23,6 @@ use crate::view::reading::may_read;
 use crate::view::reducer;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
-use crate::view::tracked;
 use crate::{admin, sql_function};
 use gundb_core::fold::{Appended, EventPosition, FoldEvent, FoldValue};
 use gundb_core::view::{Batch, Group, KeyPart, as_one, decode_key, encode_key, fold_events};
@@ -35,7 +35,7 @@ use uuid::Uuid;
 sql_function! {
     /// `view_at(view, at, clock, key)`
     fn gundb_view_at(call) {
-        let view = view_of_row(call)?;
+        let relation = relation_of_row(call)?;
         let clock = match (call.int8(1), call.clock(2)?) {
             (Some(_), Some(_)) => {
                 return Err(Error::new(state::INVALID_PARAMETER, "view_at accepts a time or a clock, not both")
@@ -45,18 +45,20 @@ sql_function! {
             (Some(at), None) => Some(clock_at::clock_at(at)?),
             (None, clock) => clock,
         };
+        if let Some(tracked) = past::tracked_or_view(relation)? {
+            return past::rows_at(call, &tracked, clock, call.text(3));
+        }
+        let view = ViewTable::of_table(relation)?;
         may_read(view.relation)?;
         reducer::refuse_uncallable(&view)?;
         let wanted = call.text(3).map(|text| Wanted::of_text(&view, text)).transpose()?;
         let table = admin::table_of(&view.record.stream)?;
         let rows = call.rows();
-        let mut rows_of_texts = rows.of_texts(tracked::shown_names(&view).into_iter())?;
-        if view.is_tracked {
-            rows_of_texts = rows_of_texts.generating(view.relation)?;
-        }
-        let mut emit = |key: &[Datum], values: &[FoldValue]| match tracked::shown_texts(&view, key, values) {
-            Some(texts) => rows_of_texts.push(&texts),
-            None => Ok(()),
+        let names = view.view.key.0.iter().map(|part| part.name.as_str());
+        let mut texts = rows.of_texts(names.chain(view.view.columns.0.iter().map(|column| column.name.as_str())))?;
+        let mut emit = |key: &[Datum], values: &[FoldValue]| {
+            let key = key.iter().map(|datum| Some(datum.to_string()));
+            texts.push(&key.chain(values.iter().map(FoldValue::sql_text)).collect::<Vec<_>>())
         };
         with_stream(table, |relation, stream| {
             let past = AsOf::new(&view, stream, clock)?;
@@ -83,8 +85,8 @@ sql_function! {
     }
 }
 
-/// The view whose row type the first argument has.
-fn view_of_row(call: Call) -> Result<ViewTable> {
+/// The table whose row type the first argument has.
+fn relation_of_row(call: Call) -> Result<Oid> {
     let given = call.arg_type(0);
     // SAFETY: reads the catalog; the name is a palloc'ed copy.
     unsafe {
@@ -98,7 +100,7 @@ fn view_of_row(call: Call) -> Result<ViewTable> {
                 )
                 .into());
         }
-        tracked::readable(relation)
+        Ok(relation)
     }
 }
 
@@ -213,15 +215,8 @@ pub struct AsOf<'a> {
 impl<'a> AsOf<'a> {
     /// Selects the events that a clock covers or, without one, all that the snapshot shows.
     pub fn new(view: &'a ViewTable, stream: &'a Stream, clock: Option<Clock>) -> Result<AsOf<'a>> {
-        let held = build::clock_of(stream, Visibility::Snapshot)?;
-        if let Some(clock) = &clock {
-            let missing = clock.restrict_to_streams(|id| id == stream.id).difference(&held);
-            if let Some(dot) = missing.iter().next() {
-                return Err(causality::not_held(&dot)?.into());
-            }
-        }
+        let clock = build::clock_up_to(stream, clock)?;
         let left_out = catalog::left_out_dots(view.number, Mode::Read)?.into_iter().collect();
-        let clock = clock.map_or(held, |clock| clock.restrict_to_streams(|id| id == stream.id));
         Ok(AsOf { view, stream, clock, left_out })
     }
 

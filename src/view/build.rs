@@ -356,3 +356,14 @@ unsafe fn fold_running(
     contexts.check().map_err(|_| internal("a fold without contexts asked for one"))?;
     Ok(Some((built, besides)))
 }
+
+/// Returns the part of a clock that concerns a stream or, without one, the clock of all events that the snapshot shows.
+/// Fails if the clock covers other events.
+pub fn clock_up_to(stream: &Stream, clock: Option<Clock>) -> Result<Clock> {
+    let held = clock_of(stream, Visibility::Snapshot)?;
+    let Some(clock) = clock.map(|clock| clock.restrict_to_streams(|id| id == stream.id)) else { return Ok(held) };
+    if let Some(dot) = clock.difference(&held).iter().next() {
+        return Err(crate::log::causality::not_held(&dot)?.into());
+    }
+    Ok(clock)
+}

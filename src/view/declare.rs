@@ -12,7 +12,7 @@ use crate::view::merge::Origin;
 use crate::view::online_build::{OnlineBuild, views_changed, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, cost, left_out, lock, reducer};
-use crate::{apply, sql_function};
+use crate::{apply, sql_function, tracking};
 use gundb_core::Printer;
 use gundb_core::fold::REDUCED_BYTES_MAX;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -182,6 +182,10 @@ sql_function! {
 sql_function! {
     /// `check_view(view)`
     fn gundb_check_view(call) {
+        if let Some(tracked) = own_tracked_table(call)? {
+            tracking::capture::write_all()?;
+            return tracking::inspect::check(call, &tracked);
+        }
         let view = own_view(call)?;
         reducer::refuse_uncallable(&view)?;
         let table = admin::table_of(&view.record.stream)?;
@@ -201,6 +205,9 @@ sql_function! {
 sql_function! {
     /// `retry_pending(view)`
     fn gundb_retry_pending(call) {
+        if let Some(tracked) = own_tracked_table(call)? {
+            return Ok(ret::int8(retry_rows(tracked.table)?));
+        }
         let views = match call.arg(0) {
             Some(_) => vec![own_view(call)?],
             None => {
@@ -230,8 +237,24 @@ sql_function! {
         if call.arg(0).is_none() && catalog::may_own(catalog::extension()?.event)? {
             folded += apply::retry()?;
         }
+        for table in if call.arg(0).is_none() { catalog::late_tables()? } else { Vec::new() } {
+            if catalog::may_own(table)? {
+                folded += retry_rows(table)?;
+            }
+        }
         Ok(ret::int8(folded))
     }
+}
+
+fn retry_rows(table: Oid) -> Result<i64> {
+    tracking::capture::write_all()?;
+    Ok(tracking::merge::retry(table)? as i64)
+}
+
+/// Returns the tracked table that a call names in place of a view. The caller must own it.
+fn own_tracked_table(call: Call) -> Result<Option<std::rc::Rc<tracking::table::Tracked>>> {
+    let Some(table) = call.arg(0).map(|table| Oid::from(table.value() as u32)) else { return Ok(None) };
+    tracking::table::find(table)?.map(|tracked| tracking::refusal::refuse_stranger(table).map(|()| tracked)).transpose()
 }
 
 /// Raises an error if a table belongs to a view and no longer has the columns and key that maintenance needs.

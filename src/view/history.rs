@@ -8,6 +8,7 @@ use crate::error::{Failure, Result};
 use crate::pg::call::ret;
 use crate::pg::spi::as_table_owner;
 use crate::state::stream::Stream;
+use crate::tracking::past;
 use crate::view::as_of::{AsOf, Labels, Wanted};
 use crate::view::contexts::contexts;
 use crate::view::online_build::with_stream;
@@ -16,7 +17,6 @@ use crate::view::reducer::{self, Reducer};
 use crate::view::reduction;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
-use crate::view::tracked;
 use crate::{admin, sql_function};
 use gundb_core::fold::{FoldEvent, FoldValue, Placed, REVERTED, Reduction, is_reverted};
 use gundb_core::view::{Group, PastEvent, Revert};
@@ -27,9 +27,12 @@ use std::collections::HashSet;
 sql_function! {
     /// `view_history(view, key)`
     fn gundb_view_history(call) {
-        let relation = call.required(call.arg(0), "view")?;
-        let view = tracked::readable(Oid::from(relation.value() as u32))?;
+        let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
         let key = call.required(call.text(1), "key")?;
+        if let Some(tracked) = past::tracked_or_view(relation)? {
+            return past::history(call, &tracked, key);
+        }
+        let view = ViewTable::of_table(relation)?;
         let table = admin::table_of(&view.record.stream)?;
         may_read(view.relation)?;
         may_read(table)?;
@@ -90,7 +93,6 @@ fn states_of_row(
     for (event, values) in view.folder(&contexts).history(events) {
         contexts.check()?;
         pgrx::check_for_interrupts!();
-        let values = values.filter(|values| tracked::exists(view, values));
         if values != shown {
             found(&event, values.as_deref())?;
             shown = values;
@@ -146,9 +148,6 @@ unsafe fn states_of_reducer(
 
 /// A row as a JSON object: the key's columns, then the view's.
 fn row_json(view: &ViewTable, key: &[Datum], values: &[FoldValue]) -> String {
-    if view.is_tracked {
-        return tracked::row_json(view, values);
-    }
     let keys = view.view.key.0.iter().map(|part| &part.name).zip(key.iter().map(Datum::json_text));
     let columns = view.view.columns.0.iter().map(|column| &column.name);
     let members = keys.chain(columns.zip(values.iter().map(FoldValue::json_text)));

@@ -36,7 +36,6 @@
 //! | `as_of` | a view as of an earlier time |
 //! | `history` | the history of a row |
 //! | `conflict` | conflicts between authors who had not seen each other's changes |
-//! | `tracked` | a tracked table, read like a view |
 //! | `reading` | the right to read a view; a hash of its rows |
 //! | `guard` | the trigger that protects a view's table from writes |
 
@@ -44,11 +43,11 @@ mod alter;
 mod applied;
 mod as_of;
 pub mod batch;
-mod build;
+pub mod build;
 mod compare;
 mod conflict;
 mod constraint_errors;
-mod contexts;
+pub mod contexts;
 pub mod cost;
 mod declare;
 mod deferred;
@@ -63,7 +62,7 @@ mod left_out;
 pub mod lock;
 mod maintain;
 mod merge;
-mod online_build;
+pub mod online_build;
 mod primary_key_table;
 mod progress;
 pub mod reading;
@@ -74,7 +73,6 @@ mod reduction;
 pub mod reverts;
 mod states;
 pub mod table;
-pub mod tracked;
 mod write;
 
 pub use applied::{apply_all_deferred, bring_in};

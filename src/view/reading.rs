@@ -3,7 +3,7 @@
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::view::table::ViewTable;
-use crate::{catalog, sql_function};
+use crate::{catalog, sql_function, tracking};
 use gundb_core::RowsDigest;
 use pgrx::pg_sys::Oid;
 
@@ -28,8 +28,12 @@ pub fn may_read(table: Oid) -> Result<()> {
 sql_function! {
     /// `view_digest(view)`
     fn gundb_view_digest(call) {
-        let relation = call.required(call.arg(0), "view")?;
-        let view = ViewTable::of_table(Oid::from(relation.value() as u32))?;
+        let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
+        if let Some(tracked) = tracking::table::find(relation)? {
+            may_read(relation)?;
+            return Ok(ret::uuid(&tracking::inspect::digest(&tracked)?));
+        }
+        let view = ViewTable::of_table(relation)?;
         may_read(view.relation)?;
         let mut digest = RowsDigest::new();
         catalog::each_row_by_key(&view.view, view.relation, |row| digest.add(row))?;

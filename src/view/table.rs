@@ -25,8 +25,6 @@ pub struct ViewTable {
     pub view: View,
     pub shape: Shape,
     pub record: ViewRecord,
-    /// True if this stands for a tracked table ([`crate::view::tracked`]).
-    pub is_tracked: bool,
     statements: OnceCell<RowStatements>,
     found: RefCell<Option<Rc<Found>>>,
 }
@@ -64,7 +62,6 @@ impl ViewTable {
             view,
             shape,
             record,
-            is_tracked: false,
             statements: OnceCell::new(),
             found: RefCell::default(),
         })
@@ -96,8 +93,8 @@ impl ViewTable {
         let view = View { columns: Columns(columns), ..self.view.clone() };
         let (shape, record) = (view.shape(), self.record.clone());
         let (statements, found) = (OnceCell::new(), RefCell::default());
-        let ViewTable { relation, number, strict, is_tracked, .. } = *self;
-        (ViewTable { relation, number, strict, view, shape, record, is_tracked, statements, found }, places)
+        let ViewTable { relation, number, strict, .. } = *self;
+        (ViewTable { relation, number, strict, view, shape, record, statements, found }, places)
     }
 
     /// Returns the statements that read and write the view's rows. If the table is renamed, the view is loaded anew.

@@ -67,6 +67,7 @@ impl Deferred {
         })?;
         mine.deferred(DeferredWork::ViewUpdates).check(|| Ok(here()? && transaction(view::apply_all_deferred)?))?;
         mine.deferred(DeferredWork::StagedTransactions).check(|| Ok(here()? && self.retry_staged()?))?;
+        mine.deferred(DeferredWork::TableRows).check(super::tables::retry_late_rows)?;
         transaction(replication::open_kept)?;
         Ok(is_table_made)
     }
@@ -91,7 +92,5 @@ impl Deferred {
 
 /// Returns whether deferred work may exist.
 fn may_be(mine: &Database) -> bool {
-    [DeferredWork::ViewUpdates, DeferredWork::StagedTransactions, DeferredWork::MissingTables]
-        .into_iter()
-        .any(|kind| mine.deferred(kind).may_exist())
+    DeferredWork::ALL.into_iter().any(|kind| mine.deferred(kind).may_exist())
 }

@@ -11,6 +11,7 @@
 //! | `event_loop` | event loop: waits for the latch, the network, a timeout or a shutdown request |
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
+//! | `tables` | late rows and blocks of keys of tracked tables |
 //! | `transaction` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
@@ -33,6 +34,7 @@ pub mod launcher;
 mod notices;
 mod peers;
 mod store;
+mod tables;
 mod transaction;
 mod violations;
 
@@ -143,7 +145,7 @@ fn is_wanted(database: Oid) -> Result<bool> {
 /// Works until told to stop. Returns true if the extension was dropped.
 fn work(mine: &Database) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
-    let mut packing = epochs::Packing::new();
+    let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
     loop {
@@ -164,9 +166,11 @@ fn work(mine: &Database) -> Result<bool> {
             } else if !streams.is_empty() {
                 peers.news_here(Some(&streams))?;
             }
+            key_blocks.news(now, &streams);
             deferred.news(now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
         deferred.attend(mine)?;
+        let keys_in = key_blocks.attend(mine.peers_generation())?;
         let pack_in = packing.attend()?;
         let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
@@ -174,7 +178,7 @@ fn work(mine: &Database) -> Result<bool> {
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
         let figures = event_loop::report_figures()?;
         let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in()];
-        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, Some(pack_in)]);
+        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(pack_in)]);
         if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
             return Ok(false);
         }

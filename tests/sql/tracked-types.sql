@@ -83,6 +83,22 @@ SELECT string_agg(DISTINCT s.type, ', ') FILTER (WHERE kind = 'number') AS numbe
        string_agg(DISTINCT s.type, ', ') FILTER (WHERE kind IN ('object', 'array')) AS documents
   FROM sample s, tracked.every e, jsonb_typeof(data->('c' || n)) AS kind WHERE e.type = 'Inserted';
 
+-- The same values arrive from another site, whatever the settings of the session that brings them.
+\set ECHO none
+\i include/apply.sql
+SET DateStyle = 'SQL, DMY';
+SET IntervalStyle = 'sql_standard';
+SET array_nulls = off;
+SELECT outcome FROM test_apply(delivery((
+    SELECT jsonb_agg(jsonb_build_object('site', 2, 'ms', 1, 'stream', 'every', 'type', type, 'key', '2', 'data', data || '{"id": 2}'))
+      FROM tracked.every WHERE type = 'Inserted')));
+RESET array_nulls;
+UPDATE before SET id = 2;
+SELECT count(*) FROM every e, before b WHERE e *= b;
+-- The indexes of the stream, which gundb fills itself, have every event.
+CREATE EXTENSION amcheck;
+SELECT count(bt_index_check(indexrelid, true)) FROM pg_index WHERE indrelid = 'tracked.every'::regclass;
+
 -- Large values, stored out of line: what did not change is neither read nor sent.
 CREATE TABLE book (id integer PRIMARY KEY, title text, content text, picture bytea);
 ALTER TABLE book ALTER content SET STORAGE EXTERNAL;

@@ -1,0 +1,123 @@
+//! Late rows: rows of tracked tables that do not show all of their events yet (`gundb.table_late`).
+
+use crate::catalog::argument::{dots, hlcs, int8s, texts};
+use crate::catalog::own_table;
+use crate::error::Result;
+use crate::pg::attempt::AttemptError;
+use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner};
+use gundb_core::retry::RETRY_PAUSE_MAX;
+use gundb_core::{Clock, Dot, Hlc};
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::collections::BTreeMap;
+
+/// The first event that a row lacks.
+#[derive(Clone, Copy)]
+pub struct Lateness {
+    pub hlc: Hlc,
+    pub dot: Dot,
+    /// Time since which the row is late; None for now.
+    pub since: Option<pg_sys::TimestampTz>,
+    pub tries: u64,
+}
+
+/// Returns false for an extension before 0.3.2, whose tracked tables take no rows from other sites.
+pub fn shares_tables() -> Result<bool> {
+    Ok(own_table("table_late")?.is_some())
+}
+
+/// Records late rows. A key may have several entries, so that nobody waits for another's.
+pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
+    let args = [
+        arg::oid(table),
+        texts(rows.iter().map(|(key, ..)| Some(key.as_str()))),
+        hlcs(rows.iter().map(|(_, late, _)| Some(late.hlc)))?,
+        dots(rows.iter().map(|(_, late, _)| &late.dot))?,
+        arg::array(pg_sys::TIMESTAMPTZOID, rows.iter().map(|(_, late, _)| late.since.map(Datum::from))),
+        int8s(rows.iter().map(|(_, late, _)| late.tries)),
+        texts(rows.iter().map(|(.., why)| Some(why.reason.as_str()))),
+        texts(rows.iter().map(|(.., why)| Some(why.sqlstate.as_str()))),
+    ];
+    let statement = "
+        INSERT INTO gundb.table_late (relation, key, hlc, dot, since, tries, reason, sqlstate)
+        SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate
+          FROM unnest($2, $3, $4, $5, $6, $7, $8) AS l (key, hlc, dot, since, tries, reason, sqlstate)";
+    run(statement, &args, |_| Some(())).map(drop)
+}
+
+/// Removes the entries of these keys, and returns the earliest of each.
+pub fn take_late_rows<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
+    let statement = "
+        WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) RETURNING *)
+        SELECT DISTINCT ON (key) key, hlc, dot, since, tries FROM l ORDER BY key, hlc";
+    let entry = |row: Row| {
+        let late = Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64 };
+        Some((row.text(1)?, late))
+    };
+    Ok(run(statement, &[arg::oid(table), texts(keys.map(Some))], entry)?.into_iter().collect())
+}
+
+/// Returns those of these keys that are late, each with the stamp of the first event that its row lacks.
+pub fn late_stamps<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Hlc>> {
+    let statement = "SELECT DISTINCT ON (key) key, hlc FROM gundb.table_late
+                      WHERE relation = $1 AND key = ANY ($2) ORDER BY key, hlc";
+    let stamps = run(statement, &[arg::oid(table), texts(keys.map(Some))], |row| row.text(1).zip(row.hlc(2)))?;
+    Ok(stamps.into_iter().collect())
+}
+
+/// Returns the keys of a table that are late by the active snapshot.
+pub fn late_row_keys(table: Oid) -> Result<Vec<String>> {
+    let statement = "SELECT DISTINCT key FROM gundb.table_late WHERE relation = $1";
+    run_in(Mode::Read, statement, &[arg::oid(table)], |row| row.text(1))
+}
+
+/// Returns some keys whose next attempt is due. Rows that wait for unique values come along, since they may wait for
+/// each other. While a table `is_apart`, the rows that wait for that to end are not due.
+pub fn due_row_keys(table: Oid, is_apart: bool) -> Result<Vec<String>> {
+    let statement = "
+        WITH due AS (
+            SELECT key FROM gundb.table_late
+             WHERE relation = $1
+               AND CASE sqlstate WHEN 'GD017' THEN NOT $2
+                                 WHEN '55P03' THEN tried <= clock_timestamp() - least(tries, 20) * interval '0.1 s'
+                                 ELSE tried <= clock_timestamp() - least(tries, $3) * interval '1 s' END
+             ORDER BY tried LIMIT 20000)
+        SELECT key FROM due
+         UNION
+        SELECT key FROM gundb.table_late WHERE relation = $1 AND sqlstate = '23505' AND EXISTS (SELECT FROM due)";
+    let args = [arg::oid(table), arg::bool(is_apart), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)];
+    run(statement, &args, |row| row.text(1))
+}
+
+/// Makes all late rows of a table due. Nobody else may be writing to the table.
+pub fn hasten_late_rows(table: Oid) -> Result<()> {
+    let statement = "UPDATE gundb.table_late SET tries = 0 WHERE relation = $1 AND tries > 0";
+    run(statement, &[arg::oid(table)], |_| Some(())).map(drop)
+}
+
+/// Removes the entries of one table, or of all.
+pub fn forget_late_rows(table: Option<Oid>) -> Result<()> {
+    let statement = "DELETE FROM gundb.table_late WHERE relation = coalesce($1, relation::oid)";
+    run(statement, &[arg::oid_or_null(table)], |_| Some(())).map(drop)
+}
+
+/// Returns the tables with late rows.
+pub fn late_tables() -> Result<Vec<Oid>> {
+    run("SELECT DISTINCT relation::oid FROM gundb.table_late", &[], |row| row.oid(1))
+}
+
+/// Returns whether a row lacks an event that the clock covers.
+pub fn rows_lack_any_of(clock: &Clock) -> Result<bool> {
+    let covered = run("SELECT dot FROM gundb.table_late", &[], |row| clock.covers(&row.dot(1)?).then_some(()))?;
+    Ok(!covered.is_empty())
+}
+
+fn run<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    run_in(Mode::Latest, statement, args, of_row)
+}
+
+fn run_in<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    if !shares_tables()? {
+        return Ok(Vec::new());
+    }
+    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))
+}

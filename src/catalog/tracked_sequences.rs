@@ -1,0 +1,121 @@
+//! The sequences from which a tracked table takes integers. The statements run as the table's owner.
+
+use crate::catalog::table_label;
+use crate::catalog::tables::quote_identifier;
+use crate::error::Result;
+use crate::pg::spi::{self, Mode, Row, arg};
+use gundb_core::tracked::key_blocks::Block;
+use pgrx::pg_sys::Oid;
+
+/// A sequence, and a column that takes its values.
+pub struct Sequence {
+    oid: Oid,
+    table: Oid,
+    /// Qualified and quoted name.
+    pub label: String,
+    pub column: String,
+    /// True if the sequence belongs to this column, and no other uses it.
+    pub is_owned: bool,
+    /// True if an index finds the column's greatest value.
+    pub is_indexed: bool,
+    /// MINVALUE and MAXVALUE.
+    pub bounds: Block,
+    /// Greatest value that both the column's type and the sequence's can hold.
+    pub type_max: i64,
+    increment: i64,
+}
+
+/// Bounds of a sequence that has no keys.
+const STOPPED: Block = Block { first: -1, last: 0 };
+
+/// Returns the sequences of a table.
+pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
+    let statement = "
+        SELECT s.seqrelid, s.seqrelid::regclass::text, a.attname::text,
+               EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = s.seqrelid
+                                                 AND d.refobjid = a.attrelid AND d.refobjsubid = a.attnum)
+                   AND (SELECT count(*) <= 1 FROM pg_depend d WHERE d.refclassid = 'pg_class'::regclass
+                           AND d.refobjid = s.seqrelid AND d.classid = 'pg_attrdef'::regclass),
+               EXISTS (SELECT FROM pg_index i WHERE i.indrelid = a.attrelid AND i.indkey[0] = a.attnum),
+               s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement
+          FROM gundb.table_sequences($1) t
+          JOIN pg_sequence s ON s.seqrelid = t.sequence JOIN pg_type y ON y.oid = s.seqtypid
+          JOIN pg_attribute a ON a.attrelid = $1 AND a.attname = t.\"column\"";
+    let sequence = |row: Row| {
+        Some(Sequence {
+            oid: row.oid(1)?,
+            table,
+            label: row.text(2)?,
+            column: row.text(3)?,
+            is_owned: row.bool(4)?,
+            is_indexed: row.bool(5)?,
+            bounds: Block { first: row.int8(6)?, last: row.int8(7)? },
+            type_max: i64::MAX >> (64 - 8 * row.int4(8)?),
+            increment: row.int8(9)?,
+        })
+    };
+    spi::connect(|spi| {
+        Ok(spi.run(statement, &[arg::oid(table)], Mode::Latest, 0)?.iter().filter_map(sequence).collect())
+    })
+}
+
+impl Sequence {
+    /// Returns the last value, or the first if none was taken.
+    pub fn position(&self) -> Result<i64> {
+        let statement = format!("SELECT last_value FROM {}", self.label);
+        spi::connect(|spi| {
+            Ok(spi.run(&statement, &[], Mode::Latest, 1)?.first().and_then(|row| row.int8(1)).unwrap_or(0))
+        })
+    }
+
+    /// Returns whether `nextval` would fail.
+    pub fn is_used_up(&self) -> Result<bool> {
+        Ok(self.position()? > self.bounds.last - self.increment)
+    }
+
+    /// Makes the sequence count in a block, after the keys that rows have there. Without a block, `nextval` fails.
+    pub fn confine(&self, block: Option<Block>) -> Result<()> {
+        let bounds = block.map(|block| Block { last: block.last.min(self.type_max), ..block });
+        let bounds @ Block { first, last } = bounds.filter(|block| block.first < block.last).unwrap_or(STOPPED);
+        if bounds != self.bounds {
+            // Programs that take several keys at once use those up to the value.
+            let start = (first + self.increment - 1).min(last);
+            let moves = !bounds.contains(self.position()?);
+            self.alter(&format!(
+                "MINVALUE {first} MAXVALUE {last} START {start} {}",
+                if moves { "RESTART" } else { "" }
+            ))?;
+            if moves && bounds != STOPPED {
+                self.pass_rows(bounds)?;
+            }
+        }
+        if bounds == STOPPED { self.advance_to(0) } else { Ok(()) }
+    }
+
+    /// Lets the sequence count without bounds again, after all keys of the table.
+    pub fn release(&self) -> Result<()> {
+        let restart = if self.bounds == STOPPED { "RESTART" } else { "" };
+        self.alter(&format!("NO MINVALUE NO MAXVALUE START 1 {restart}"))?;
+        self.pass_rows(Block { first: 1, last: self.type_max })
+    }
+
+    /// Moves the sequence past the keys that rows have in a block.
+    pub fn pass_rows(&self, Block { first, last }: Block) -> Result<()> {
+        let (column, table) = (quote_identifier(&self.column), table_label(self.table)?);
+        let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
+        let args = [arg::int8(first), arg::int8(last)];
+        let key =
+            spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.int8(1))))?;
+        key.map_or(Ok(()), |key| self.advance_to(key))
+    }
+
+    /// Makes a key the last one taken, unless the sequence has passed it.
+    pub fn advance_to(&self, key: i64) -> Result<()> {
+        let statement = format!("SELECT setval($1, $2) FROM {} WHERE (last_value, is_called) < ($2, true)", self.label);
+        spi::connect(|spi| spi.run(&statement, &[arg::oid(self.oid), arg::int8(key)], Mode::Latest, 1).map(drop))
+    }
+
+    fn alter(&self, options: &str) -> Result<()> {
+        spi::connect(|spi| spi.run_once(&format!("ALTER SEQUENCE {} {options}", self.label), Mode::Write).map(drop))
+    }
+}

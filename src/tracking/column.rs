@@ -1,0 +1,108 @@
+//! A column of a tracked table, and what gundb must know of its type.
+//!
+//! Unsafe: catalog caches.
+
+use pgrx::pg_sys::{self, Oid};
+use std::ffi::CStr;
+
+pub struct Column {
+    /// Position in the table, counted from 0.
+    pub place: usize,
+    pub name: String,
+    /// Name in events.
+    pub property: String,
+    /// Position of the first column with which constraints tie this one, or its own.
+    pub group: usize,
+    /// True if events have the amounts that were added, not the values.
+    pub is_sum: bool,
+    pub is_not_null: bool,
+    pub has_default: bool,
+    /// The type and its modifier.
+    pub kind: Oid,
+    pub modifier: i32,
+    pub by_value: bool,
+    pub length: i16,
+    pub form: Form,
+    /// Output function of the type.
+    pub output: Oid,
+    /// Decimal places of an integer, or of a numeric that has a fixed number of them.
+    pub scale: Option<usize>,
+    /// Maximum characters of a text; None for other types.
+    pub characters_max: Option<usize>,
+    pub is_time: bool,
+    pub is_crdt: bool,
+}
+
+impl Column {
+    /// Describes a column by itself.
+    pub fn of(attribute: &pg_sys::FormData_pg_attribute, name: String, property: String) -> Column {
+        let (kind, place) = (attribute.atttypid, attribute.attnum as usize - 1);
+        let (mut output, mut modifier, mut category) = (Oid::INVALID, attribute.atttypmod, 0);
+        // SAFETY: catalog cache lookups; the name is a NUL-terminated copy.
+        let (base, type_name) = unsafe {
+            pg_sys::getTypeOutputInfo(kind, &mut output, &mut false);
+            pg_sys::get_type_category_preferred(kind, &mut category, &mut false);
+            let base = pg_sys::getBaseTypeAndTypmod(kind, &mut modifier);
+            (base, CStr::from_ptr(pg_sys::format_type_be_qualified(base)).to_string_lossy())
+        };
+        // Modifiers count four bytes of header. That of numeric has the scale in its low eleven bits, with a sign.
+        let limit = usize::try_from(modifier - 4).ok();
+        let scale = match base {
+            pg_sys::INT2OID | pg_sys::INT4OID | pg_sys::INT8OID => Some(0),
+            pg_sys::NUMERICOID => limit.map(|bits| if bits & 0x400 == 0 { bits & 0x3ff } else { 0 }),
+            _ => None,
+        };
+        let is_crdt = |name: &str| name.trim_matches('"').parse::<gundb_core::crdt::Kind>().is_ok();
+        Column {
+            place,
+            name,
+            property,
+            group: place,
+            is_sum: false,
+            is_not_null: attribute.attnotnull,
+            has_default: attribute.atthasdef || attribute.attidentity != 0,
+            kind,
+            modifier: attribute.atttypmod,
+            by_value: attribute.attbyval,
+            length: attribute.attlen,
+            form: Form::of(base),
+            output,
+            scale,
+            characters_max: (category as u8 == pg_sys::TYPCATEGORY_STRING).then(|| limit.unwrap_or(usize::MAX)),
+            is_time: [pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&base),
+            is_crdt: type_name.strip_prefix("gundb.").is_some_and(is_crdt),
+        }
+    }
+}
+
+/// The way in which a type's values become text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    Text,
+    Boolean,
+    Smallint,
+    Integer,
+    Bigint,
+    /// A number that the output function prints.
+    Number,
+    Json,
+    Jsonb,
+    /// Any other type: the text that the output function prints.
+    Printed,
+}
+
+impl Form {
+    fn of(base: Oid) -> Form {
+        match base {
+            pg_sys::TEXTOID | pg_sys::VARCHAROID | pg_sys::BPCHAROID => Form::Text,
+            pg_sys::BOOLOID => Form::Boolean,
+            pg_sys::INT2OID => Form::Smallint,
+            pg_sys::INT4OID => Form::Integer,
+            pg_sys::INT8OID => Form::Bigint,
+            pg_sys::NUMERICOID | pg_sys::FLOAT4OID | pg_sys::FLOAT8OID => Form::Number,
+            pg_sys::JSONOID => Form::Json,
+            pg_sys::JSONBOID => Form::Jsonb,
+            _ => Form::Printed,
+        }
+    }
+}

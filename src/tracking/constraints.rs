@@ -1,0 +1,102 @@
+//! The constraints of a table other than its primary key, and the columns that each of them names.
+//!
+//! Unsafe: the relation cache, expression trees.
+
+use crate::pg::relation::{attribute, cells};
+use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
+use std::ffi::CStr;
+
+/// Positions of columns in a table, counted from 0.
+pub type Places = BTreeSet<usize>;
+
+pub struct Constraint {
+    pub name: String,
+    pub kind: Kind,
+    /// The columns that it names. A generated column comes with those that it is computed from.
+    pub places: Places,
+}
+
+pub enum Kind {
+    Check,
+    ForeignKey,
+    Unique(UniqueIndex),
+}
+
+/// The index of a unique or exclusion constraint, or a unique index by itself.
+pub struct UniqueIndex {
+    pub oid: Oid,
+    /// The columns of its key, without those that only its predicate names.
+    pub key: Places,
+    pub is_exclusion: bool,
+    pub nulls_clash: bool,
+}
+
+/// Returns the constraints of a table.
+///
+/// # Safety
+/// `relation` is open.
+pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
+    // SAFETY: the caller's promise. Lists of the cache are copied before a lookup can invalidate them.
+    unsafe {
+        let text = |name: *const core::ffi::c_char| CStr::from_ptr(name).to_string_lossy().into_owned();
+        let mut found = Vec::new();
+        for at in 0..(*(*relation).rd_att).constr.as_ref().map_or(0, |all| usize::from(all.num_check)) {
+            let check = *(*(*(*relation).rd_att).constr).check.add(at);
+            let (name, expression) = (text(check.ccname), pg_sys::stringToNode(check.ccbin));
+            found.push(Constraint { name, kind: Kind::Check, places: named_by(relation, expression.cast()) });
+        }
+        let keys = cells(pg_sys::RelationGetFKeyList(relation)).iter();
+        for key in keys.map(|cell| *cell.ptr_value.cast::<pg_sys::ForeignKeyCacheInfo>()).collect::<Vec<_>>() {
+            let places = with_sources(relation, &key.conkey[..key.nkeys as usize]);
+            found.push(Constraint {
+                name: text(pg_sys::get_constraint_name(key.conoid)),
+                kind: Kind::ForeignKey,
+                places,
+            });
+        }
+        for oid in cells(pg_sys::RelationGetIndexList(relation)).iter().map(|cell| cell.oid_value) {
+            let index = pg_sys::index_open(oid, pg_sys::AccessShareLock as i32);
+            let form = &*(*index).rd_index;
+            if (form.indisunique || form.indisexclusion) && !form.indisprimary && form.indisvalid {
+                let mut key = with_sources(relation, form.indkey.values.as_slice(form.indnkeyatts as usize));
+                key.append(&mut named_by(relation, pg_sys::RelationGetIndexExpressions(index).cast()));
+                let places = &key | &named_by(relation, pg_sys::RelationGetIndexPredicate(index).cast());
+                let (is_exclusion, nulls_clash) = (form.indisexclusion, form.indnullsnotdistinct);
+                let kind = Kind::Unique(UniqueIndex { oid, key, is_exclusion, nulls_clash });
+                found.push(Constraint { name: text((*(*index).rd_rel).relname.data.as_ptr()), kind, places });
+            }
+            pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
+        }
+        found
+    }
+}
+
+/// Returns the columns that an expression names; all, if it names the whole row.
+unsafe fn named_by(relation: pg_sys::Relation, expression: *mut pg_sys::Node) -> Places {
+    // SAFETY: an expression over the open table alone.
+    unsafe {
+        let mut numbers = core::ptr::null_mut();
+        pg_sys::pull_varattnos(expression, 1, &mut numbers);
+        let has = |number: i16| {
+            pg_sys::bms_is_member(i32::from(number) - pg_sys::FirstLowInvalidHeapAttributeNumber, numbers)
+        };
+        let named = (1..=(*(*relation).rd_att).natts as i16).filter(|number| has(*number) || has(0));
+        with_sources(relation, &named.collect::<Vec<_>>())
+    }
+}
+
+/// Returns the positions of columns, and of those that they are generated from.
+unsafe fn with_sources(relation: pg_sys::Relation, numbers: &[i16]) -> Places {
+    let mut places = Places::new();
+    for &number in numbers.iter().filter(|number| **number > 0) {
+        places.insert(number as usize - 1);
+        // SAFETY: a column of the open table. No column is generated from a generated one, so the recursion ends.
+        unsafe {
+            if (*attribute((*relation).rd_att, number as usize - 1)).attgenerated != 0 {
+                places.append(&mut named_by(relation, pg_sys::build_column_default(relation, number.into())));
+            }
+        }
+    }
+    places
+}

@@ -1,0 +1,123 @@
+//! The statements of sites about a tracked table, which travel in the system stream: who tracks it since whose
+//! beginning, what events call its columns, and which columns are summed or excluded.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::spi;
+use gundb_core::SiteId;
+use gundb_core::tracked::{Lineage, Membership, TABLE_TRACKED};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+const TABLE_CONFIGURED: &str = "TableConfigured";
+
+/// A site's table, declared when the site begins to track it and whenever its columns change.
+#[derive(Serialize, Deserialize)]
+pub struct Layout {
+    /// The site that began the table.
+    pub origin: Uuid,
+    /// Properties of the primary key.
+    pub key: Vec<String>,
+    /// Properties by the names of their columns.
+    pub columns: BTreeMap<String, String>,
+}
+
+/// Columns that do not show the last write, by their properties.
+#[derive(Serialize, Deserialize, Clone, Default, PartialEq, Eq)]
+pub struct Choices {
+    pub sum: Vec<String>,
+    pub exclude: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Configuration {
+    origin: Uuid,
+    #[serde(flatten)]
+    choices: Choices,
+}
+
+/// All statements about one table.
+pub struct Declarations {
+    /// Layouts in total order, with their sites.
+    layouts: Vec<(SiteId, Layout)>,
+    /// Configurations in total order, and whether their sites may define here.
+    configurations: Vec<(bool, Configuration)>,
+    pub lineage: Lineage,
+    /// The site that began this site's table. None if it was last tracked by a version before 0.3.2.
+    pub origin: Option<SiteId>,
+}
+
+impl Declarations {
+    pub fn read(stream: &str) -> Result<Declarations> {
+        let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
+        for definition in catalog::table_definitions(stream, &[TABLE_TRACKED, TABLE_CONFIGURED])? {
+            match definition.kind.as_str() {
+                TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
+                _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
+            }
+        }
+        let lineage =
+            Lineage::of(layouts.iter().map(|(site, layout)| Membership { site: *site, origin: SiteId(layout.origin) }));
+        let mut origin = spi::with_latest_snapshot(catalog::site_if_any)?.and_then(|site| lineage.origin_of(&site));
+        if origin.is_none() && !layouts.is_empty() {
+            origin = own_sites()?.iter().find_map(|site| lineage.origin_of(site));
+        }
+        Ok(Declarations { layouts, configurations, lineage, origin })
+    }
+
+    /// Returns the layouts of the sites that share an origin, in total order.
+    pub fn layouts(&self, origin: Option<SiteId>) -> impl DoubleEndedIterator<Item = &(SiteId, Layout)> {
+        self.layouts.iter().filter(move |(site, _)| self.lineage.origin_of(site) == origin)
+    }
+
+    /// Returns the origins of all sites, the earliest first.
+    pub fn origins(&self) -> impl Iterator<Item = SiteId> {
+        self.layouts.iter().filter_map(|(site, _)| self.lineage.origin_of(site))
+    }
+
+    /// Returns true if a site's table has another origin than this site's.
+    pub fn is_apart(&self, site: &SiteId) -> bool {
+        self.lineage.origin_of(site).is_some_and(|origin| Some(origin) != self.origin)
+    }
+
+    /// Returns true if some site has, or had, a column with this property.
+    pub fn knows(&self, property: &str) -> bool {
+        self.layouts.iter().any(|(_, layout)| layout.columns.values().any(|other| other == property))
+    }
+
+    /// Returns the choices that hold here.
+    pub fn choices(&self) -> Choices {
+        self.last_choices(self.origin, false)
+    }
+
+    /// Returns the last choices for a table of this origin; with `of_anybody` also of sites that may not define here.
+    pub fn last_choices(&self, origin: Option<SiteId>, of_anybody: bool) -> Choices {
+        let counts = |(is_trusted, one): &&(bool, Configuration)| {
+            (*is_trusted || of_anybody) && Some(SiteId(one.origin)) == origin
+        };
+        self.configurations.iter().rfind(counts).map(|(_, one)| one.choices.clone()).unwrap_or_default()
+    }
+
+    /// Returns the properties that any site has ever summed.
+    pub fn ever_summed(&self) -> Vec<String> {
+        self.configurations.iter().flat_map(|(_, one)| one.choices.sum.clone()).collect()
+    }
+}
+
+/// Returns this site, and those that this database was before `new_identity`.
+pub fn own_sites() -> Result<BTreeSet<SiteId>> {
+    spi::with_latest_snapshot(|| {
+        Ok(catalog::own_runs()?.into_iter().map(|(site, _)| site).chain(catalog::site_if_any()?).collect())
+    })
+}
+
+/// Tells all sites of this site's table.
+pub fn declare_layout(stream: &str, layout: &Layout) -> Result<()> {
+    catalog::define_for_table(TABLE_TRACKED, stream, layout)
+}
+
+/// Sets the choices for all sites whose table has this origin.
+pub fn declare_choices(stream: &str, origin: SiteId, choices: Choices) -> Result<()> {
+    catalog::define_for_table(TABLE_CONFIGURED, stream, &Configuration { origin: origin.0, choices })
+}

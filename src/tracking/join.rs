@@ -1,0 +1,118 @@
+//! A site's table meets the history that other sites have written: it gives the rows that only it has. Where both have
+//! a key with different rows, a person must say that the others' rows stand.
+//!
+//! Must hold: nobody else writes to the table or its stream.
+
+use crate::catalog::{self, RowEvent};
+use crate::error::{Error, Result, state};
+use crate::pg::scan::Visibility;
+use crate::pg::spi;
+use crate::tracking::content::Before;
+use crate::tracking::events::Appender;
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::sync::appending_for_each_key;
+use crate::tracking::table::Tracked;
+use crate::tracking::told::{Told, told};
+use gundb_core::fold::{REVERTED, revert_id};
+use gundb_core::tracked::{INSERTED, row_id};
+use gundb_core::{Json, SiteId, StreamId, quantity};
+
+/// Appends events for the rows of an untracked table that the history does not know. Fails if other rows differ from
+/// the history, unless `theirs`.
+pub fn give_rows(tracked: &Tracked, theirs: bool) -> Result<()> {
+    let (stream, mut differences) = (StreamId::of_name(&tracked.stream), Differences::new(tracked));
+    appending_for_each_key(tracked, |content, key, row, history| {
+        let Some(row) = row else { return Ok(None) };
+        // SAFETY: a row of the table.
+        unsafe {
+            if history.changes().is_empty() {
+                let data = content.data(Before::Nothing, row)?.unwrap_or_default();
+                let id = Some(row_id(stream, &data));
+                return Ok(Some(RowEvent { id, ..RowEvent::new(INSERTED, key.to_owned(), data) }));
+            }
+            differences.compare(key, Some(content.told(row)?), history.row().map(|row| told(tracked, &row)));
+        }
+        Ok(None)
+    })?;
+    if theirs { Ok(()) } else { differences.refuse() }
+}
+
+/// Reverts the events of a table that was begun apart, for each key that the table of `origin` has too. Fails if such
+/// rows differ, unless `theirs`.
+pub fn give_way(tracked: &Tracked, origin: SiteId, theirs: bool) -> Result<()> {
+    let mut differences = Differences::new(tracked);
+    let revert = |histories: &Histories| {
+        let mut appender = Appender::open(tracked)?;
+        catalog::note_reverts(&tracked.stream)?;
+        histories.each(None, |key, changes| {
+            let (mut others, own): (Vec<_>, _) =
+                changes.into_iter().partition(|one| histories.is_apart(&one.mark.site));
+            let lineage = &tracked.declarations.lineage;
+            others.retain(|one| lineage.origin_of(&one.mark.site).is_none_or(|other| other == origin));
+            if others.is_empty() || own.is_empty() {
+                return Ok(());
+            }
+            let (own, others) = (histories.history(own), histories.history_of_all(others));
+            let [here, there] = [&own, &others].map(|history| history.row().map(|row| told(tracked, &row)));
+            differences.compare(key, here, there);
+            for change in own.standing().into_iter().filter(|change| !others.holds(&change.id)) {
+                let of = own.to_revert(change);
+                let event =
+                    RowEvent { id: Some(revert_id(&of)), ..RowEvent::new(REVERTED, key.to_owned(), "{}".into()) };
+                appender.push_noting(event, "reverts", Json::Array(vec![Json::String(of.to_string())]))?;
+            }
+            Ok(())
+        })?;
+        appender.flush()
+    };
+    spi::as_table_owner(tracked.table, || with_histories(tracked, Visibility::Latest, revert))?;
+    if theirs { Ok(()) } else { differences.refuse() }
+}
+
+/// Keys under which this site and the others have different rows.
+struct Differences<'a> {
+    tracked: &'a Tracked,
+    count: u64,
+    examples: Vec<String>,
+}
+
+impl<'a> Differences<'a> {
+    const EXAMPLES_MAX: usize = 10;
+
+    fn new(tracked: &'a Tracked) -> Differences<'a> {
+        Differences { tracked, count: 0, examples: Vec::new() }
+    }
+
+    fn compare(&mut self, key: &str, here: Option<Told>, there: Option<Told>) {
+        let difference = match (here, there) {
+            (None, None) => None,
+            (None, Some(_)) => Some("deleted here".to_owned()),
+            (Some(_), None) => Some("deleted there".to_owned()),
+            (Some(here), Some(there)) => {
+                self.tracked.columns.iter().zip(here.into_iter().zip(there)).find_map(|(column, (here, there))| {
+                    let (here, there) = here.zip(there).filter(|(here, there)| here != there)?;
+                    Some(format!("{} is {here:.60} here and {there:.60} there", column.name))
+                })
+            }
+        };
+        self.count += u64::from(difference.is_some());
+        if self.examples.len() < Self::EXAMPLES_MAX {
+            self.examples.extend(difference.map(|difference| format!("Key {key}: {difference}.")));
+        }
+    }
+
+    fn refuse(self) -> Result<()> {
+        if self.count == 0 {
+            return Ok(());
+        }
+        let (label, rows) = (catalog::quoted_table(self.tracked.table)?, quantity(self.count, "row"));
+        Err(Error::new(state::BEGUN_APART, format!("table {label} differs from that of the other sites in {rows}"))
+            .detail(self.examples.join("\n"))
+            .hint(format!(
+                "Give new keys to the rows that you want to keep. Then take the other sites' rows: SELECT \
+                 gundb.track_table_with({}, theirs => true);",
+                catalog::quote_literal(&label)
+            ))
+            .into())
+    }
+}

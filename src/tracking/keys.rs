@@ -1,0 +1,179 @@
+//! Keeps each sequence of a tracked table within a block of keys that this site owns, by its MINVALUE and MAXVALUE.
+//! [`gundb_core::tracked::key_blocks`] decides; its ledger is in the system stream.
+//!
+//! Must hold: a gift and the bounds that exclude it commit together. A sequence that no other site shares is not
+//! touched.
+
+use crate::catalog::{self, Sequence, TableDefinition};
+use crate::error::Result;
+use crate::log::run;
+use crate::pg::attempt::{LockTimeout, attempt};
+use crate::pg::{advisory, spi};
+use crate::tracking::table::{self, Tracked};
+use gundb_core::SiteId;
+use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger, Situation};
+use pgrx::pg_sys;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+const CLAIMED: &str = "KeysClaimed";
+const REQUESTED: &str = "KeysRequested";
+const GIVEN: &str = "KeysGiven";
+const SPENT: &str = "KeysSpent";
+
+/// Maximum requests of a site that may not define here, so that it cannot take all keys.
+const UNTRUSTED_REQUESTS_MAX: usize = 16;
+
+/// The data of an entry.
+#[derive(Serialize, Deserialize)]
+struct Data {
+    /// Origin of the table; tables that were begun apart have separate ledgers.
+    origin: Option<Uuid>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    to: Option<Uuid>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    keys: Option<(i64, i64)>,
+}
+
+/// A sequence with its ledger.
+struct Keys {
+    sequence: Sequence,
+    /// Key of the ledger's definitions.
+    name: String,
+    origin: Option<Uuid>,
+    ledger: Ledger,
+}
+
+/// Asks for keys, gives some, and moves on to the next block, as necessary. Returns true if it should be called again
+/// although nothing happens.
+pub fn maintain(tracked: &Tracked, may_give: bool) -> Result<bool> {
+    let (site, mut is_waiting) = (run::site()?, false);
+    // A copy with a new identity counts on as it is until it gets a peer.
+    if tracked.declarations.lineage.origin_of(&site).is_none() && !catalog::has_peered()? {
+        return Ok(false);
+    }
+    for_each(tracked, |keys| {
+        keys.claim(site)?;
+        let mut members = catalog::tracking_sites()?;
+        members.retain(|member| !tracked.declarations.is_apart(member));
+        if keys.ledger.is_shared(site) && keys.sequence.is_indexed {
+            // Rows that a site brought along, or that came back after a restore.
+            let first = keys.sequence.position()?;
+            let last = first.saturating_add(keys.ledger.block_keys()).min(keys.sequence.bounds.last);
+            keys.sequence.pass_rows(Block { first, last })?;
+        }
+        let (position, now_ms) = (keys.sequence.position()?, run::now_ms());
+        while let Some(entry) =
+            keys.ledger.next_entry(&Situation { site, position, members: &members, may_give, now_ms })
+        {
+            keys.append(site, entry)?;
+        }
+        if keys.ledger.is_shared(site) {
+            keys.sequence.confine(keys.ledger.current(site, position))?;
+            is_waiting |= !may_give || keys.ledger.has_young_request(site, now_ms);
+        }
+        Ok(())
+    })?;
+    Ok(is_waiting)
+}
+
+/// Lifts the bounds of a table's sequences.
+pub fn release(tracked: &Tracked) -> Result<()> {
+    let site = run::site()?;
+    for_each(
+        tracked,
+        |Keys { sequence, ledger, .. }| {
+            if sequence.is_owned && ledger.is_shared(site) { sequence.release() } else { Ok(()) }
+        },
+    )
+}
+
+/// Skips the keys that this site may have given out after the backup from which it was restored.
+pub fn skip_ahead() -> Result<()> {
+    for (table, _) in catalog::tracked_tables()? {
+        let skip = |Keys { sequence, ledger, .. }: &mut Keys| {
+            let position = sequence.position()?;
+            let distance = (ledger.block_keys() / 100).min(sequence.bounds.last.saturating_sub(position) / 2);
+            if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
+        };
+        // A table that is locked must not keep the site from its peers.
+        attempt(LockTimeout::Short, || {
+            catalog::lock(table, pg_sys::AccessShareLock)?;
+            table::find(table)?.map_or(Ok(()), |tracked| for_each(&tracked, skip))
+        })?
+        .ok();
+    }
+    Ok(())
+}
+
+/// Runs `f` for each sequence of a table, as the table's owner.
+fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Result<()> {
+    let Some(origin) = tracked.declarations.origin else { return Ok(()) };
+    spi::as_table_owner(tracked.table, || {
+        for sequence in catalog::sequences_of(tracked.table)? {
+            let Some(column) = tracked.columns.iter().find(|column| column.name == sequence.column) else { continue };
+            let (name, origin) = match sequence.is_owned {
+                true => (format!("{}/{}", tracked.stream, column.property), Some(origin.0)),
+                false => (sequence.label.clone(), None),
+            };
+            advisory::lock_name("gundb keys", &name)?;
+            f(&mut Keys { ledger: read(&name, origin)?, sequence, name, origin })?;
+        }
+        Ok(())
+    })
+}
+
+fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {
+    let entry = |definition: TableDefinition| {
+        let data = definition.data::<Data>().filter(|data| data.origin == origin)?;
+        let block = data.keys.map(|(first, last)| Block { first, last });
+        let entry = match definition.kind.as_str() {
+            CLAIMED => Entry::Claim(block?),
+            REQUESTED => Entry::Request,
+            GIVEN => Entry::Gift(SiteId(data.to?), block?),
+            _ => Entry::Spent(block?),
+        };
+        Some((definition, entry))
+    };
+    let definitions = catalog::table_definitions(name, &[CLAIMED, REQUESTED, GIVEN, SPENT])?;
+    let mut entries = definitions.into_iter().filter_map(entry).collect::<Vec<_>>();
+    // No other site can take the keys from the one that began the table, whatever its clock says.
+    entries.sort_by_key(|(definition, entry)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
+    let (mut ledger, mut requests) = (Ledger::default(), BTreeMap::new());
+    for (TableDefinition { site, hlc, is_trusted, .. }, entry) in entries {
+        let count = requests.entry(site).or_insert(0);
+        *count += usize::from(entry == Entry::Request && !is_trusted);
+        if entry != Entry::Request || *count <= UNTRUSTED_REQUESTS_MAX {
+            ledger.record(site, hlc.millis(), entry);
+        }
+    }
+    Ok(ledger)
+}
+
+impl Keys {
+    /// Claims all keys if nobody has, or the further ones of a type that has become wider.
+    fn claim(&mut self, site: SiteId) -> Result<()> {
+        let Sequence { bounds, type_max, .. } = self.sequence;
+        let claimed = self.ledger.claimed();
+        let is_widened = [i16::MAX.into(), i32::MAX.into()].contains(&claimed) && type_max > claimed;
+        if claimed > 0 && !(is_widened && self.ledger.blocks(site).iter().any(|block| block.contains(claimed))) {
+            return Ok(());
+        }
+        let readable = if self.sequence.position()? > KEY_MAX { i64::MAX - 1 } else { KEY_MAX };
+        let last = if is_widened || bounds.last <= 0 { type_max } else { bounds.last.min(type_max) };
+        self.append(site, Entry::Claim(Block { first: bounds.first.max(1), last: last.min(readable) }))
+    }
+
+    fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
+        let (kind, to, block) = match entry {
+            Entry::Claim(block) => (CLAIMED, None, Some(block)),
+            Entry::Request => (REQUESTED, None, None),
+            Entry::Gift(to, block) => (GIVEN, Some(to.0), Some(block)),
+            Entry::Spent(block) => (SPENT, None, Some(block)),
+        };
+        self.ledger.record(site, run::now_ms(), entry);
+        let keys = block.map(|block| (block.first, block.last));
+        catalog::define_for_table(kind, &self.name, &Data { origin: self.origin, to, keys })
+    }
+}

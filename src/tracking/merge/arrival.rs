@@ -1,0 +1,74 @@
+//! Writes the rows of events that have just arrived, in the transaction that stores them.
+//!
+//! Unsafe: the stream's table.
+
+use crate::catalog::{self, Lateness};
+use crate::error::Result;
+use crate::pg::attempt::AttemptError;
+use crate::pg::scan::{self, EventScan, Scan, Visibility};
+use crate::state::stream::Stream;
+use crate::tracking::histories::with_histories;
+use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
+use crate::tracking::merge::row::{Arrived, Lack};
+use crate::tracking::table;
+use gundb_core::{Event, Hlc, Lane, SiteId};
+use pgrx::pg_sys;
+use std::ops::ControlFlow;
+
+/// Brings a stream's tracked table, if it has one, up to date with what was stored in each lane after the given seq.
+///
+/// # Safety
+/// `relation` is the stream's open table.
+pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(SiteId, Lane, u64)]) -> Result<()> {
+    let Some(table) = table::of_stream(&stream.name)? else { return Ok(()) };
+    if !catalog::shares_tables()? {
+        return Ok(());
+    }
+    let each_key = |found: &mut dyn FnMut(String, Lateness) -> Result<()>| {
+        lanes.iter().try_for_each(|&(site, lane, after)| {
+            let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
+            // SAFETY: the caller's promise.
+            unsafe {
+                scan::walk(relation, which, Visibility::Latest, |event| {
+                    let late = Lateness { hlc: event.mark.hlc, dot: event.mark.dot(stream.id), since: None, tries: 0 };
+                    event.key.map_or(Ok(()), |key| found(key.to_owned(), late)).map(ControlFlow::Continue)
+                })
+            }
+        })
+    };
+    let obstacle = match stream.by_key {
+        None => Some(AttemptError::new(b"55000", format!("run CREATE INDEX ON {} (key, hlc);", stream.label))),
+        Some(_) => (!batch::try_lock(table)?).then(|| batch::locked("table")),
+    };
+    if let Some(why) = obstacle {
+        let mut rows = Vec::new();
+        each_key(&mut |key, late| {
+            rows.push((key, late, why.clone()));
+            if rows.len() < ROWS_AT_ONCE { Ok(()) } else { batch::file(table, &core::mem::take(&mut rows)) }
+        })?;
+        return batch::file(table, &rows);
+    }
+    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    // SAFETY: the caller's promise.
+    let since = unsafe {
+        let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest);
+        lanes.iter().filter_map(|(site, lane, after)| Some(scan.event(site, *lane, after + 1)?.hlc)).min()
+    };
+    let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
+    let arrived = Arrived { after, since: since.unwrap_or(Hlc::MIN) };
+    with_histories(&tracked, Visibility::Latest, |histories| {
+        let mut batch = Batch::new(histories);
+        each_key(&mut |key, late| batch.add(Job { key, lack: Lack::Events(&arrived), late: Some(late) }))?;
+        batch.finish().map(drop)
+    })
+}
+
+/// Lists the rows of events that were taken out of a stream as late, so that they are written again.
+pub fn mark_late(stream: &str, events: &[Event]) -> Result<()> {
+    let Some(table) = table::of_stream(stream)? else { return Ok(()) };
+    let why = AttemptError::new(b"55000", "its events were restamped".to_owned());
+    let late = |event: &Event| {
+        Some((event.key.clone()?, Lateness { hlc: event.hlc, dot: event.dot, since: None, tries: 0 }, why.clone()))
+    };
+    batch::file(table, &events.iter().filter_map(late).collect::<Vec<_>>())
+}

@@ -1,0 +1,269 @@
+//! Writes many rows of a tracked table, and lists those that cannot be written as late.
+//!
+//! A batch counts as a whole, so that rows can swap unique values.
+
+use crate::catalog::{self, Lateness};
+use crate::error::{Error, Result, internal, state};
+use crate::pg::advisory;
+use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
+use crate::pg::scan::Visibility;
+use crate::state::deferred::DeferredWork;
+use crate::state::{shared, transaction};
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::row::{self, Lack, Outcome};
+use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
+use crate::tracking::table::Tracked;
+use crate::tracking::versions::are_written;
+use gundb_core::SiteId;
+use gundb_core::tracked::Change;
+use pgrx::pg_sys::{self, Oid};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+/// Rows that are written in one subtransaction.
+pub const ROWS_AT_ONCE: usize = 1_000;
+
+/// A row to write.
+pub struct Job<'a> {
+    pub key: String,
+    pub lack: Lack<'a>,
+    /// The first event that the row lacks, if that is known.
+    pub late: Option<Lateness>,
+}
+
+/// Takes the locks that writing a table's rows needs. Returns false if that would take more than a moment.
+pub fn try_lock(table: Oid) -> Result<bool> {
+    // SAFETY: conditional, so it never waits.
+    let is_free = unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::RowExclusiveLock as i32) };
+    let waited = || attempt(LockTimeout::Short, || advisory::lock_rows(table, pg_sys::ExclusiveLock));
+    Ok(is_free && (advisory::try_lock_rows(table) || waited()?.is_ok()))
+}
+
+/// Returns the reason for which a row or table that somebody has locked is late.
+pub fn locked(what: &str) -> AttemptError {
+    AttemptError::new(state::LOCK_NOT_AVAILABLE, format!("another transaction has locked the {what}"))
+}
+
+/// Lists rows as late.
+pub fn file(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    transaction::defer_work(shared::database()?, DeferredWork::TableRows);
+    catalog::insert_late_rows(table, rows)
+}
+
+/// Writes some columns of these rows again. The transaction has no changes of the table that are not events yet.
+pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> Result<()> {
+    with_histories(tracked, Visibility::Latest, |histories| {
+        let mut batch = Batch::new(histories);
+        let is_locked = try_lock(tracked.table)?;
+        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Columns(properties), late: None }) {
+            if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
+        }
+        batch.finish().map(drop)
+    })
+}
+
+/// Writes all rows again, or some of their columns. The caller has locked all writers out of the table.
+pub fn rewrite_all(tracked: &Tracked, properties: Option<&[String]>) -> Result<()> {
+    with_histories(tracked, Visibility::Latest, |histories| {
+        let mut batch = Batch::new(histories);
+        histories.each(None, |key, changes| {
+            let mut written = changes.iter().filter_map(Change::write).flat_map(|write| write.columns());
+            if properties.is_some_and(|wanted| !written.any(|name| wanted.iter().any(|other| other == name))) {
+                return Ok(());
+            }
+            batch.add(Job { key: key.to_owned(), lack: properties.map_or(Lack::Anything, Lack::Columns), late: None })
+        })?;
+        batch.finish().map(drop)
+    })
+}
+
+/// Rows on their way into a table that [`try_lock`] has locked.
+pub struct Batch<'a> {
+    histories: &'a Histories<'a>,
+    jobs: Vec<Job<'a>>,
+    /// Keys of `jobs`.
+    waiting: HashSet<String>,
+    /// Keys with long histories that are up to date, however often they are added again.
+    done: HashSet<String>,
+    /// Rows that wait for unique values.
+    blocked: BTreeMap<String, (Job<'a>, Vec<Holder>)>,
+    late: Vec<(String, Lateness, AttemptError)>,
+    /// Reasons for late rows, by the site that began the table apart.
+    apart: BTreeMap<SiteId, AttemptError>,
+}
+
+impl<'a> Batch<'a> {
+    pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
+        let (jobs, waiting, done, blocked, late, apart) = Default::default();
+        Batch { histories, jobs, waiting, done, blocked, late, apart }
+    }
+
+    pub fn add(&mut self, job: Job<'a>) -> Result<()> {
+        if !self.done.contains(&job.key) && !self.blocked.contains_key(&job.key) && self.waiting.insert(job.key.clone())
+        {
+            self.jobs.push(job);
+        }
+        if self.jobs.len() >= ROWS_AT_ONCE { self.flush() } else { Ok(()) }
+    }
+
+    /// Writes the remaining rows. Returns the keys of those that are late because of unique values.
+    pub fn finish(mut self) -> Result<BTreeSet<String>> {
+        self.flush()?;
+        // The holders may have let go meanwhile.
+        let moving = self.blocked.keys().cloned().collect();
+        core::mem::take(&mut self.blocked).into_values().try_for_each(|(job, _)| self.add(job))?;
+        self.flush()?;
+        self.swap(&moving)?;
+        let keys = self.blocked.keys().cloned().collect();
+        for (job, holders) in core::mem::take(&mut self.blocked).into_values() {
+            let Some(Holder { constraint, key, .. }) = holders.first() else { continue };
+            let name = &self.histories.tracked.constraints[*constraint].name;
+            let reason = format!("it clashes with row \"{key}\" in constraint \"{name}\"");
+            self.put_off(job, AttemptError::new(state::UNIQUE, reason))?;
+        }
+        file(self.histories.tracked.table, &self.late)?;
+        are_written();
+        Ok(keys)
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        let (table, mut jobs) = (self.histories.tracked.table, core::mem::take(&mut self.jobs));
+        self.waiting.clear();
+        if jobs.is_empty() {
+            return Ok(());
+        }
+        if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
+            let entries = catalog::take_late_rows(table, jobs.iter().map(|job| job.key.as_str()))?;
+            for job in &mut jobs {
+                if let Some(late) = entries.get(&job.key) {
+                    (job.lack, job.late) = (Lack::Anything, Some(Lateness { tries: late.tries + 1, ..*late }));
+                }
+            }
+        }
+        // After a refusal each half is tried by itself, so that one refused row costs the others few attempts.
+        let mut groups = vec![jobs];
+        while let Some(mut jobs) = groups.pop() {
+            match self.attempt(&jobs)? {
+                Ok(outcomes) => {
+                    jobs.into_iter().zip(outcomes).try_for_each(|(job, outcome)| self.note(job, outcome))?
+                }
+                Err(why) if why.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => {
+                    jobs.into_iter().try_for_each(|job| self.put_off(job, why.clone()))?;
+                }
+                Err(_) if jobs.len() > 1 => groups.extend([jobs.split_off(jobs.len() / 2), jobs]),
+                Err(why) => jobs.into_iter().try_for_each(|job| self.refused(job, why.clone()))?,
+            }
+        }
+        file(table, &core::mem::take(&mut self.late))
+    }
+
+    fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
+        self.writing(|writer| {
+            let write = |job: &Job| writer.for_row(|writer| row::write(writer, self.histories, &job.key, job.lack));
+            jobs.iter().map(write).collect()
+        })
+    }
+
+    fn writing<T>(&self, f: impl FnOnce(&mut Writer) -> Result<T>) -> Result<core::result::Result<T, AttemptError>> {
+        attempt(LockTimeout::Short, || with_writer(self.histories.tracked, Triggers::Replica, f))
+    }
+
+    fn note(&mut self, job: Job<'a>, outcome: Outcome) -> Result<()> {
+        match outcome {
+            Outcome::Written { apart: Some(site), .. } => {
+                if !self.apart.contains_key(&site) {
+                    let name = crate::admin::name_of_site(&site)?;
+                    let reason = format!("the table was begun separately here and at {name}; see gundb.health");
+                    self.apart.insert(site, AttemptError::new(state::BEGUN_APART, reason));
+                }
+                return self.put_off(job, self.apart[&site].clone());
+            }
+            Outcome::Written { is_long, .. } => self.done.extend(is_long.then_some(job.key)),
+            Outcome::Busy => return self.put_off(job, locked("row")),
+            Outcome::Blocked(holders) => {
+                self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, ..job }, holders));
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the columns that the table takes of a row that it has refused, and lists the row as late.
+    fn refused(&mut self, job: Job, mut why: AttemptError) -> Result<()> {
+        let tracked = self.histories.tracked;
+        match self.writing(|writer| writer.key_row(&job.key).and_then(|key| writer.find(&key)))? {
+            Ok(Found::Row) => {
+                for properties in tracked.groups() {
+                    self.attempt(&[Job { key: job.key.clone(), lack: Lack::Columns(&properties), late: None }])?.ok();
+                }
+            }
+            // No row can have this key, and none should.
+            Err(_) if self.histories.of(&job.key)?.row().is_none() => return Ok(()),
+            _ => {}
+        }
+        if !why.reason.ends_with(';') {
+            why.reason += "; alter the table so that it takes the row, or change the row, or revert the event";
+        }
+        self.put_off(job, why)
+    }
+
+    fn put_off(&mut self, Job { key, late, .. }: Job, why: AttemptError) -> Result<()> {
+        let late = match late {
+            Some(late) => late,
+            None => {
+                let last = self.histories.changes(&key, usize::MAX)?.pop();
+                let mark = last.ok_or_else(|| internal("a late row has no events"))?.mark;
+                Lateness { hlc: mark.hlc, dot: mark.dot(self.histories.stream.id), since: None, tries: 0 }
+            }
+        };
+        self.late.push((key, late, why));
+        Ok(())
+    }
+
+    /// Writes the rows that wait only for rows that are `moving` themselves: first all rows, then their index entries.
+    fn swap(&mut self, moving: &BTreeSet<String>) -> Result<()> {
+        let mut waiters = BTreeMap::<&str, Vec<&str>>::new();
+        for (key, (_, holders)) in &self.blocked {
+            holders.iter().for_each(|holder| waiters.entry(&holder.key).or_default().push(key));
+        }
+        let mut keys = self.blocked.keys().cloned().collect::<BTreeSet<_>>();
+        let mut staying = waiters.keys().copied().filter(|holder| !moving.contains(*holder)).collect::<Vec<_>>();
+        while let Some(holder) = staying.pop() {
+            staying.extend(waiters.remove(holder).into_iter().flatten().filter(|key| keys.remove(*key)));
+        }
+        if keys.is_empty() {
+            return Ok(());
+        }
+        let clash = || Error::new(state::REFUSED_ROW, "the rows clash");
+        let swapped = self.writing(|writer| {
+            let write = |key: &String| {
+                writer.for_row(|writer| {
+                    let key_row = writer.key_row(key)?;
+                    writer.find(&key_row)?;
+                    let wanted = row::wanted(writer, self.histories, key, &key_row, Lack::Anything)?;
+                    let row = wanted.row.ok_or_else(clash)?;
+                    writer.stage(&row)?;
+                    Ok((writer.write_unindexed(&row)?, wanted.apart))
+                })
+            };
+            let written = keys.iter().map(write).collect::<Result<Vec<_>>>()?;
+            for (place, _) in &written {
+                writer.for_row(|writer| {
+                    writer.recall(*place)?;
+                    writer.stage(&writer.old.clone().ok_or_else(clash)?)?;
+                    let holders = writer.holders(writer.tracked.unique_constraints())?;
+                    if holders.is_empty() { writer.index() } else { Err(clash().into()) }
+                })?;
+            }
+            Ok(written)
+        })?;
+        for (key, (_, apart)) in keys.iter().zip(swapped.unwrap_or_default()) {
+            if let Some((job, _)) = self.blocked.remove(key) {
+                self.note(job, Outcome::Written { is_long: false, apart })?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,191 @@
+//! Finds the rows that hold a key or a unique value, by the table's own indexes and operators. Unlike PostgreSQL's
+//! checks, this waits for nobody, names the rows, and covers deferrable constraints in replica mode too.
+//!
+//! Unsafe: index scans.
+
+use crate::error::{Result, internal};
+use crate::pg::boundary::try_pg;
+use core::ptr::null_mut;
+use pgrx::pg_sys::{self, Datum, EState, IndexInfo, ItemPointerData, Oid, ResultRelInfo, ScanKeyData};
+
+type Slot = *mut pg_sys::TupleTableSlot;
+
+// Unguarded bindings, so that `try_pg` receives the complete error of a user's expression or operator.
+unsafe extern "C-unwind" {
+    fn FormIndexDatum(index: *mut IndexInfo, slot: Slot, estate: *mut EState, values: *mut Datum, nulls: *mut bool);
+    fn ExecPrepareQual(conditions: *mut pg_sys::List, estate: *mut EState) -> *mut pg_sys::ExprState;
+    fn FunctionCall2Coll(function: *mut pg_sys::FmgrInfo, collation: Oid, a: Datum, b: Datum) -> Datum;
+    fn index_getnext_slot(scan: pg_sys::IndexScanDesc, direction: pg_sys::ScanDirection::Type, slot: Slot) -> bool;
+}
+
+/// A row that has a unique value which another wants.
+pub struct Holder {
+    /// Number of the constraint.
+    pub constraint: usize,
+    pub key: String,
+    pub place: ItemPointerData,
+    /// True if another open transaction has inserted, changed or deleted the row.
+    pub is_busy: bool,
+}
+
+/// Returns the position of the row with these values in a unique index, and whether it is busy.
+///
+/// # Safety
+/// The indexes of `table` are open, and the slot is one of the table's.
+pub unsafe fn of_key(
+    table: *mut ResultRelInfo,
+    index: Oid,
+    key: &[Option<Datum>],
+    slot: Slot,
+) -> Result<Option<(ItemPointerData, bool)>> {
+    let mut row = None;
+    // SAFETY: the caller's promise.
+    unsafe {
+        let index = Index::of(table, index)?;
+        index.scan(&mut index.conditions(key), slot, |is_busy, _| {
+            // A second version exists only while somebody changes the row.
+            row = Some(((*slot).tts_tid, is_busy || row.is_some()));
+            Ok(())
+        })?;
+    }
+    Ok(row)
+}
+
+/// Loads each row that clashes in an index with the one in `new` into `other`, and tells `found` whether it is busy.
+///
+/// # Safety
+/// As for [`of_key`].
+pub unsafe fn of_row(
+    table: *mut ResultRelInfo,
+    estate: *mut EState,
+    index: Oid,
+    new: Slot,
+    other: Slot,
+    mut found: impl FnMut(bool) -> Result<()>,
+) -> Result<()> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let index = Index::of(table, index)?;
+        if !index.covers(estate, new)? {
+            return Ok(());
+        }
+        let values = index.values(estate, new)?;
+        if values.contains(&None) && !(*index.info).ii_NullsNotDistinct {
+            return Ok(());
+        }
+        let mut conditions = index.conditions(&values);
+        index.scan(&mut conditions.clone(), other, |is_busy, is_lossy| {
+            let values = if is_lossy { index.values(estate, other)? } else { Vec::new() };
+            for (value, ScanKeyData { sk_func, sk_collation, sk_argument, .. }) in
+                values.into_iter().zip(&mut conditions)
+            {
+                let Some(value) = value else { return Ok(()) };
+                if try_pg(|| FunctionCall2Coll(sk_func, *sk_collation, value, *sk_argument))?.value() == 0 {
+                    return Ok(());
+                }
+            }
+            found(is_busy)
+        })
+    }
+}
+
+/// An open index of an open table.
+struct Index {
+    table: pg_sys::Relation,
+    relation: pg_sys::Relation,
+    info: *mut IndexInfo,
+}
+
+impl Index {
+    unsafe fn of(table: *mut ResultRelInfo, oid: Oid) -> Result<Index> {
+        // SAFETY: both arrays have an element for each index.
+        unsafe {
+            let ResultRelInfo { ri_NumIndices, ri_IndexRelationDescs, ri_IndexRelationInfo, .. } = *table;
+            let at = (0..ri_NumIndices as usize).find(|at| (**ri_IndexRelationDescs.add(*at)).rd_id == oid);
+            let at = at.ok_or_else(|| internal("an index of a tracked table is gone"))?;
+            let (relation, info) = (*ri_IndexRelationDescs.add(at), *ri_IndexRelationInfo.add(at));
+            if (*info).ii_ExclusionOps.is_null() && (*info).ii_UniqueOps.is_null() {
+                let mut memory = pgrx::PgMemoryContexts::For((*info).ii_Context);
+                memory.switch_to(|_| pg_sys::BuildSpeculativeIndexInfo(relation, info));
+            }
+            Ok(Index { table: (*table).ri_RelationDesc, relation, info })
+        }
+    }
+
+    /// Returns whether a row satisfies the index's predicate.
+    unsafe fn covers(&self, estate: *mut EState, slot: Slot) -> Result<bool> {
+        // SAFETY: as in ExecInsertIndexTuples, which uses the same state.
+        unsafe {
+            let (info, context) = (self.info, (*estate).es_per_tuple_exprcontext);
+            if (*info).ii_PredicateState.is_null() && !(*info).ii_Predicate.is_null() {
+                (*info).ii_PredicateState = try_pg(|| ExecPrepareQual((*info).ii_Predicate, estate))?;
+            }
+            let predicate = (*info).ii_PredicateState;
+            let Some(evaluate) = predicate.as_ref().and_then(|predicate| predicate.evalfunc) else { return Ok(true) };
+            (*context).ecxt_scantuple = slot;
+            Ok(try_pg(|| evaluate(predicate, context, &mut false))?.value() != 0)
+        }
+    }
+
+    /// Returns the key that a row has in the index.
+    unsafe fn values(&self, estate: *mut EState, slot: Slot) -> Result<Vec<Option<Datum>>> {
+        const COLUMNS_MAX: usize = pg_sys::INDEX_MAX_KEYS as usize;
+        let (mut values, mut nulls) = ([Datum::null(); COLUMNS_MAX], [true; COLUMNS_MAX]);
+        // SAFETY: there is room for every column.
+        unsafe {
+            (*(*estate).es_per_tuple_exprcontext).ecxt_scantuple = slot;
+            try_pg(|| FormIndexDatum(self.info, slot, estate, values.as_mut_ptr(), nulls.as_mut_ptr()))?;
+            let key = values.into_iter().zip(nulls).take((*self.info).ii_NumIndexKeyAttrs as usize);
+            Ok(key.map(|(value, is_null)| (!is_null).then_some(value)).collect())
+        }
+    }
+
+    /// Returns the conditions under which another key clashes with this one.
+    unsafe fn conditions(&self, key: &[Option<Datum>]) -> Vec<ScanKeyData> {
+        // SAFETY: the arrays have an element for each column of the key.
+        unsafe {
+            let info = &*self.info;
+            let (strategies, functions) = match info.ii_ExclusionOps.is_null() {
+                true => (info.ii_UniqueStrats, info.ii_UniqueProcs),
+                false => (info.ii_ExclusionStrats, info.ii_ExclusionProcs),
+            };
+            let condition = |(at, value): (usize, &Option<Datum>)| {
+                let (strategy, function) = (*strategies.add(at), (*functions.add(at)).to_u32());
+                let mut condition = crate::pg::scan::key(at, strategy, function, value.unwrap_or(Datum::null()));
+                condition.sk_collation = *(*self.relation).rd_indcollation.add(at);
+                if value.is_none() {
+                    condition.sk_flags = (pg_sys::SK_ISNULL | pg_sys::SK_SEARCHNULL) as i32;
+                }
+                condition
+            };
+            key.iter().enumerate().map(condition).collect()
+        }
+    }
+
+    /// Loads each matching row into the slot, also of open transactions. Tells `found` whether the row is busy, and
+    /// whether the index may be wrong about it.
+    unsafe fn scan(
+        &self,
+        conditions: &mut [ScanKeyData],
+        slot: Slot,
+        mut found: impl FnMut(bool, bool) -> Result<()>,
+    ) -> Result<()> {
+        let mut dirty =
+            pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_DIRTY, ..Default::default() };
+        let (dirty, count) = (&raw mut dirty, conditions.len() as i32);
+        // SAFETY: the snapshot outlives the scan, which writes into it the transactions that are at work on a row.
+        unsafe {
+            #[cfg(not(feature = "pg18"))]
+            let scan = pg_sys::index_beginscan(self.table, self.relation, dirty, count, 0);
+            #[cfg(feature = "pg18")]
+            let scan = pg_sys::index_beginscan(self.table, self.relation, dirty, null_mut(), count, 0);
+            pg_sys::index_rescan(scan, conditions.as_mut_ptr(), count, null_mut(), 0);
+            while try_pg(|| index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot))? {
+                let nobody = pg_sys::InvalidTransactionId;
+                found((*dirty).xmin != nobody || (*dirty).xmax != nobody, (*scan).xs_recheck)?;
+            }
+            pg_sys::index_endscan(scan);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,69 @@
+//! Values of columns, read from the texts that events have.
+//!
+//! Unsafe: input functions.
+
+use crate::error::{Error, Result, state};
+use crate::pg::boundary::try_pg;
+use crate::pg::call::ret;
+use crate::tracking::content::Settings;
+use crate::tracking::table::Tracked;
+use crate::tracking::told::text_for;
+use gundb_core::Json;
+use pgrx::pg_sys::{self, Datum, Oid};
+
+unsafe extern "C-unwind" {
+    // Unguarded binding, so that `try_pg` receives the complete error.
+    fn InputFunctionCall(
+        function: *mut pg_sys::FmgrInfo,
+        text: *mut core::ffi::c_char,
+        parameter: Oid,
+        modifier: i32,
+    ) -> Datum;
+}
+
+/// The input functions of a table's columns, looked up when first needed.
+pub struct Input<'a> {
+    tracked: &'a Tracked,
+    functions: Vec<Option<(pg_sys::FmgrInfo, Oid)>>,
+    memory: pg_sys::MemoryContext,
+}
+
+impl<'a> Input<'a> {
+    /// # Safety
+    /// `memory` outlives the value.
+    pub unsafe fn of(tracked: &'a Tracked, memory: pg_sys::MemoryContext) -> Input<'a> {
+        Input { tracked, functions: vec![None; tracked.columns.len()], memory }
+    }
+
+    /// Reads a value of the column with this number.
+    pub fn value(&mut self, number: usize, json: &Json) -> Result<Option<Datum>> {
+        let column = &self.tracked.columns[number];
+        // PostgreSQL would round it without a word, and the sites would differ.
+        if let (Json::Number(value), Some(scale)) = (json, column.scale)
+            && value.as_str().split_once('.').is_some_and(|(_, digits)| digits.trim_end_matches('0').len() > scale)
+        {
+            let why = format!("column \"{}\" has too few decimal places for {}", column.name, value.as_str());
+            return Err(Error::new(state::REFUSED_ROW, why).into());
+        }
+        self.text(number, text_for(json).as_deref())
+    }
+
+    pub fn text(&mut self, number: usize, text: Option<&str>) -> Result<Option<Datum>> {
+        let (column, memory) = (&self.tracked.columns[number], self.memory);
+        let (function, parameter) = self.functions[number].get_or_insert_with(|| {
+            let (mut oid, mut parameter, mut function) = (Oid::INVALID, Oid::INVALID, pg_sys::FmgrInfo::default());
+            // SAFETY: catalog lookups; the memory outlives the function's description.
+            unsafe {
+                pg_sys::getTypeInputInfo(column.kind, &mut oid, &mut parameter);
+                pg_sys::fmgr_info_cxt(oid, &mut function, memory);
+            }
+            (function, parameter)
+        });
+        // NULL is read too, since a domain may refuse it.
+        let source = text.map(ret::c_string).transpose()?.map_or(core::ptr::null_mut(), Datum::cast_mut_ptr);
+        let _settings = Settings::pin();
+        // SAFETY: the input function of the column's type.
+        let value = try_pg(|| unsafe { InputFunctionCall(function, source, *parameter, column.modifier) })?;
+        Ok(text.map(|_| value))
+    }
+}

@@ -1,0 +1,29 @@
+//! Brings the rows of a tracked table to what their events give.
+//!
+//! Must hold: one transaction at a time does this for a table, and it locks a row before it reads the row's events. It
+//! waits for no row. A row that cannot be written is listed as late in the same transaction, and holds up no other.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `arrival` | events that have just arrived |
+//! | `late` | further attempts at late rows |
+//! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
+//! | `row` | one row |
+//! | `clash` | events that settle clashes |
+//! | `writer` | the table, open for writing as logical replication writes |
+//! | `holders` | rows that have a unique value already |
+//! | `input` | values, read from events |
+
+mod arrival;
+mod batch;
+mod clash;
+mod holders;
+mod input;
+mod late;
+mod row;
+mod writer;
+
+pub use arrival::{bring_in, mark_late};
+pub use batch::{rewrite, rewrite_all};
+pub use late::{retry, retry_due};
+pub use writer::table_being_written;

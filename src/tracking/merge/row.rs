@@ -1,0 +1,159 @@
+//! Brings one row to what its events give.
+
+use crate::error::Result;
+use crate::tracking::content::{Row, is_same};
+use crate::tracking::histories::Histories;
+use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::writer::{Found, Writer};
+use gundb_core::fold::EventPosition;
+use gundb_core::tracked::{Change, Patch, merge_crdts, number};
+use gundb_core::{Hlc, Json, Lane, SiteId};
+use std::collections::BTreeMap;
+
+/// Number of events from which on a key's old updates are not read again when new ones arrive.
+const LONG_HISTORY: usize = 8;
+
+/// Changes of columns by their properties.
+pub type Patches<'a> = BTreeMap<&'a str, Patch<'a>>;
+
+/// Events that have just arrived.
+pub struct Arrived {
+    /// The last seq of each lane before them.
+    pub after: BTreeMap<(SiteId, Lane), u64>,
+    /// Their least stamp.
+    pub since: Hlc,
+}
+
+impl Arrived {
+    fn has(&self, mark: &EventPosition) -> bool {
+        self.after.get(&(mark.site, mark.lane)).is_some_and(|after| mark.seq > *after)
+    }
+}
+
+/// The part of its events that a row may lack.
+#[derive(Clone, Copy)]
+pub enum Lack<'a> {
+    Anything,
+    Events(&'a Arrived),
+    /// The values of these properties. The row is neither inserted nor deleted.
+    Columns(&'a [String]),
+}
+
+/// The row that a key should have.
+pub struct Wanted {
+    pub row: Option<Row>,
+    /// True if the key has a long history. Amounts that have arrived may be added to such a row, which must happen once.
+    pub is_long: bool,
+    /// A site whose events of this key do not count, since it began the table apart.
+    pub apart: Option<SiteId>,
+}
+
+pub enum Outcome {
+    Written {
+        is_long: bool,
+        apart: Option<SiteId>,
+    },
+    Busy,
+    /// Other rows have unique values that this one wants.
+    Blocked(Vec<Holder>),
+}
+
+/// Writes the row of a key.
+pub fn write(writer: &mut Writer, histories: &Histories, key: &str, lack: Lack) -> Result<Outcome> {
+    let key_row = writer.key_row(key)?;
+    let found = writer.find(&key_row)?;
+    if found == Found::Busy {
+        return Ok(Outcome::Busy);
+    }
+    let Wanted { row, is_long, apart } = wanted(writer, histories, key, &key_row, lack)?;
+    let written = Outcome::Written { is_long, apart };
+    if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
+        return Ok(written);
+    }
+    let Some(row) = row else {
+        return match found {
+            Found::Row if writer.lock_fully()? => writer.delete().map(|()| written),
+            Found::Nothing if writer.find(&key_row)? == Found::Nothing => Ok(written),
+            // A scan can miss a row whose update commits meanwhile, hence the second look.
+            _ => Ok(Outcome::Busy),
+        };
+    };
+    let tracked = writer.tracked;
+    // SAFETY: rows of the table.
+    let differs = |column: &&_| writer.old.as_ref().is_none_or(|old| !unsafe { is_same(column, old, &row) });
+    let changed = tracked.columns.iter().filter(differs).map(|column| column.place).collect::<Vec<_>>();
+    if changed.is_empty() {
+        return Ok(written);
+    }
+    let is_concerned = |constraint: &usize| {
+        found == Found::Nothing || changed.iter().any(|place| tracked.constraints[*constraint].places.contains(place))
+    };
+    writer.stage(&row)?;
+    if tracked.unique_constraints().any(|constraint| is_concerned(&constraint)) {
+        let holders = writer.holders(tracked.unique_constraints().filter(is_concerned))?;
+        if holders.iter().any(|holder| holder.is_busy) || !writer.lock_fully()? {
+            return Ok(Outcome::Busy);
+        }
+        if !holders.is_empty() {
+            return writer.check().map(|()| Outcome::Blocked(holders));
+        }
+    }
+    writer.write(&row).map(|()| written)
+}
+
+/// Returns the row that a key should have, made of the one that the writer has found.
+pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &Row, lack: Lack) -> Result<Wanted> {
+    let arrived = match lack {
+        Lack::Events(arrived) if writer.old.is_some() => Some(arrived),
+        _ => None,
+    };
+    let is_new = |mark: &EventPosition| arrived.is_none_or(|arrived| arrived.has(mark));
+    let apart_in = |changes: &[Change]| changes.iter().map(|one| one.mark.site).find(|site| histories.is_apart(site));
+    let mut changes = histories.changes(key, if arrived.is_some() { LONG_HISTORY } else { usize::MAX })?;
+    let is_long = changes.len() >= LONG_HISTORY;
+    if let Some(arrived) = arrived.filter(|_| is_long) {
+        if let Some(recent) = histories.recent_changes(key, arrived.since)? {
+            let (apart, history) = (apart_in(&recent), histories.history(recent));
+            let patches = history.recent_patches(is_new, &writer.tracked.ever_summed);
+            histories.check()?;
+            if let Some(patches) = patches {
+                return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart });
+            }
+        }
+        changes = histories.changes(key, usize::MAX)?;
+    }
+    let (apart, history) = (apart_in(&changes), histories.history(changes));
+    let mut patches = history.patches(is_new);
+    histories.check()?;
+    if let (Some(patches), Lack::Columns(properties)) = (&mut patches, lack) {
+        patches.retain(|property, _| properties.iter().any(|other| other == property));
+    }
+    Ok(Wanted { row: patches.map(|patches| patched(writer, key_row, &patches)).transpose()?, is_long, apart })
+}
+
+/// Returns the row that the writer has found, or a new one with its defaults, with these changes.
+pub fn patched(writer: &mut Writer, key_row: &Row, patches: &Patches) -> Result<Row> {
+    let tracked = writer.tracked;
+    let mut row = writer.old.as_ref().unwrap_or(key_row).clone();
+    let mut lacks = if writer.old.is_some() { vec![false; row.nulls.len()] } else { row.nulls.clone() };
+    for (at, column) in tracked.columns.iter().enumerate().filter(|(at, _)| !tracked.key.contains(at)) {
+        let Some(patch) = patches.get(column.property.as_str()) else { continue };
+        // SAFETY: a value of the column.
+        let mut present = || unsafe { writer.content.parsed(at, row.value(column)) };
+        let value = match patch {
+            Patch::Set(json) => writer.input.value(at, json)?,
+            Patch::Merge(json) => writer.input.value(at, &merge_crdts(&present()?, json))?,
+            Patch::Add(amount) => {
+                let sum = number(&present()?).map_or_else(|| amount.clone(), |base| base.plus(amount)).to_string();
+                writer.input.value(at, &Json::parse(&sum, Default::default()).unwrap_or(Json::String(sum)))?
+            }
+            Patch::Reset => writer.default_at(column.place)?.or(row.value(column).filter(|_| column.is_not_null)),
+        };
+        row.set(column.place, value);
+        lacks[column.place] = false;
+    }
+    for place in (0..lacks.len()).filter(|place| lacks[*place]) {
+        row.set(place, writer.default_at(place)?);
+    }
+    Ok(row)
+}

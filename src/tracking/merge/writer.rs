@@ -1,0 +1,424 @@
+//! A tracked table, open for writing rows as PostgreSQL's logical replication does: CHECK and NOT NULL apply, generated
+//! columns are computed, and only triggers that are enabled as ALWAYS or REPLICA fire.
+//!
+//! Must hold: an error is followed by a rollback, which closes what is open. A row is written once in [`with_writer`].
+//!
+//! Unsafe: PostgreSQL's executor.
+
+use crate::apply::in_replica_mode;
+use crate::catalog;
+use crate::error::{Error, Result, internal, state};
+use crate::pg::boundary::{check_interrupts, try_pg};
+use crate::pg::relation::{attribute, find_primary_key};
+use crate::pg::spi;
+use crate::tracking::content::{Content, Row, is_same};
+use crate::tracking::merge::holders::{self, Holder};
+use crate::tracking::merge::input::Input;
+use crate::tracking::table::Tracked;
+use crate::tracking::told::key_texts;
+use core::ptr::null_mut;
+use pgrx::PgMemoryContexts;
+use pgrx::pg_sys::{self, Datum, EPQState, EState, ItemPointerData, Oid, ResultRelInfo};
+use std::cell::Cell;
+
+type Slot = *mut pg_sys::TupleTableSlot;
+
+// Unguarded bindings, so that `try_pg` receives the complete error.
+unsafe extern "C-unwind" {
+    fn ExecOpenIndices(info: *mut ResultRelInfo, speculative: bool);
+    fn ExecConstraints(info: *mut ResultRelInfo, slot: Slot, estate: *mut EState);
+    fn ExecComputeStoredGenerated(
+        info: *mut ResultRelInfo,
+        estate: *mut EState,
+        slot: Slot,
+        command: pg_sys::CmdType::Type,
+    );
+    fn ExecSimpleRelationInsert(info: *mut ResultRelInfo, estate: *mut EState, new: Slot);
+    fn ExecSimpleRelationUpdate(
+        info: *mut ResultRelInfo,
+        estate: *mut EState,
+        epq: *mut EPQState,
+        old: Slot,
+        new: Slot,
+    );
+    fn ExecSimpleRelationDelete(info: *mut ResultRelInfo, estate: *mut EState, epq: *mut EPQState, old: Slot);
+    fn ExecPrepareExpr(expression: *mut pg_sys::Expr, estate: *mut EState) -> *mut pg_sys::ExprState;
+    fn AfterTriggerEndQuery(estate: *mut EState);
+    fn CommandCounterIncrement();
+}
+
+thread_local! {
+    static WRITING: Cell<Option<Oid>> = const { Cell::new(None) };
+}
+
+/// Returns the table whose rows are being written because of their events, if any.
+pub fn table_being_written() -> Option<Oid> {
+    WRITING.get()
+}
+
+/// Result of looking for a row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Found {
+    Nothing,
+    /// The row, which is locked now.
+    Row,
+    /// Another transaction has locked the row, or is inserting it.
+    Busy,
+}
+
+/// Whether the user's triggers fire.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Triggers {
+    Replica,
+    /// For writes that will be rolled back.
+    None,
+}
+
+pub struct Writer<'a> {
+    pub tracked: &'a Tracked,
+    pub input: Input<'a>,
+    pub content: Content<'a>,
+    /// The row that was found, if any.
+    pub old: Option<Row>,
+    relation: pg_sys::Relation,
+    primary_key: Oid,
+    estate: *mut EState,
+    info: *mut ResultRelInfo,
+    epq: *mut EPQState,
+    old_slot: Slot,
+    new_slot: Slot,
+    other_slot: Slot,
+    defaults: Vec<Option<*mut pg_sys::ExprState>>,
+    row_memory: pg_sys::MemoryContext,
+}
+
+/// Runs `f` with the table open, as its owner. The caller has locked the table.
+pub fn with_writer<T>(tracked: &Tracked, triggers: Triggers, f: impl FnOnce(&mut Writer) -> Result<T>) -> Result<T> {
+    struct Reset(Option<Oid>);
+    impl Drop for Reset {
+        fn drop(&mut self) {
+            WRITING.set(self.0);
+        }
+    }
+    let _reset = Reset(WRITING.replace(Some(tracked.table)));
+    // SAFETY: the writer ends before its memory; the result needs none of it.
+    let write = || unsafe {
+        PgMemoryContexts::new("gundb table writer").switch_to(|_| {
+            let row_memory = PgMemoryContexts::new("gundb row");
+            let mut writer = Writer::open(tracked, triggers, row_memory.value())?;
+            let value = f(&mut writer)?;
+            writer.close().map(|()| value)
+        })
+    };
+    spi::as_table_owner(tracked.table, || in_replica_mode(tracked.table, || spi::with_latest_snapshot(write)))
+}
+
+impl<'a> Writer<'a> {
+    unsafe fn open(tracked: &'a Tracked, triggers: Triggers, row_memory: pg_sys::MemoryContext) -> Result<Writer<'a>> {
+        // SAFETY: the steps of create_edata_for_relation in PostgreSQL's apply worker.
+        unsafe {
+            try_pg(|| CommandCounterIncrement())?;
+            let relation = pg_sys::table_open(tracked.table, pg_sys::RowExclusiveLock as i32);
+            let estate = executor_for(relation);
+            let info = pg_sys::palloc0(size_of::<ResultRelInfo>()).cast::<ResultRelInfo>();
+            pg_sys::InitResultRelInfo(info, relation, 1, null_mut(), 0);
+            (*estate).es_opened_result_relations = pg_sys::lappend(null_mut(), info.cast());
+            choose_triggers(info, triggers)?;
+            try_pg(|| ExecOpenIndices(info, false))?;
+            let epq = pg_sys::palloc0(size_of::<EPQState>()).cast::<EPQState>();
+            #[cfg(feature = "pg15")]
+            pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1);
+            #[cfg(not(feature = "pg15"))]
+            pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1, null_mut());
+            pg_sys::AfterTriggerBeginQuery();
+            Ok(Writer {
+                tracked,
+                input: Input::of(tracked, (*estate).es_query_cxt),
+                content: Content::of(tracked),
+                old: None,
+                primary_key: find_primary_key(relation).ok_or_else(|| internal("a tracked table has no key"))?,
+                old_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
+                other_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
+                new_slot: pg_sys::ExecInitExtraTupleSlot(estate, (*relation).rd_att, &raw const pg_sys::TTSOpsVirtual),
+                defaults: vec![None; (*(*relation).rd_att).natts as usize],
+                relation,
+                estate,
+                info,
+                epq,
+                row_memory,
+            })
+        }
+    }
+
+    unsafe fn close(self) -> Result<()> {
+        // SAFETY: each was opened in `open`, and is closed once.
+        unsafe {
+            try_pg(|| AfterTriggerEndQuery(self.estate))?;
+            pg_sys::EvalPlanQualEnd(self.epq);
+            pg_sys::ExecResetTupleTable((*self.estate).es_tupleTable, false);
+            pg_sys::ExecCloseResultRelations(self.estate);
+            pg_sys::FreeExecutorState(self.estate);
+            pg_sys::table_close(self.relation, pg_sys::NoLock as i32);
+            try_pg(|| CommandCounterIncrement())
+        }
+    }
+
+    /// Runs `f`, which works on one row, and frees what it has allocated through PostgreSQL.
+    pub fn for_row<T>(&mut self, f: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        // SAFETY: the slots are filled anew for the next row.
+        unsafe {
+            let value = PgMemoryContexts::For(self.row_memory).switch_to(|_| f(self))?;
+            self.old = None;
+            pg_sys::MemoryContextReset(self.row_memory);
+            pg_sys::MemoryContextReset((*(*self.estate).es_per_tuple_exprcontext).ecxt_per_tuple_memory);
+            check_interrupts().map(|()| value)
+        }
+    }
+
+    /// Returns a row with only the columns of a key.
+    pub fn key_row(&mut self, key: &str) -> Result<Row> {
+        let columns = self.defaults.len();
+        let mut row = Row { values: vec![Datum::null(); columns], nulls: vec![true; columns] };
+        for (&number, text) in self.tracked.key.iter().zip(key_texts(self.tracked, key)?) {
+            row.set(self.tracked.columns[number].place, self.input.text(number, Some(&text))?);
+        }
+        // SAFETY: the row has the key's columns.
+        let spelt = unsafe { self.content.key(&row)? };
+        if spelt != key {
+            return Err(Error::new(state::REFUSED_ROW, format!("the table spells key \"{key}\" as \"{spelt}\"")).into());
+        }
+        Ok(row)
+    }
+
+    /// Finds the row with the key of this one, and locks it.
+    pub fn find(&mut self, row: &Row) -> Result<Found> {
+        let key = self.tracked.key.iter().map(|number| row.value(&self.tracked.columns[*number])).collect::<Vec<_>>();
+        self.old = None;
+        // SAFETY: the table's own index and slot.
+        let Some((place, is_busy)) = (unsafe { holders::of_key(self.info, self.primary_key, &key, self.old_slot)? })
+        else {
+            return Ok(Found::Nothing);
+        };
+        let is_locked = !is_busy && self.lock(place, pg_sys::LockTupleMode::LockTupleNoKeyExclusive)?;
+        Ok(if is_locked { Found::Row } else { Found::Busy })
+    }
+
+    /// Locks the row that was found against foreign keys too, as a delete or a new unique value needs. Returns false if
+    /// that would have to wait.
+    pub fn lock_fully(&mut self) -> Result<bool> {
+        self.old_place().map_or(Ok(true), |place| self.lock(place, pg_sys::LockTupleMode::LockTupleExclusive))
+    }
+
+    fn lock(&mut self, mut place: ItemPointerData, mode: pg_sys::LockTupleMode::Type) -> Result<bool> {
+        // SAFETY: a version of a row of the open table, which the slot holds afterwards.
+        unsafe {
+            let lock = (*(*self.relation).rd_tableam).tuple_lock.ok_or_else(|| internal("cannot lock rows"))?;
+            let (snapshot, command) = ((*self.estate).es_snapshot, pg_sys::GetCurrentCommandId(true));
+            let (skip, mut failure) = (pg_sys::LockWaitPolicy::LockWaitSkip, pg_sys::TM_FailureData::default());
+            let result = try_pg(|| {
+                lock(self.relation, &mut place, snapshot, self.old_slot, command, mode, skip, 0, &mut failure)
+            })?;
+            self.old = (result == pg_sys::TM_Result::TM_Ok).then(|| Row::of_slot(self.old_slot));
+        }
+        Ok(self.old.is_some())
+    }
+
+    /// Returns the position of the row that was found.
+    pub fn old_place(&self) -> Option<ItemPointerData> {
+        // SAFETY: the writer's own slot.
+        self.old.as_ref().map(|_| unsafe { (*self.old_slot).tts_tid })
+    }
+
+    /// Takes a version that this transaction has written or deleted as the row that was found.
+    pub fn recall(&mut self, mut place: ItemPointerData) -> Result<()> {
+        // SAFETY: such a version stays until the transaction ends.
+        unsafe {
+            let fetch = (*(*self.relation).rd_tableam).tuple_fetch_row_version;
+            let fetch = fetch.ok_or_else(|| internal("cannot fetch rows"))?;
+            if !try_pg(|| fetch(self.relation, &mut place, &raw mut pg_sys::SnapshotAnyData, self.old_slot))? {
+                return Err(internal("a row of this transaction is gone"));
+            }
+            self.old = Some(Row::of_slot(self.old_slot));
+        }
+        Ok(())
+    }
+
+    /// Returns the default of the column at a position.
+    pub fn default_at(&mut self, place: usize) -> Result<Option<Datum>> {
+        // SAFETY: a column of the open table; the expression lives in the executor's memory.
+        unsafe {
+            if self.defaults[place].is_none() {
+                let column = &*attribute((*self.relation).rd_att, place);
+                let expression = match column.attisdropped || column.attgenerated != 0 {
+                    true => null_mut(),
+                    false => PgMemoryContexts::For((*self.estate).es_query_cxt)
+                        .switch_to(|_| pg_sys::build_column_default(self.relation, place as i32 + 1)),
+                };
+                self.defaults[place] = Some(try_pg(|| ExecPrepareExpr(expression.cast(), self.estate))?);
+            }
+            let Some(default) = self.defaults[place].and_then(|default| default.as_mut()) else { return Ok(None) };
+            let (evaluate, mut is_null) = (default.evalfunc.ok_or_else(|| internal("cannot evaluate"))?, false);
+            let value = try_pg(|| evaluate(default, (*self.estate).es_per_tuple_exprcontext, &mut is_null))?;
+            Ok((!is_null).then_some(value))
+        }
+    }
+
+    /// Takes a row as the one to write, and computes its generated columns.
+    pub fn stage(&mut self, row: &Row) -> Result<()> {
+        // SAFETY: the slot has the table's columns.
+        unsafe {
+            pg_sys::ExecClearTuple(self.new_slot);
+            (*self.new_slot).tts_values.copy_from(row.values.as_ptr(), row.values.len());
+            (*self.new_slot).tts_isnull.copy_from(row.nulls.as_ptr(), row.nulls.len());
+            pg_sys::ExecStoreVirtualTuple(self.new_slot);
+            if (*(*self.relation).rd_att).constr.as_ref().is_none_or(|all| !all.has_generated_stored) {
+                return Ok(());
+            }
+            (*self.new_slot).tts_tableOid = self.tracked.table;
+            self.execute(|| {
+                ExecComputeStoredGenerated(self.info, self.estate, self.new_slot, pg_sys::CmdType::CMD_INSERT)
+            })
+        }
+    }
+
+    /// Raises the error of a CHECK or NOT NULL that refuses the staged row.
+    pub fn check(&self) -> Result<()> {
+        // SAFETY: the writer's own state. A table with a primary key has constraints.
+        self.execute(|| unsafe { ExecConstraints(self.info, self.new_slot, self.estate) })
+    }
+
+    /// Returns the other rows with which the staged one would break these constraints, given by their numbers.
+    pub fn holders(&mut self, constraints: impl Iterator<Item = usize>) -> Result<Vec<Holder>> {
+        let mut found = Vec::new();
+        for constraint in constraints {
+            // SAFETY: the writer's own state.
+            unsafe {
+                let (new, index) = (Row::of_slot(self.new_slot), self.tracked.unique_index(constraint)?.oid);
+                holders::of_row(self.info, self.estate, index, self.new_slot, self.other_slot, |is_busy| {
+                    let (other, place) = (Row::of_slot(self.other_slot), (*self.other_slot).tts_tid);
+                    if !self.content.has_same_key(&new, &other) {
+                        found.push(Holder { constraint, key: self.content.key(&other)?, place, is_busy });
+                    }
+                    Ok(())
+                })?;
+            }
+        }
+        Ok(found)
+    }
+
+    /// Writes the staged row, which is `row`, over the one that was found, if any.
+    pub fn write(&mut self, row: &Row) -> Result<()> {
+        // SAFETY: the writer's own state; the old row is locked.
+        unsafe {
+            self.execute(|| match self.old {
+                Some(_) => ExecSimpleRelationUpdate(self.info, self.estate, self.epq, self.old_slot, self.new_slot),
+                None => ExecSimpleRelationInsert(self.info, self.estate, self.new_slot),
+            })?;
+            if (*self.info).ri_TrigDesc.is_null() {
+                return Ok(());
+            }
+            let (written, is_stored) = (Row::of_slot(self.new_slot), (*self.new_slot).tts_tid.ip_posid != 0);
+            let is_intact = is_stored && self.tracked.columns.iter().all(|column| is_same(column, row, &written));
+            if is_intact { Ok(()) } else { Err(altered_by_trigger().into()) }
+        }
+    }
+
+    /// Like [`Writer::write`] for a row with a new unique value, but leaves its index entries to [`Writer::index`].
+    /// Rows that swap values are thus updated, not deleted and inserted, and whoever waits for them finds them.
+    pub fn write_unindexed(&mut self, row: &Row) -> Result<ItemPointerData> {
+        // SAFETY: the executor skips the indexes if it counts none.
+        unsafe {
+            let indexes = core::mem::take(&mut (*self.info).ri_NumIndices);
+            self.write(row)?;
+            (*self.info).ri_NumIndices = indexes;
+            Ok((*self.new_slot).tts_tid)
+        }
+    }
+
+    /// Adds the index entries of a row that [`Writer::recall`] has fetched.
+    pub fn index(&mut self) -> Result<()> {
+        // SAFETY: the slot holds a heap tuple. One that is reached through its older version has no entries.
+        unsafe {
+            let tuple = pg_sys::ExecFetchSlotHeapTuple(self.old_slot, false, null_mut());
+            if u32::from((*(*tuple).t_data).t_infomask2) & pg_sys::HEAP_ONLY_TUPLE != 0 {
+                return Err(Error::new(state::REFUSED_ROW, "the row has no new unique value").into());
+            }
+            self.execute(|| crate::apply::rows::index(self.info, self.old_slot, self.estate))
+        }
+    }
+
+    /// Deletes the row that was found and fully locked.
+    pub fn delete(&mut self) -> Result<()> {
+        // SAFETY: the writer's own state.
+        unsafe {
+            self.execute(|| ExecSimpleRelationDelete(self.info, self.estate, self.epq, self.old_slot))?;
+            let shows = (*(*self.relation).rd_tableam).tuple_satisfies_snapshot;
+            let shows = shows.ok_or_else(|| internal("the table cannot tell what is visible"))?;
+            let has_triggers = !(*self.info).ri_TrigDesc.is_null();
+            if has_triggers && try_pg(|| shows(self.relation, self.old_slot, &raw mut pg_sys::SnapshotSelfData))? {
+                return Err(altered_by_trigger().into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Calls the executor in its own memory, in which it keeps things from row to row.
+    fn execute(&self, f: impl FnOnce()) -> Result<()> {
+        // SAFETY: the memory lives as long as the writer.
+        unsafe { PgMemoryContexts::For((*self.estate).es_query_cxt).switch_to(|_| try_pg(f)) }
+    }
+}
+
+fn altered_by_trigger() -> Error {
+    Error::new(state::REFUSED_ROW, "a BEFORE trigger that is enabled as ALWAYS or REPLICA changed or skipped the row")
+}
+
+/// Returns an executor state for a statement that may change every column of a table.
+unsafe fn executor_for(relation: pg_sys::Relation) -> *mut EState {
+    // SAFETY: the relation is open; the nodes are zeroed, as by makeNode.
+    unsafe {
+        let estate = pg_sys::CreateExecutorState();
+        let entry = pg_sys::palloc0(size_of::<pg_sys::RangeTblEntry>()).cast::<pg_sys::RangeTblEntry>();
+        (*entry).type_ = pg_sys::NodeTag::T_RangeTblEntry;
+        (*entry).rtekind = pg_sys::RTEKind::RTE_RELATION;
+        (*entry).relid = (*relation).rd_id;
+        (*entry).relkind = (*(*relation).rd_rel).relkind;
+        (*entry).rellockmode = pg_sys::RowExclusiveLock as i32;
+        let offset = -pg_sys::FirstLowInvalidHeapAttributeNumber;
+        let columns = pg_sys::bms_add_range(null_mut(), 1 + offset, (*(*relation).rd_att).natts + offset);
+        let entries = pg_sys::lappend(null_mut(), entry.cast());
+        #[cfg(feature = "pg15")]
+        {
+            (*entry).updatedCols = columns;
+            pg_sys::ExecInitRangeTable(estate, entries);
+        }
+        #[cfg(not(feature = "pg15"))]
+        {
+            let mut permissions = null_mut();
+            (*pg_sys::addRTEPermissionInfo(&mut permissions, entry)).updatedCols = columns;
+            #[cfg(not(feature = "pg18"))]
+            pg_sys::ExecInitRangeTable(estate, entries, permissions);
+            #[cfg(feature = "pg18")]
+            pg_sys::ExecInitRangeTable(estate, entries, permissions, pg_sys::bms_make_singleton(1));
+        }
+        (*estate).es_output_cid = pg_sys::GetCurrentCommandId(true);
+        (*estate).es_snapshot = pg_sys::GetActiveSnapshot();
+        pg_sys::MakePerTupleExprContext(estate);
+        estate
+    }
+}
+
+/// Disables gundb's own trigger in the executor's copy of the table's triggers, and drops the copy if none would fire.
+unsafe fn choose_triggers(info: *mut ResultRelInfo, triggers: Triggers) -> Result<()> {
+    let function = catalog::extension()?.track_function;
+    // SAFETY: InitResultRelInfo has made the copy.
+    unsafe {
+        let Some(all) = (*info).ri_TrigDesc.as_ref() else { return Ok(()) };
+        let all = core::slice::from_raw_parts_mut(all.triggers, all.numtriggers as usize);
+        all.iter_mut().filter(|trigger| trigger.tgfoid == function).for_each(|own| own.tgenabled = b'D' as _);
+        if triggers == Triggers::None || !all.iter().any(|trigger| matches!(trigger.tgenabled as u8, b'A' | b'R')) {
+            (*info).ri_TrigDesc = null_mut();
+        }
+    }
+    Ok(())
+}

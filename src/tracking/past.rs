@@ -1,0 +1,70 @@
+//! Earlier states of a tracked table and of its rows, computed from the events that the snapshot shows.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::call::{Call, ret};
+use crate::pg::scan::Visibility;
+use crate::tracking::histories::with_histories;
+use crate::tracking::table::{self, Tracked};
+use crate::tracking::told::{Told, own_text, told};
+use crate::view::build::clock_up_to;
+use crate::view::reading::may_read;
+use gundb_core::{Clock, Json};
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::rc::Rc;
+
+/// Returns a relation if it is a tracked table. Fails if it is an ordinary table that could be one.
+pub fn tracked_or_view(relation: Oid) -> Result<Option<Rc<Tracked>>> {
+    let tracked = table::find(relation)?;
+    // SAFETY: a catalog cache lookup.
+    let is_plain = tracked.is_none() && unsafe { pg_sys::get_rel_relkind(relation) } as u8 == pg_sys::RELKIND_RELATION;
+    if is_plain && catalog::view_of_table(relation)?.is_none() && !catalog::is_stream_table(relation)? {
+        return Err(table::not_tracked(relation)?.into());
+    }
+    Ok(tracked)
+}
+
+/// Answers `view_at`.
+pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<&str>) -> Result<Datum> {
+    may_read(tracked.table)?;
+    let rows = call.rows();
+    let mut texts =
+        rows.of_texts(tracked.columns.iter().map(|column| column.name.as_str()))?.generating(tracked.table)?;
+    with_histories(tracked, Visibility::Snapshot, |histories| {
+        let clock = clock_up_to(histories.stream, clock)?;
+        histories.each(key, |_, mut changes| {
+            changes.retain(|change| clock.covers(&change.mark.dot(histories.stream.id)));
+            let Some(row) = histories.history(changes).row().map(|row| told(tracked, &row)) else { return Ok(()) };
+            texts.push(&row.iter().map(|json| own_text(json.as_ref()?)).collect::<Vec<_>>())
+        })
+    })?;
+    Ok(rows.done())
+}
+
+/// Answers `view_history`.
+pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
+    may_read(tracked.table)?;
+    may_read(tracked.stream_table()?)?;
+    let (rows, mut shown) = (call.rows(), None);
+    with_histories(tracked, Visibility::Snapshot, |histories| {
+        histories.of(key)?.each_state(|change, row| {
+            pgrx::check_for_interrupts!();
+            let row = row.map(|row| object(tracked, told(tracked, row)));
+            if row != shown {
+                let (dot, id) = (ret::dot(&change.mark.dot(histories.stream.id)), ret::uuid(change.id.as_bytes()));
+                let (kind, json) = (change.action.kind().map(ret::text), row.as_deref().map(ret::jsonb).transpose()?);
+                rows.push(&[Some(dot), Some(ret::hlc(change.mark.hlc)), kind, Some(id), json]);
+                shown = row;
+            }
+            Ok(())
+        })
+    })?;
+    Ok(rows.done())
+}
+
+/// Returns a row as a JSON object, with the present names of its columns.
+fn object(tracked: &Tracked, row: Told) -> String {
+    let names = tracked.columns.iter().map(|column| Json::String(column.name.clone()));
+    let members = names.zip(row).map(|(name, json)| format!("{name}: {}", json.as_deref().unwrap_or("null")));
+    format!("{{{}}}", members.collect::<Vec<_>>().join(", "))
+}

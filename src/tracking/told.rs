@@ -1,0 +1,57 @@
+//! A row as its events give it, and the texts that the types of its columns read.
+
+use crate::error::{Error, Result, state};
+use crate::tracking::column::Column;
+use crate::tracking::table::Tracked;
+use gundb_core::tracked::Row;
+use gundb_core::{Json, Limits};
+use std::borrow::Cow;
+
+/// Limits for values that are stored already.
+pub const UNLIMITED: Limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX };
+
+/// For each column of a tracked table, its value as JSON, or None if no event speaks of the column.
+pub type Told = Vec<Option<String>>;
+
+/// Returns the values that a row has for the columns of this site's table.
+pub fn told(tracked: &Tracked, row: &Row) -> Told {
+    let value = |column: &Column| {
+        let cell = row.cells.get(column.property.as_str())?;
+        let json = cell.value().to_string();
+        let Some(scale) = column.scale.filter(|scale| *scale > 0 && cell.is_sum()) else { return Some(json) };
+        let (whole, fraction) = json.split_once('.').unwrap_or((&json, ""));
+        Some(format!("{whole}.{fraction:0<scale$}"))
+    };
+    tracked.columns.iter().map(value).collect()
+}
+
+/// Returns the text that a column's type reads, from the value in an event. None for null.
+pub fn text_for(json: &Json) -> Option<Cow<'_, str>> {
+    match json {
+        Json::Null => None,
+        Json::String(text) => Some(text.into()),
+        Json::Number(number) => Some(number.as_str().into()),
+        other => Some(other.to_string().into()),
+    }
+}
+
+/// Like [`text_for`], from the text of the value.
+pub fn own_text(json: &str) -> Option<String> {
+    text_for(&Json::parse(json, UNLIMITED).ok()?).map(Cow::into_owned)
+}
+
+/// Returns the texts of a key's columns.
+pub fn key_texts(tracked: &Tracked, key: &str) -> Result<Vec<String>> {
+    if tracked.key.len() == 1 {
+        return Ok(vec![key.to_owned()]);
+    }
+    match Json::parse(key, Limits::default()) {
+        Ok(Json::Array(parts)) if parts.len() == tracked.key.len() => {
+            Ok(parts.iter().map(|part| text_for(part).unwrap_or_default().into_owned()).collect())
+        }
+        _ => {
+            let why = format!("key \"{key}\" is not a JSON array of {} values", tracked.key.len());
+            Err(Error::new(state::REFUSED_ROW, why).into())
+        }
+    }
+}

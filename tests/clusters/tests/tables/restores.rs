@@ -1,0 +1,54 @@
+//! Sites with tracked tables that are restored or copied.
+
+use crate::{carry, meet, meet_for_keys, until};
+use gundb_clusters::{Cluster, Postgres, Session};
+
+const TABLE: &str = "SELECT gundb.set_site_name(current_database()); CREATE TABLE t (id serial PRIMARY KEY, name text)";
+
+async fn insert(site: &Session) -> i64 {
+    site.number("INSERT INTO t DEFAULT VALUES RETURNING id").await
+}
+
+/// Case 25.
+#[tokio::test]
+async fn restored_table_gets_its_rows_back_and_skips_their_keys() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
+    paris.run(&format!("{TABLE}; SELECT gundb.track_table('t')")).await;
+    tokyo.run(TABLE).await;
+    carry(&paris, &tokyo).await;
+    tokyo.run("SELECT gundb.track_table('t')").await;
+    assert_eq!(tokyo.refusal("INSERT INTO t DEFAULT VALUES").await, "2200H", "it has no keys yet");
+    meet_for_keys(&[&paris, &tokyo]).await;
+    let backup = server.base_backup(&[]);
+    let lost = insert(&paris).await;
+    carry(&paris, &tokyo).await;
+
+    backup.launch();
+    let restored = backup.connect("paris").await;
+    until(&restored, "SELECT last_value > 100000 FROM t_id_seq").await;
+    let new = insert(&restored).await;
+    restored.run("SELECT gundb.take_over()").await;
+    meet(&[&restored, &tokyo]).await;
+    for site in [&restored, &tokyo] {
+        assert_eq!(site.value("SELECT array_agg(id ORDER BY id) FROM t").await, format!("{{{lost},{new}}}"));
+    }
+}
+
+#[tokio::test]
+async fn copied_table_gets_keys_of_its_own_with_its_first_peer() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let paris = server.database("paris").await;
+    paris.run(&format!("{TABLE}; INSERT INTO t DEFAULT VALUES; SELECT gundb.track_table('t')")).await;
+    let copy = server.base_backup(&[]);
+    copy.launch();
+    let lima = copy.connect("paris").await;
+    lima.run("SELECT gundb.new_identity('lima')").await;
+    paris.run("CREATE ROLE lima LOGIN; SELECT gundb.grant_peer('lima', accept => 'any')").await;
+    let url = gundb_clusters::sites::url(server.home(), "lima", "paris");
+    lima.run(&format!("SELECT gundb.add_peer('paris', '{url}')")).await;
+    until(&lima, "SELECT first_key > 1 FROM gundb.key_block").await;
+    assert_eq!((insert(&paris).await, insert(&lima).await), (2, 20_000_001));
+    until(&paris, "SELECT count(*) = 3 FROM t").await;
+    until(&lima, "SELECT count(*) = 3 FROM t").await;
+}
