@@ -2,7 +2,7 @@
 # A tracked table beside the plain one, and beside one with a hand-written audit trigger. `make bench-tables` builds a
 # release and calls this.
 #
-#   tables.sh [ROW ...]    one bulk memory track
+#   tables.sh [ROW ...]    one bulk memory track arrive clashes
 #
 #   BENCH_ROUNDS=5         rounds of each row, interleaved
 #   BENCH_SECONDS=3        of each measured run of pgbench
@@ -12,7 +12,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-rows=" ${*:-one bulk memory track} "
+rows=" ${*:-one bulk memory track arrive clashes} "
 rounds=${BENCH_ROUNDS-5} seconds=${BENCH_SECONDS-3} bulk=100000 many=1000000
 if [[ ${BENCH_QUICK-} == 1 ]]; then
     rounds=1 seconds=1 bulk=2000 many=20000
@@ -33,7 +33,7 @@ statement_ms() { psql -X -q -v ON_ERROR_STOP=1 -c '\timing on' -c "$1" | sed -n 
 cluster_start tables 15 shared_buffers=1GB max_wal_size=8GB checkpoint_timeout=1h autovacuum=off fsync=on
 cluster_use tables
 say "making three tables of $bulk rows"
-sql >/dev/null <<SQL
+cat >"$cluster_home/schema.sql" <<SQL
 CREATE EXTENSION gundb;
 CREATE FUNCTION make(name text, rows integer) RETURNS void LANGUAGE plpgsql AS \$\$
 BEGIN
@@ -45,6 +45,8 @@ BEGIN
     EXECUTE format('CREATE INDEX ON %I (sku)', name);
     EXECUTE format('CREATE INDEX ON %I (place)', name);
 END \$\$;
+SQL
+sql -f "$cluster_home/schema.sql" -f - >/dev/null <<SQL
 SELECT make(name, $bulk) FROM unnest('{plain, audited, tracked}'::text[]) name;
 
 -- An audit trigger as the PostgreSQL wiki has it.
@@ -130,7 +132,76 @@ track() {
     record track-wait 1 "$(cat "$cluster_home"/busy.[0-9]* | awk 'NF >= 6 && $3 > most { most = $3 } END { print most / 1000 }')"
 }
 
-for row in one bulk memory track; do
+at() { (cluster_use "$1" && shift && PGOPTIONS='-c client_min_messages=error' sql "$@"); }
+# await SERVER CONDITION
+await() { at "$1" -c "SET statement_timeout = '5 min'" -c "DO \$\$ BEGIN WHILE ($2) IS NOT TRUE LOOP PERFORM pg_sleep(0.01); COMMIT; END LOOP; END \$\$"; }
+# site NAME [PEER]: starts a site, which dials the peer.
+site() {
+    cluster_start "$1" 15 shared_buffers=512MB max_wal_size=8GB checkpoint_timeout=1h autovacuum=off fsync=on wal_level=logical \
+        wal_retrieve_retry_interval=10ms
+    at "$1" -f "$cluster_home/schema.sql" -c "SELECT gundb.grant_peer('postgres', accept => 'any')"
+    (($# == 1)) || at "$1" -c "SELECT gundb.add_peer('hub', 'postgres://postgres@127.0.0.1:$(<"$cluster_home/$2/port")/postgres')"
+} >/dev/null
+# join_table SERVER
+join_table() {
+    await "$1" "EXISTS (SELECT FROM gundb.definitions() WHERE key = 'shared')"
+    at "$1" -c "SELECT gundb.track_table('shared')" >/dev/null
+}
+
+# Rows that were updated while the other side was away, from its return until it has the last. The rival has servers of
+# its own, so that it does not decode gundb's WAL.
+arrive() {
+    local round shape way begun mark=0
+    local -rA away=([gundb]="SELECT gundb.pause_peer('hub')" [native]='ALTER SUBSCRIPTION shared DISABLE')
+    local -rA back=([gundb]="SELECT gundb.resume_peer('hub')" [native]='ALTER SUBSCRIPTION shared ENABLE')
+    site from-gundb; site to-gundb from-gundb; site from-native; site to-native
+    at from-gundb -c "SELECT make('shared', $bulk)" -c "SELECT gundb.track_table('shared')" >/dev/null
+    at from-native -c "SELECT make('shared', $bulk)" -c 'CREATE PUBLICATION shared FOR TABLE shared' >/dev/null
+    at to-gundb -c "SELECT make('shared', 0)" >/dev/null
+    join_table to-gundb
+    at to-native -c "SELECT make('shared', $bulk)" -c "CREATE SUBSCRIPTION shared CONNECTION
+        'host=127.0.0.1 port=$(<"$cluster_home/from-native/port") user=postgres' PUBLICATION shared WITH (copy_data = false)" >/dev/null
+    printf '\\set id random(1, %s)\nUPDATE shared SET price = price + 1, updated = now() WHERE id = :id;\n' "$bulk" >"$cluster_home/update.sql"
+    for ((round = 1; round <= rounds; round++)); do
+        say "rows that arrive, round $round of $rounds"
+        for shape in single bulk; do
+            for way in gundb native; do
+                at "to-$way" -c "${away[$way]}" -c CHECKPOINT >/dev/null
+                if [[ $shape == single ]]; then
+                    (cluster_use "from-$way" && PGOPTIONS='-c synchronous_commit=off' pgbench --no-vacuum --protocol=prepared --client=4 \
+                        --file="$cluster_home/update.sql" --transactions="$((bulk / 8))" >/dev/null 2>&1)
+                else
+                    at "from-$way" -c "UPDATE shared SET price = price + 1, updated = now() WHERE id <= $bulk / 2"
+                fi
+                at "from-$way" -c "UPDATE shared SET on_hand = $((--mark)) WHERE id = 1" -c CHECKPOINT
+                begun=${EPOCHREALTIME/[^0-9]/}
+                at "to-$way" -c "${back[$way]}" >/dev/null
+                await "to-$way" "SELECT on_hand = $mark FROM shared WHERE id = 1"
+                record "arrive-$shape-$way" "$round" "$((${EPOCHREALTIME/[^0-9]/} - begun))"
+            done
+        done
+    done
+}
+
+# Two of three sites take the same unique values while they are cut off.
+clashes() {
+    local server count=$((bulk / 10)) table='CREATE TABLE shared (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), code int UNIQUE)'
+    say "$count clashes at three sites"
+    site hub; site one hub; site two hub
+    at hub -c "$table" -c "SELECT gundb.track_table('shared')" >/dev/null
+    for server in one two; do
+        at $server -c "$table" && join_table $server
+        at $server -c "SELECT gundb.pause_peer('hub')" -c "INSERT INTO shared (code) SELECT generate_series(1, $count)" >/dev/null
+    done
+    for server in one two; do at $server -c "SELECT gundb.resume_peer('hub')" >/dev/null; done
+    for server in one two hub; do await $server "SELECT count(*) = 2 * $count FROM shared"; done
+    for server in one two; do at $server -c "SELECT gundb.sync_now('hub')" >/dev/null; done
+    record clash-events 1 "$(at hub -c "SELECT count(*) / $count.0 FROM tracked.shared WHERE type <> 'Inserted'")"
+    record clash-ids 1 "$(at hub -c "SELECT count(DISTINCT id) / $count.0 FROM tracked.shared WHERE type <> 'Inserted'")"
+    say 'settled'
+}
+
+for row in one bulk memory track arrive clashes; do
     [[ $rows != *" $row "* ]] || "$row"
 done
 
@@ -169,4 +240,11 @@ if "track-table" in found:
     line("track_table on 1,000,000 rows: INSERT … SELECT, in time", f"{value:.2f}", "≤ 1.50", value <= 1.5)
     value = found["track-wait"][0]
     line("longest wait of a writer meanwhile", f"{value:.0f} ms", "≤ 300 ms", value <= 300)
+for shape, text in (("single", "a transaction each"), ("bulk", "in one transaction")):
+    if f"arrive-{shape}-gundb" in found:
+        value = ratio(f"arrive-{shape}-native", f"arrive-{shape}-gundb")
+        line(f"rows that arrive, {text}: logical replication", f"{value:.2f}", "≥ 1.00", value >= 1)
+for figure, text, bar in (("clash-events", "events", 3), ("clash-ids", "ids", 1)):
+    for value in found.get(figure, []):
+        line(f"10,000 clashes at three sites: {text} for each", f"{value:.2f}", f"≤ {bar:.2f}", value <= bar)
 PYTHON

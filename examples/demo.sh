@@ -95,7 +95,10 @@ three_airports() {
     station view create days weather --key day "$days"
     station peer add lga "$(url weather lga)" --push weather --pull weather
     call
+}
 
+first_days() {
+    act "The first days"
     tell "The first four days: each airport appends its own departures, the station its readings. A backup of Kennedy is made after the second."
     fly 1 2 1 "${airports[@]}"
     agree
@@ -108,6 +111,41 @@ three_airports() {
     agree
     show lga "SELECT carrier, departed, cancelled, round(mean_late, 1) AS mean_late, cardinality(served) AS places FROM carriers ORDER BY departed DESC LIMIT 5;"
     note "before the cut"
+}
+
+an_ordinary_table() {
+    local airport
+    local table='CREATE TABLE spare (id serial PRIMARY KEY, name text NOT NULL, tag text UNIQUE, price integer, on_hand integer NOT NULL);'
+    act "An ordinary table, at all three"
+    tell "The airports share their spare parts. That table has an application already, which knows nothing of events."
+    show ewr "$table"
+    show ewr "INSERT INTO spare (name, tag, price, on_hand) VALUES ('Tyre', 'S-1', 900, 10);"
+    show ewr "SELECT gundb.track_table_with('spare', sum => '{on_hand}');"
+    agree
+    for airport in jfk lga; do
+        at "$airport" -c 'SET client_min_messages = warning' -c "$table" -c "SELECT gundb.track_table('spare')" >/dev/null
+        until_true "$airport" 'SELECT keys_left > 0 FROM gundb.key_block'
+    done
+    tell "Kennedy and La Guardia have run track_table too. Each has the rows, and keys of its own."
+    show lga "SELECT * FROM gundb.key_block;"
+}
+
+the_table_apart() {
+    tell "All three change the table of spares by plain SQL. Two of them give out the same tag."
+    show ewr "UPDATE spare SET price = 950, on_hand = on_hand - 3;"
+    show lga "UPDATE spare SET name = 'Main tyre', on_hand = on_hand - 1;"
+    show jfk "INSERT INTO spare (name, tag, on_hand) VALUES ('Brake', 'S-2', 4);"
+    show lga "INSERT INTO spare (name, tag, on_hand) VALUES ('Wiper', 'S-2', 8);"
+}
+
+the_table_met() {
+    act "The ordinary table"
+    tell "The columns have merged, all four tyres are gone from the stock, and the tag stays with the part that had it first."
+    show jfk "SELECT * FROM spare ORDER BY id;"
+    show jfk "SELECT kind, key, \"column\", other_value FROM gundb.table_conflicts('spare');"
+    proven "The table is the same everywhere, with the row that Kennedy had lost." \
+        "$(everywhere "SELECT gundb.view_digest('spare')") $(value jfk "SELECT string_agg(concat_ws(' ', name, tag, price, on_hand), ', ' ORDER BY id) FROM spare")" \
+        '1 Main tyre S-1 950 6, Brake S-2 4, Wiper 8'
 }
 
 cut_off() {
@@ -165,7 +203,7 @@ status() {
 }
 
 mended() {
-    local view jobs
+    local view jobs airport
     act "The cable is mended"
     tell "Just before: the same aircraft, at two airports that cannot know of each other."
     status jfk 2013-01-19T04:40Z 'inspected at JFK, fit to fly'
@@ -180,6 +218,8 @@ mended() {
     jobs+=($!)
     drain
     all_of "${jobs[@]}"
+    # A clash of unique values is settled by one more event.
+    for airport in "${airports[@]}"; do until_true "$airport" 'SELECT count(*) = 3 FROM spare'; done
     agree
     call
     for view in carriers aircraft numbers days; do
@@ -295,10 +335,14 @@ all_of "${jobs[@]}"
 
 one_airport
 three_airports
+an_ordinary_table
+first_days
 cut_off
+the_table_apart
 killed_and_restored
 mended
 what_met
+the_table_met
 looking_back
 the_rest
 summary
