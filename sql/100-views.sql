@@ -184,16 +184,6 @@ COMMENT ON FUNCTION gundb.view_microseconds(regclass) IS
     'Returns how many microseconds it takes to update a view for an event of its stream: the average since the server '
     'started, or NULL if there is none.';
 
-CREATE VIEW gundb.view AS
-    SELECT d.relation AS view, d.stream, d.key, d.columns, d.types, d.filter, d.deletes AS delete, d.strict,
-           gundb.view_rows(d.relation) AS rows,
-           c.skipped, c.pending,
-           gundb.view_microseconds(d.relation) AS microseconds,
-           CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem
-      FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
-COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
-GRANT SELECT ON gundb.view TO PUBLIC;
-
 REVOKE ALL ON FUNCTION gundb.maintain(), gundb.guard_view(),
     gundb.create_view(text, text, json, text, text[], text, text[], boolean),
     gundb.create_reducer_view(text, text, regprocedure, jsonb, text) FROM PUBLIC;

@@ -136,22 +136,3 @@ COMMENT ON COLUMN gundb.stream.problem IS 'Why figures are NULL: the session tha
 
 COMMENT ON COLUMN gundb.stream_table.name IS 'Name of the stream.';
 COMMENT ON COLUMN gundb.stream_table.relid IS 'Oid of its table.';
-
-COMMENT ON COLUMN gundb.view.view IS 'Table of the view.';
-COMMENT ON COLUMN gundb.view.stream IS 'Stream whose events the view shows.';
-COMMENT ON COLUMN gundb.view.key IS 'Which parts of an event are the key.';
-COMMENT ON COLUMN gundb.view.columns IS 'Columns besides the key, and how events make each of them ("Views and folds" in the manual).';
-COMMENT ON COLUMN gundb.view.types IS 'Event types that count; NULL for all.';
-COMMENT ON COLUMN gundb.view.filter IS 'Condition for events to count; NULL for all.';
-COMMENT ON COLUMN gundb.view.delete IS 'Event types that delete a row.';
-COMMENT ON COLUMN gundb.view.strict IS
-    'Whether an append fails if the view cannot use the event. Otherwise the event is listed in gundb.pending.';
-COMMENT ON COLUMN gundb.view.rows IS 'Number of rows, which takes a scan; NULL if you may not read the view.';
-COMMENT ON COLUMN gundb.view.skipped IS 'Number of events without a key.';
-COMMENT ON COLUMN gundb.view.pending IS 'Number of events that the view could not use; gundb.pending says why.';
-COMMENT ON COLUMN gundb.view.microseconds IS
-    'Average time that an event of the stream takes to update the view, since the server started; NULL if there was '
-    'none.';
-COMMENT ON COLUMN gundb.view.reducer IS 'Function that computes the rows; NULL if columns define them.';
-COMMENT ON COLUMN gundb.view.initial IS 'State with which the reducer starts.';
-COMMENT ON COLUMN gundb.view.problem IS 'Why figures are NULL: the session that locks a table.';

@@ -76,3 +76,15 @@ COMMENT ON FUNCTION gundb.track_table(regclass, text) IS
 -- replace 140-health.sql
 
 -- include 150-columns.sql
+
+-- include 175-view-begin.sql
+
+CREATE OR REPLACE VIEW gundb.view AS
+    SELECT d.relation AS view, d.stream, d.key, d.columns, d.types, d.filter, d.deletes AS delete, d.strict,
+           gundb.view_rows(d.relation) AS rows,
+           c.skipped, c.pending,
+           gundb.view_microseconds(d.relation) AS microseconds,
+           CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem,
+           coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin
+      FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
+COMMENT ON COLUMN gundb.view.begin IS 'Event types that begin a row (gundb.set_view_begin); empty if any event does.';

@@ -55,26 +55,27 @@ pub fn view_words() -> Result<Vec<ViewWords>> {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 // The source of a reducer determines its result; its schema and name do not.
-                let rows = spi.run(
+                let statement = format!(
                     "SELECT CASE WHEN pg_catalog.count(*) OVER (PARTITION BY c.relname) > 1
                                  THEN pg_catalog.format('%s.%s', n.nspname, c.relname) ELSE c.relname::text END,
                             d.stream, d.columns::text, d.key, d.types::text, d.filter, d.deletes::text, d.initial::text,
                             CASE WHEN d.initial IS NOT NULL THEN
-                                (SELECT p.prosrc FROM pg_catalog.pg_proc p WHERE p.oid = gundb.view_reducer(d.relation)::oid) END
+                                (SELECT p.prosrc FROM pg_catalog.pg_proc p WHERE p.oid = gundb.view_reducer(d.relation)::oid) END,
+                            {}::text
                        FROM gundb.view_definition d
                        JOIN pg_catalog.pg_class c ON c.oid = d.relation
                        JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                       ORDER BY 1",
-                    &[],
-                    Mode::Read,
-                    0,
-                )?;
+                    super::views::begins_expression()?
+                );
+                let rows = spi.run(&statement, &[], Mode::Read, 0)?;
                 Ok(rows
                     .iter()
                     .map(|row| ViewWords {
                         name: row.text(1).unwrap_or_default(),
                         stream: row.text(2).unwrap_or_default(),
-                        words: (3..=9).map(|column| row.text(column)).collect(),
+                        // A view without begin has the same words as at sites of earlier versions.
+                        words: (3..=9).map(|column| row.text(column)).chain(row.text(10).map(Some)).collect(),
                     })
                     .collect())
             })

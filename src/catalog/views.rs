@@ -18,6 +18,8 @@ pub struct ViewRecord {
     pub types: Option<Vec<String>>,
     pub filter: Option<String>,
     pub deletes: Vec<String>,
+    /// Event types that begin a row, from `gundb.view_begin`.
+    pub begins: Vec<String>,
     pub strict: bool,
     /// Reducer that produces the rows, instead of columns.
     pub reducer: Option<ReducerRecord>,
@@ -34,6 +36,21 @@ pub struct ReducerRecord {
 
 const VIEW_COLUMNS: &str = "relation::oid, number, stream, columns::text, key, types, filter, deletes, strict,
                             CASE WHEN initial IS NOT NULL THEN gundb.view_reducer(relation)::oid END, initial::text";
+
+/// Returns whether the installed version of the extension has `gundb.view_begin`.
+fn has_begins() -> Result<bool> {
+    has_table("gundb.view_begin")
+}
+
+/// Returns an expression for the types that begin the rows of view `d`, which is NULL if there are none.
+pub(super) fn begins_expression() -> Result<&'static str> {
+    Ok(if has_begins()? { "(SELECT b.types FROM gundb.view_begin b WHERE b.view = d.number)" } else { "NULL::text[]" })
+}
+
+/// Returns a query for the records of views, which ends with `clauses`.
+fn select_records(clauses: &str) -> Result<String> {
+    Ok(format!("SELECT {VIEW_COLUMNS}, {} FROM gundb.view_definition d {clauses}", begins_expression()?))
+}
 
 fn record(row: Row) -> Result<ViewRecord> {
     let damaged = || internal("gundb.view_definition holds a damaged row");
@@ -53,6 +70,7 @@ fn record(row: Row) -> Result<ViewRecord> {
         types: texts(6),
         filter: row.text(7),
         deletes: texts(8).ok_or_else(damaged)?,
+        begins: texts(12).unwrap_or_default(),
         strict: row.bool(9).ok_or_else(damaged)?,
         reducer: row.text(11).map(|initial| ReducerRecord { function: row.oid(10).unwrap_or(Oid::INVALID), initial }),
     })
@@ -63,8 +81,7 @@ pub fn views_of(stream: &str) -> Result<Vec<ViewRecord>> {
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                let statement =
-                    format!("SELECT {VIEW_COLUMNS} FROM gundb.view_definition WHERE stream = $1 ORDER BY number");
+                let statement = select_records("WHERE stream = $1 ORDER BY number")?;
                 let rows = spi.run(&statement, &[arg::text(stream)], Mode::Read, 0)?;
                 rows.iter().map(record).collect()
             })
@@ -77,7 +94,7 @@ pub fn view_of_table(relation: Oid) -> Result<Option<ViewRecord>> {
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                let statement = format!("SELECT {VIEW_COLUMNS} FROM gundb.view_definition WHERE relation = $1");
+                let statement = select_records("WHERE relation = $1")?;
                 let rows = spi.run(&statement, &[arg::oid(relation)], Mode::Read, 1)?;
                 rows.first().map(record).transpose()
             })
@@ -114,7 +131,7 @@ pub fn views() -> Result<Vec<ViewRecord>> {
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                let statement = format!("SELECT {VIEW_COLUMNS} FROM gundb.view_definition ORDER BY number");
+                let statement = select_records("ORDER BY number")?;
                 spi.run(&statement, &[], Mode::Read, 0)?.iter().map(record).collect()
             })
         })
@@ -172,7 +189,7 @@ pub fn insert_view(record: &ViewRecord) -> Result<()> {
     })
 }
 
-/// Replaces a view's columns, and the number under which its states are stored.
+/// Gives a view a new number, under which its states are stored, and replaces its columns and its begin.
 pub fn replace_view(record: &ViewRecord) -> Result<()> {
     as_owner(|| {
         spi::connect(|spi| {
@@ -181,6 +198,11 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
                 arg::of(pg_sys::INT4OID, Some(record.number.into())),
                 arg::text(&record.columns),
             ];
+            if !record.begins.is_empty() {
+                let number = arg::of(pg_sys::INT4OID, Some(record.number.into()));
+                let args = [number, super::text_array_arg(Some(&record.begins))];
+                spi.run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args, Mode::Write, 0)?;
+            }
             let statement = "UPDATE gundb.view_definition SET number = $2, columns = $3::json WHERE relation = $1";
             spi.run(statement, &args, Mode::Latest, 0).map(drop)
         })
@@ -198,11 +220,12 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
     })
 }
 
-/// Deletes everything stored under a view's number: states, pending events, counts.
+/// Deletes everything stored under a view's number: states, pending events, counts, its begin.
 pub fn clear_view(number: i32) -> Result<()> {
     as_owner(|| {
         spi::connect(|spi| {
-            for table in ["view_state", "view_pending", "view_late", "view_skipped"] {
+            let begin = has_begins()?.then_some("view_begin");
+            for table in ["view_state", "view_pending", "view_late", "view_skipped"].into_iter().chain(begin) {
                 let args = [arg::of(pg_sys::INT4OID, Some(number.into()))];
                 spi.run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args, Mode::Latest, 0)?;
             }
@@ -213,9 +236,12 @@ pub fn clear_view(number: i32) -> Result<()> {
 
 /// Returns whether the installed version of the extension has views.
 pub fn has_views() -> Result<bool> {
+    has_table("gundb.view_definition")
+}
+
+fn has_table(name: &str) -> Result<bool> {
     spi::connect(|spi| {
-        let statement = "SELECT pg_catalog.to_regclass('gundb.view_definition') IS NOT NULL";
-        let rows = spi.run(statement, &[], Mode::Read, 1)?;
+        let rows = spi.run("SELECT pg_catalog.to_regclass($1) IS NOT NULL", &[arg::text(name)], Mode::Read, 1)?;
         Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
     })
 }

@@ -47,12 +47,13 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 10] = [
+const SESSION_TABLES: [&str; 11] = [
     "definition",
     "own_run",
     "epoch",
     "span",
     "view_definition",
+    "view_begin",
     "view_state",
     "view_late",
     "staged",

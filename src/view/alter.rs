@@ -78,14 +78,14 @@ fn cannot_alter(view: &ViewTable, error: AlterationError) -> Result<Failure> {
 }
 
 fn alter(view: &ViewTable, columns: String) -> Result<()> {
-    let wanted = ViewTable::read(ViewRecord { columns: columns.clone(), ..view.record.clone() })?;
+    let wanted = ViewTable::read(ViewRecord { columns, ..view.record.clone() })?;
     if wanted.is_same(view) {
         return Ok(());
     }
     let table = admin::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
     catalog::refuse_depended(view.relation, &changes.dropped)?;
-    let mut online = made_anew(table, view, columns)?;
+    let mut online = made_anew(table, wanted.record.clone())?;
     // Compare the columns that stay, too: an event that only a dropped column could not fold counts from now on, and
     // one that a new column cannot fold no longer counts.
     let (stands, kept) = view.with_columns_of(&wanted);

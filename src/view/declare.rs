@@ -36,6 +36,7 @@ sql_function! {
             types: call.text_array(4)?,
             filter: call.text(5).map(str::to_owned),
             deletes: call.text_array(6)?.unwrap_or_default(),
+            begins: Vec::new(),
             strict: call.required(call.bool(7), "strict")?,
             reducer: None,
         };
@@ -61,6 +62,7 @@ sql_function! {
             types: None,
             filter: None,
             deletes: Vec::new(),
+            begins: Vec::new(),
             strict: false,
             reducer: Some(ReducerRecord { function, initial: printer.finish() }),
         };
@@ -145,7 +147,8 @@ fn already_there(wanted: &ViewTable, relation: Oid) -> Result<Datum> {
             .hint("Use another name for the view, or another schema: 'schema.name'.")
             .into());
     };
-    if !ViewTable::read(record)?.is_same(wanted) {
+    // A script that creates a view and then sets its begin must be able to run again.
+    if !ViewTable::read(ViewRecord { begins: Vec::new(), ..record })?.is_same(wanted) {
         return Err(Error::new(
             state::DUPLICATE_OBJECT,
             format!("view {label} already exists with a different definition"),

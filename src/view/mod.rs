@@ -31,7 +31,7 @@
 //! | `lock` | short exclusive locks |
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
-//! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns |
+//! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns and their `begin` |
 //! | `heap_writer` | rows written without plans, into tables that the user has not extended |
 //! | `as_of` | a view as of an earlier time |
 //! | `history` | the history of a row |

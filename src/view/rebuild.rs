@@ -6,7 +6,7 @@
 //! tried again at the very end.
 
 use crate::catalog::{self, ViewRecord};
-use crate::error::Result;
+use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::spi;
 use crate::view::compare::{note_differences, write_rows_of};
@@ -23,36 +23,65 @@ sql_function! {
     fn gundb_rebuild_view(call) {
         let view = own_view_alone(call)?;
         reducer::refuse_uncallable(&view)?;
-        let table = admin::table_of(&view.record.stream)?;
-        let mut online = made_anew(table, &view, view.record.columns.clone())?;
-        let all = (0..view.view.columns.0.len()).collect::<Vec<_>>();
-        let orphans = note_differences(&mut online, table, &view, &all)?;
-        online.lock_out(&[])?;
-        // Events that triggers append while the rows are written are folded in after all rows are written.
-        with_stream(table, |relation, _| {
-            // SAFETY: the relation is open.
-            unsafe {
-                in_turn(relation, || {
-                    take_place(table, &mut online, &view)?;
-                    write_rows_of(&online, &view, orphans)
-                })
-            }
-        })?;
-        if !online.left_out.is_empty() {
-            // SAFETY: the relation is open.
-            with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &online.view) })?;
-            online.rows = spi::with_latest_snapshot(|| catalog::count_rows(&online.view.statements()?.count))?;
-        }
-        left_out::warn_of_built(&online.view, &online.clock)?;
-        Ok(ret::int8(online.rows))
+        rebuild(&view, view.record.clone()).map(ret::int8)
     }
 }
 
-/// Makes new states, under a number of their own, for an existing view with these columns.
-pub fn made_anew(table: Oid, view: &ViewTable, columns: String) -> Result<OnlineBuild> {
-    let record = ViewRecord { number: catalog::new_view_number()?, columns, ..view.record.clone() };
+sql_function! {
+    /// `set_view_begin(view, begin)`
+    fn gundb_set_view_begin(call) {
+        let begins = call.required(call.text_array(1)?, "begin")?;
+        // The statement's snapshot lacks a view that the statement itself has created.
+        spi::with_latest_snapshot(|| set_begin(&own_view_alone(call)?, begins))?;
+        Ok(call.void())
+    }
+}
+
+fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {
+    if begins == view.record.begins {
+        return Ok(());
+    }
+    if view.record.reducer.is_some() {
+        let label = catalog::table_label(view.relation)?;
+        let message = format!("cannot set begin of view {label}, because a reducer computes its rows");
+        let hint = "Let the function decide which events count.";
+        return Err(Error::new(state::WRONG_OBJECT, message).hint(hint).into());
+    }
+    rebuild(view, ViewRecord { begins, ..view.record.clone() }).map(drop)
+}
+
+/// Builds a view anew from a definition with the same columns. Returns its number of rows.
+fn rebuild(view: &ViewTable, record: ViewRecord) -> Result<i64> {
+    let table = admin::table_of(&view.record.stream)?;
+    let mut online = made_anew(table, record)?;
+    let all = (0..view.view.columns.0.len()).collect::<Vec<_>>();
+    let orphans = note_differences(&mut online, table, view, &all)?;
+    online.lock_out(&[])?;
+    // Events that triggers append while the rows are written are folded in after all rows are written.
+    with_stream(table, |relation, _| {
+        // SAFETY: the relation is open.
+        unsafe {
+            in_turn(relation, || {
+                take_place(table, &mut online, view)?;
+                write_rows_of(&online, view, orphans)
+            })
+        }
+    })?;
+    if !online.left_out.is_empty() {
+        // SAFETY: the relation is open.
+        with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &online.view) })?;
+        online.rows = spi::with_latest_snapshot(|| catalog::count_rows(&online.view.statements()?.count))?;
+    }
+    left_out::warn_of_built(&online.view, &online.clock)?;
+    Ok(online.rows)
+}
+
+/// Makes new states, under a number of their own, for an existing view whose definition may have changed.
+pub fn made_anew(table: Oid, record: ViewRecord) -> Result<OnlineBuild> {
+    let old_number = record.number;
+    let record = ViewRecord { number: catalog::new_view_number()?, ..record };
     // Only writing a row tells whether the table takes it, so events that it has refused are left out until then.
-    let mut online = OnlineBuild::new(table, ViewTable::read(record)?, false, catalog::refused_dots(view.number)?);
+    let mut online = OnlineBuild::new(table, ViewTable::read(record)?, false, catalog::refused_dots(old_number)?);
     online.fill()?;
     online.catch_up_mostly()?;
     Ok(online)

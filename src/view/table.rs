@@ -194,5 +194,9 @@ fn parse(record: &ViewRecord) -> Result<View> {
             .hint("Remove it from one of them.")
             .into());
     }
-    Ok(View { key, filter, types: record.types.clone(), deletes: record.deletes.clone(), columns })
+    let (types, deletes, begins) = (record.types.clone(), record.deletes.clone(), record.begins.clone());
+    let view = View { key, filter, types, deletes, begins, columns };
+    view.check_begins()
+        .map_err(|why| Error::new(state::INVALID_PARAMETER, why.to_string()).hint("Remove it from begin."))?;
+    Ok(view)
 }

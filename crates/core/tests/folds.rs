@@ -87,9 +87,17 @@ impl Lookup for Maintained<'_> {
 impl<'a> Maintained<'a> {
     fn new(world: &'a World, fault: Option<Fault>) -> Maintained<'a> {
         let deletes = world.events.iter().any(|event| event.effect == Effect::Delete);
-        let shape = Shape { folds: folds(), deletes };
+        let begins = world.events.iter().any(|event| matches!(event.effect, Effect::Life(_)));
+        let shape = Shape { folds: folds(), deletes, begins };
         let columns = Columns(Vec::new());
-        let view = View { key: "@key".parse().unwrap(), filter: None, types: None, deletes: Vec::new(), columns };
+        let view = View {
+            key: "@key".parse().unwrap(),
+            filter: None,
+            types: None,
+            deletes: Vec::new(),
+            begins: Vec::new(),
+            columns,
+        };
         let state = RowState::empty(&shape);
         Maintained { world, view, state, shape, fault, held: BTreeMap::new(), refolds: BTreeMap::new() }
     }
@@ -227,6 +235,25 @@ fn through_floats(event: &mut FoldEvent) {
     }
 }
 
+/// Gives a world's events the effects of a view with `begin`. Some begin the row, and some make the event before yield.
+fn with_beginnings(mut world: World, seed: u64) -> World {
+    let (mut chance, mut of) = (Chance(!seed), Uuid::nil());
+    for event in &mut world.events {
+        let action = match event.effect.clone() {
+            _ if chance.one_in(6) => {
+                let value = chance.one_in(2).then(|| Some(Datum::Text("yielded".into())));
+                let replace = |column| Replacement { column, kind: None, value: value.clone() };
+                LifeAction::Yield { of, replacements: (0..folds().len()).map(replace).collect() }
+            }
+            Effect::Fold(columns) => LifeAction::Write { begins: chance.one_in(3), kind: String::new(), columns },
+            _ => LifeAction::Delete,
+        };
+        event.effect = Effect::Life(Box::new(LifeEffect { id: event.id, seen: Clock::new(), action }));
+        of = event.id;
+    }
+    world
+}
+
 /// Lets a world's events arrive in one order, and checks the row after each batch.
 fn run<'a>(world: &'a World, order: u64, fault: Option<Fault>) -> Result<Maintained<'a>, String> {
     let mut chance = Chance(order);
@@ -277,6 +304,16 @@ proptest! {
             let encoded = site.state.encode();
             prop_assert_eq!(bytes.get_or_insert_with(|| encoded.clone()), &encoded);
         }
+    }
+
+    #[test]
+    fn rows_and_conflicts_of_views_with_begin_match_the_specification_in_any_order(
+        seed in any::<u64>(), size in 1..24usize, same_ids in any::<bool>(), order in any::<u64>(),
+    ) {
+        let world = with_beginnings(World::new(seed, size, true, same_ids), seed);
+        run(&world, order, None).map_err(TestCaseError::fail)?;
+        let specified = specification::conflicts(&folds(), &world.events, &BTreeSet::new(), &world.contexts);
+        prop_assert_eq!(conflicts(&folds(), &group_by_id(world.events), &world.contexts), specified);
     }
 
     #[test]
@@ -331,6 +368,7 @@ proptest! {
         seed in any::<u64>(), edits in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..3u8), 1..4),
     ) {
         let world = World::new(seed, 12, true, true);
+        let world = if seed % 2 == 0 { with_beginnings(world, seed) } else { world };
         let mut bytes = run(&world, 0, None).map_err(TestCaseError::fail)?.state.encode();
         for (at, byte, edit) in edits {
             match edit {
@@ -349,7 +387,7 @@ proptest! {
     fn states_of_plain_folds_combine_in_any_grouping(seed in any::<u64>(), size in 1..30usize, cuts in any::<[prop::sample::Index; 2]>()) {
         let plain: Vec<usize> = (0..folds().len()).filter(|at| !folds()[*at].is_causal()).collect();
         let world = World::new(seed, size, false, false);
-        let shape = Shape { folds: plain.iter().map(|at| folds()[*at]).collect(), deletes: false };
+        let shape = Shape { folds: plain.iter().map(|at| folds()[*at]).collect(), deletes: false, begins: false };
         let mut events = group_by_id(world.events.iter().cloned());
         for event in &mut events {
             if let Effect::Fold(columns) = &mut event.effect {
@@ -413,7 +451,7 @@ fn resuming_a_stored_state_matches_a_rebuild() {
         let world = World::new(seed, 24, false, false);
         let mut events = group_by_id(world.events.iter().cloned());
         events.sort_by_key(|event| event.mark);
-        let shape = Shape { folds: folds(), deletes: false };
+        let shape = Shape { folds: folds(), deletes: false, begins: false };
         let cut = Chance(seed).below(events.len());
         let stored = RowState::refold(&shape, &events[..cut], &world.contexts).unwrap();
         let rebuilt = RowState::refold(&shape, &events, &world.contexts).unwrap();
@@ -492,7 +530,11 @@ mod told {
 
     /// The value of a column with one fold, after checking that every order of arrival gives the same.
     pub fn value(fold: Fold, contexts: &Contexts, events: &[Appended]) -> Option<FoldValue> {
-        let shape = Shape { folds: vec![fold], deletes: events.iter().any(|event| event.effect == Effect::Delete) };
+        let shape = Shape {
+            folds: vec![fold],
+            deletes: events.iter().any(|event| event.effect == Effect::Delete),
+            begins: false,
+        };
         let specified = specification::row(&shape.folds, events, &BTreeSet::new(), contexts).unwrap();
         for seed in 0..20 {
             let mut arrivals = events.to_vec();
@@ -529,7 +571,7 @@ fn row_larger_than_the_value_limit_round_trips() {
             told::event(id, told::mark(1, 1, id as u64, 0), Some(Operation::Add(long(letter))));
         FoldEvent::new(mark, effect)
     };
-    let shape = Shape { folds: vec![Fold::Set], deletes: false };
+    let shape = Shape { folds: vec![Fold::Set], deletes: false, begins: false };
     let state = RowState::refold(&shape, &[event(1, "a"), event(2, "b")], &told::contexts(&[])).unwrap();
     let bytes = state.encode();
     assert!(bytes.len() > gundb_core::crdt::Crdt::BYTES_MAX);
@@ -670,7 +712,7 @@ fn the_last_write_by_time_wins_in_every_order_of_arrival() {
 #[test]
 fn next_write_repairs_a_stored_state_with_the_wrong_winner() {
     let contexts = told::contexts(&[]);
-    let shape = Shape { folds: vec![Fold::Lww], deletes: false };
+    let shape = Shape { folds: vec![Fold::Lww], deletes: false, begins: false };
     let write = |at: u64, by: &str| {
         let value = Some(Datum::Bigint(at as i64));
         let write = Operation::Write { by: Some(Datum::Text(by.into())), value };

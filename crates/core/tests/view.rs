@@ -223,6 +223,7 @@ fn view(columns: &str) -> View {
         filter: None,
         types: None,
         deletes: vec!["Gone".into()],
+        begins: Vec::new(),
         columns: columns.parse().unwrap(),
     }
 }

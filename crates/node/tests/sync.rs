@@ -398,3 +398,26 @@ fn courier_with_accept_own_delivers_no_events_of_other_sites() {
     assert_eq!(by(Accept::Any).refused, Vec::<String>::new());
     assert!(c.event(&of_a.dot).is_ok());
 }
+
+#[test]
+fn definition_of_an_unknown_type_has_no_effect_and_is_forwarded() {
+    let directory = tempdir().unwrap();
+    let [relay, far] = ["relay", "far"].map(|name| create(&directory.path().join(name), name));
+    relay.create_stream("s", false).unwrap();
+    let mut delivery = from_ahead("gundb", 0);
+    let mut unknown = delivery.transactions[0].events[0].clone();
+    (unknown.kind, unknown.key) = ("TableTracked".into(), Some("s".into()));
+    unknown.data = r#"{"closed": true}"#.into();
+    let dot = unknown.dot;
+    unknown.chain = unknown.chain_after(&gundb_core::Chain::genesis(dot.site, dot.stream, dot.lane));
+    delivery.transactions = vec![gundb_core::Transaction::new(unknown.transaction(), vec![unknown.clone()])];
+    Store::apply(&relay, &Origin { peer: String::new(), accept: Accept::Any }, delivery).unwrap();
+    relay.close().unwrap();
+    let relay = support::open(&directory.path().join("relay"));
+    support::carry(&relay, &far);
+    for edge in [&relay, &far] {
+        assert!(edge.read_stream("gundb", &Clock::new(), 99).unwrap().events.contains(&unknown));
+        edge.append_one(event("s", "Undefined", "k", "{}")).unwrap();
+        assert_eq!(edge.verify().unwrap(), Vec::<String>::new());
+    }
+}

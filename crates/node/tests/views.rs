@@ -130,3 +130,39 @@ fn reverted_event_has_no_effect_until_it_is_restored() {
     assert_eq!(edge.view_history("v", "k").unwrap().len(), 4);
     assert_eq!(edge.revert("s", &[uuid::Uuid::from_u128(1)]).unwrap_err().kind, Kind::NotFound);
 }
+
+#[test]
+fn delete_wins_over_a_concurrent_change_in_a_view_with_begin() {
+    let directory = tempdir().unwrap();
+    let [a, b] = ["a", "b"].map(|name| create(&directory.path().join(name), name));
+    let columns = r#"{"name": {"fold": "lww", "value": "name"}, "code": {"fold": "lww", "value": "code"}}"#.to_owned();
+    let definition = Definition { columns, begin: vec!["Inserted".into()], ..every_fold("s") };
+    for edge in [&a, &b] {
+        edge.create_stream("s", false).unwrap();
+        edge.create_view("v", definition.clone()).unwrap();
+    }
+    let both = Definition { begin: definition.delete.clone(), ..definition };
+    assert_eq!(a.create_view("w", both).unwrap_err().kind, Kind::Invalid);
+    let insert = a.append_one(event("s", "Inserted", "k", r#"{"name": "Lamp", "code": "L"}"#)).unwrap();
+    a.close().unwrap();
+    let a = support::open(&directory.path().join("a"));
+    let both_show = |expected: &[&str]| {
+        for (from, to) in [(&a, &b), (&b, &a)] {
+            support::carry(from, to);
+            let (view, rows) = (to.view("v").unwrap(), to.view_rows("v", None).unwrap());
+            assert_eq!(rows.iter().map(|row| row.json_of_columns(&view)).collect::<Vec<_>>(), expected);
+            assert_eq!((rows, to.check_view("v").unwrap()), (specified(to, "v"), Vec::new()));
+        }
+    };
+    both_show(&[r#"{"name": "Lamp", "code": "L"}"#]);
+    let delete = a.append_one(event("s", "Gone", "k", "{}")).unwrap();
+    b.append_one(event("s", "Updated", "k", r#"{"name": "Lantern"}"#)).unwrap();
+    both_show(&[]);
+    b.revert("s", &[delete.id]).unwrap();
+    both_show(&[r#"{"name": "Lantern", "code": "L"}"#]);
+    let clash = format!(r#"{{"of": "{}", "undone": [], "constraint": "c", "holder": "h"}}"#, insert.id);
+    let mut yielded = event("s", "gundb.Yielded", "k", r#"{"name": "Lamp~1", "code": null}"#);
+    yielded.meta = Some(format!(r#"{{"gundb.clash": {clash}}}"#));
+    a.append_one(yielded).unwrap();
+    both_show(&[r#"{"name": "Lantern", "code": null}"#]);
+}

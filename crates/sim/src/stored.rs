@@ -21,6 +21,7 @@ pub static VIEW: LazyLock<View> = LazyLock::new(|| {
     filter: None,
     types: None,
     deletes: vec![DELETED.to_owned()],
+    begins: Vec::new(),
     columns: r#"{
         "total": {"fold": "sum", "value": "n"}, "events": {"fold": "count"}, "average": {"fold": "avg", "value": "n"},
         "least": {"fold": "min", "value": "n"}, "greatest": {"fold": "max", "value": "n"},

@@ -40,7 +40,7 @@ impl ViewMutation {
     pub fn spoil(&self, state: &RowState, events: &mut [FoldEvent]) {
         let columns = events.iter_mut().filter_map(|event| match &mut event.effect {
             Effect::Fold(columns) => Some(columns),
-            Effect::Delete => None,
+            Effect::Delete | Effect::Life(_) => None,
         });
         match self.mutation {
             Mutation::FloatSum => columns.flatten().flatten().for_each(through_float),
@@ -67,7 +67,7 @@ impl ViewMutation {
                 self.mutation == Mutation::LateNotRefolded || self.mutation == Mutation::OpenNotRefolded && self.is_own
             }
             RefoldReason::DeleteHits => self.mutation == Mutation::DeleteNotRefolded,
-            RefoldReason::SameId | RefoldReason::Reverted => false,
+            RefoldReason::SameId | RefoldReason::Reverted | RefoldReason::Replaced => false,
         };
         if is_planted {
             self.unseen.borrow_mut().extend(new.iter().map(|event| event.mark));

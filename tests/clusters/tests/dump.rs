@@ -51,6 +51,7 @@ async fn source(postgres: &Postgres) -> Cluster {
                CREATE FUNCTION own_trigger() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
                CREATE TRIGGER own BEFORE INSERT ON moves FOR EACH ROW EXECUTE FUNCTION own_trigger();
                SELECT gundb.create_view('kinds', 'moves', '{"n": {"fold": "count"}, "last": {"fold": "lww", "value": "@hlc"}}', key => '@type');
+               SELECT gundb.set_view_begin(gundb.create_view('begun', 'moves', '{"n": {"fold": "count"}}', key => '@type'), '{Wide}');
                SELECT gundb.create_view('"Other Schema"."The View"', 'it''s', '{"all": {"fold": "set", "add": "n"}}', key => '@key as "Key, of it"');
                CREATE FUNCTION "Other Schema"."Number it"(state jsonb, event gundb.event) RETURNS jsonb IMMUTABLE LANGUAGE plpgsql AS $$
                    BEGIN
@@ -143,7 +144,7 @@ async fn state(session: &Session) -> Vec<(&'static str, Vec<Vec<String>>)> {
         ),
         (
             "views",
-            "SELECT view, stream, key, columns::text, types, filter, delete, strict, rows, skipped, pending, reducer, initial FROM gundb.view ORDER BY view::text",
+            "SELECT view, stream, key, columns::text, types, filter, delete, strict, rows, skipped, pending, reducer, initial, begin FROM gundb.view ORDER BY view::text",
         ),
         ("rows of a view", "SELECT * FROM kinds ORDER BY 1"),
         ("rows of another", "SELECT * FROM \"Other Schema\".\"The View\" ORDER BY 1"),

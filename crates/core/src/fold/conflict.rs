@@ -8,6 +8,7 @@
 use super::Fold;
 use super::causal::Latest;
 use super::event::{Effect, FoldEvent, Operation};
+use super::life::Life;
 use super::position::{Causality, EventPosition, Marks};
 use super::rank::Rank;
 use crate::datum::Datum;
@@ -46,7 +47,8 @@ struct Write<'a> {
 
 /// Returns the conflicts of a row with deletes, in total order. A live event and a delete are in conflict if neither
 /// has seen the other, no other live event has seen the event, no other delete has seen the delete, and the event's
-/// author saw something in the row that the delete removed. O(events × runs³).
+/// author saw something in the row that the delete removed. O(events × runs³). A view with `begin` has no such
+/// conflicts, since its deletes win.
 pub fn delete_conflicts(events: &[FoldEvent], causality: &impl Causality) -> Vec<DeleteConflict> {
     let (deletes, others): (Vec<&FoldEvent>, Vec<&FoldEvent>) =
         events.iter().partition(|event| event.effect == Effect::Delete);
@@ -84,6 +86,9 @@ fn latest<'a>(events: impl Iterator<Item = &'a FoldEvent>) -> Latest {
 /// Returns the conflicts of a row by column, then in total order: writes of another value than the winner's that have
 /// not seen the winner and that no other write has seen. O(writes × runs that write).
 pub fn conflicts(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> Vec<Conflict> {
+    if events.iter().any(|event| event.effect.life().is_some()) {
+        return conflicts(folds, &Life::of(folds, events, causality).1, causality);
+    }
     let deletes = latest(events.iter().filter(|event| event.effect == Effect::Delete));
     let lives = |event: &&FoldEvent| event.effect != Effect::Delete && !deletes.has_seen(&event.marks(), causality);
     let living: Vec<&FoldEvent> = events.iter().filter(lives).collect();

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
+use super::life::LifeEffect;
 use super::position::{EventPosition, Marks};
 use crate::crdt::Crdt;
 use crate::datum::Datum;
@@ -56,6 +57,17 @@ pub enum Effect {
     Delete,
     /// Applies a list of operations, which may be empty, to each column in order.
     Fold(Vec<Vec<Operation>>),
+    /// Has an effect that depends on the life of the row. Views with `begin` have only such effects, others none.
+    Life(Box<LifeEffect>),
+}
+
+impl Effect {
+    pub(super) fn life(&self) -> Option<&LifeEffect> {
+        match self {
+            Effect::Life(effect) => Some(effect),
+            _ => None,
+        }
+    }
 }
 
 /// One accepted append of an event.

@@ -14,6 +14,7 @@
 //! | `rank` | the order of `by` |
 //! | `causal` | columns that need contexts: `mv set rw_set flag dw_flag map` |
 //! | `conflict` | concurrent writes that lost a `lww` column, and rows changed while somebody else deleted them |
+//! | `life` | the events that count in a view with `begin` |
 //! | `revert` | events that take other events out |
 //! | `row` | the state of a row: its existence, its columns, its encoding |
 //! | `reduction` | the state of a row that a reducer computes; of the files above it needs only `position` |
@@ -23,6 +24,7 @@
 mod causal;
 mod conflict;
 mod event;
+mod life;
 mod plain;
 mod position;
 mod rank;
@@ -35,6 +37,7 @@ use std::str::FromStr;
 
 pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts};
 pub use event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
+pub use life::{LifeAction, LifeEffect, Replacement};
 pub use position::{Causality, Contexts, EventPosition, LazyContexts};
 // Earlier name.
 pub use position::EventPosition as Mark;

@@ -5,13 +5,16 @@
 //! some of the events but not all. (A repeated id and a revert need a refold too: see [`Batch`](crate::view::Batch).)
 
 use super::causal::{Causal, Hit, LaneBounds, Latest};
-use super::event::{Effect, FoldEvent, FoldValue};
+use super::event::{Effect, FoldEvent, FoldValue, Operation};
+use super::life::{Life, Verdict};
 use super::plain::Plain;
 use super::position::{Causality, EventPosition, Marks};
 use super::{Fold, FoldError};
 use crate::bytes::{DecodeError, DecodeProblem, Reader, put_varint};
 
 const VERSION: u8 = 1;
+/// Version of the states of views with `begin`.
+const VERSION_WITH_LIFE: u8 = 2;
 
 /// Structure of a view's rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,19 +23,23 @@ pub struct Shape {
     pub folds: Vec<Fold>,
     /// True if some event types delete rows. Rows then record the positions of their events.
     pub deletes: bool,
+    /// True if only some event types begin rows.
+    pub begins: bool,
 }
 
 impl Shape {
     /// Returns true if any row depends on contexts.
     pub fn is_causal(&self) -> bool {
-        self.deletes || self.folds.iter().any(|fold| fold.is_causal())
+        self.deletes || self.begins || self.folds.iter().any(|fold| fold.is_causal())
     }
 }
 
 /// State kept for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowState {
-    /// Positions of the live events; None if nothing deletes.
+    /// Life of the row; None if the view has no `begin`.
+    life: Option<Box<Life>>,
+    /// Positions of the live events; None if nothing deletes, or if `life` decides about deletes.
     extents: Option<LaneBounds>,
     /// The last delete of each run.
     deletes: Latest,
@@ -65,7 +72,7 @@ pub enum Outcome {
 /// Reason for folding a key again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RefoldReason {
-    /// An event arrived after one that has seen it.
+    /// An event arrived after one that may have seen it.
     Late,
     /// A delete has seen some of the events but not all.
     DeleteHits,
@@ -73,6 +80,8 @@ pub enum RefoldReason {
     SameId,
     /// A revert removes or restores an event.
     Reverted,
+    /// An event stands in the place of others: it replaces a value that has yielded, or is the total of a sum.
+    Replaced,
 }
 
 impl Column {
@@ -90,7 +99,8 @@ impl RowState {
     /// The state of a key without events.
     pub fn empty(shape: &Shape) -> RowState {
         RowState {
-            extents: shape.deletes.then(LaneBounds::default),
+            life: shape.begins.then(Box::default),
+            extents: (shape.deletes && !shape.begins).then(LaneBounds::default),
             deletes: Latest::default(),
             alive: 0,
             columns: shape.folds.iter().map(|fold| Column::empty(*fold)).collect(),
@@ -101,6 +111,12 @@ impl RowState {
     /// (live entries + runs that delete)).
     pub fn refold(shape: &Shape, events: &[FoldEvent], causality: &impl Causality) -> Result<RowState, FoldError> {
         let mut state = RowState::empty(shape);
+        if shape.begins {
+            let (life, counted) = Life::of(&shape.folds, events, causality);
+            state.life = Some(Box::new(life));
+            counted.iter().try_for_each(|event| state.take(event, causality).map(drop))?;
+            return Ok(state);
+        }
         let (deletes, mut others): (Vec<&FoldEvent>, Vec<&FoldEvent>) =
             events.iter().partition(|event| event.effect == Effect::Delete);
         deletes.iter().for_each(|delete| state.deletes.note(delete.mark));
@@ -117,6 +133,12 @@ impl RowState {
     ///
     /// If an event cannot be folded, the whole batch fails; the caller leaves that event out and tries again.
     pub fn merge(&self, events: &[FoldEvent], causality: &impl Causality) -> Result<Outcome, FoldError> {
+        if self.life.as_deref().is_some_and(Life::is_empty) {
+            // These are all events of the key, so the caller need not read them again, whatever they are.
+            let folds = self.columns.iter().map(|column| column.fold).collect();
+            let shape = Shape { folds, deletes: true, begins: true };
+            return RowState::refold(&shape, events, causality).map(Outcome::Merged);
+        }
         let mut state = self.clone();
         let mut refold = None;
         let mut order: Vec<&FoldEvent> = events.iter().collect();
@@ -134,7 +156,7 @@ impl RowState {
     /// Commutative and associative, so batches can be folded separately and in parallel, like SQL aggregates.
     pub fn combine(&self, other: &RowState) -> Result<Option<RowState>, FoldError> {
         let mut state = self.clone();
-        if state.extents.is_some() || state.columns.len() != other.columns.len() {
+        if state.extents.is_some() || state.life.is_some() || state.columns.len() != other.columns.len() {
             return Ok(None);
         }
         state.alive = state.alive.saturating_add(other.alive);
@@ -150,34 +172,60 @@ impl RowState {
     }
 
     fn take(&mut self, event: &FoldEvent, causality: &impl Causality) -> Result<Option<RefoldReason>, FoldError> {
-        let marks = event.marks();
         match &event.effect {
             Effect::Delete => Ok(self.delete(&event.mark, causality)),
-            Effect::Fold(columns) => {
-                if columns.len() != self.columns.len() {
-                    return Err(FoldError::Columns { expected: self.columns.len(), found: columns.len() });
-                }
-                if self.deletes.has_seen(&marks, causality) {
-                    return Ok(None);
-                }
-                self.alive += 1;
-                if let Some(extents) = &mut self.extents {
-                    extents.note(&marks);
-                }
-                let mut late = false;
-                for (at, (column, operations)) in self.columns.iter_mut().zip(columns).enumerate() {
-                    match &mut column.state {
-                        ColumnState::Plain(plain) => operations
-                            .iter()
-                            .try_for_each(|operation| plain.take(column.fold, operation, event.mark, at))?,
-                        ColumnState::Causal(causal) => {
-                            let taken = causal.take(column.fold, operations, &marks, causality);
-                            late |= taken.ok_or(FoldError::Operation { column: at })?.is_err();
-                        }
+            Effect::Fold(columns) => self.apply(event, columns, causality),
+            Effect::Life(effect) => {
+                let folds = self.columns.iter().map(|column| column.fold);
+                match self.life.get_or_insert_default().take(folds, event, effect, causality) {
+                    Verdict::Ignore => Ok(None),
+                    Verdict::Apply(columns) => self.apply(event, columns, causality),
+                    Verdict::Clear => {
+                        self.clear();
+                        Ok(None)
                     }
+                    Verdict::Refold(reason) => Ok(Some(reason)),
                 }
-                Ok(late.then_some(RefoldReason::Late))
             }
+        }
+    }
+
+    fn apply(
+        &mut self,
+        event: &FoldEvent,
+        columns: &[Vec<Operation>],
+        causality: &impl Causality,
+    ) -> Result<Option<RefoldReason>, FoldError> {
+        let marks = event.marks();
+        if columns.len() != self.columns.len() {
+            return Err(FoldError::Columns { expected: self.columns.len(), found: columns.len() });
+        }
+        if self.deletes.has_seen(&marks, causality) {
+            return Ok(None);
+        }
+        self.alive += 1;
+        if let Some(extents) = &mut self.extents {
+            extents.note(&marks);
+        }
+        let mut late = false;
+        for (at, (column, operations)) in self.columns.iter_mut().zip(columns).enumerate() {
+            match &mut column.state {
+                ColumnState::Plain(plain) => {
+                    operations.iter().try_for_each(|operation| plain.take(column.fold, operation, event.mark, at))?
+                }
+                ColumnState::Causal(causal) => {
+                    let taken = causal.take(column.fold, operations, &marks, causality);
+                    late |= taken.ok_or(FoldError::Operation { column: at })?.is_err();
+                }
+            }
+        }
+        Ok(late.then_some(RefoldReason::Late))
+    }
+
+    fn clear(&mut self) {
+        self.alive = 0;
+        for column in &mut self.columns {
+            *column = Column::empty(column.fold);
         }
     }
 
@@ -188,10 +236,7 @@ impl RowState {
             Hit::None => None,
             Hit::All => {
                 *extents = LaneBounds::default();
-                self.alive = 0;
-                for column in &mut self.columns {
-                    *column = Column::empty(column.fold);
-                }
+                self.clear();
                 None
             }
             Hit::Some => Some(RefoldReason::DeleteHits),
@@ -228,7 +273,11 @@ impl RowState {
 
     /// Encodes the state. Equal states have equal bytes.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = vec![VERSION, u8::from(self.extents.is_some())];
+        let mut bytes = vec![if self.life.is_some() { VERSION_WITH_LIFE } else { VERSION }];
+        if let Some(life) = &self.life {
+            life.encode(&mut bytes);
+        }
+        bytes.push(u8::from(self.extents.is_some()));
         if let Some(extents) = &self.extents {
             extents.encode(&mut bytes);
             self.deletes.encode(&mut bytes);
@@ -248,7 +297,9 @@ impl RowState {
     /// Decodes the output of [`RowState::encode`], in no other form. Allocates in proportion to the bytes.
     pub fn decode(bytes: &[u8]) -> Result<RowState, DecodeError> {
         let mut reader = Reader::of_kept(bytes);
-        reader.version(VERSION)?;
+        let has_life = bytes.first() == Some(&VERSION_WITH_LIFE);
+        reader.version(if has_life { VERSION_WITH_LIFE } else { VERSION })?;
+        let life = has_life.then(|| Life::decode(&mut reader)).transpose()?.map(Box::new);
         let (mut extents, mut deletes) = (None, Latest::default());
         if reader.bool()? {
             extents = Some(LaneBounds::decode(&mut reader)?);
@@ -271,7 +322,7 @@ impl RowState {
             columns.push(Column { fold, state });
         }
         reader.end()?;
-        Ok(RowState { extents, deletes, alive, columns })
+        Ok(RowState { life, extents, deletes, alive, columns })
     }
 }
 

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::conflict::{Conflict, DeleteConflict};
 use super::event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
+use super::life::{LifeAction, LifeEffect};
 use super::position::{Causality, EventPosition, is_before};
 use super::rank::Rank;
 use super::reduction::{Placed, Reduce, Refused};
@@ -32,7 +33,7 @@ pub fn row(
     reverts: &BTreeSet<Uuid>,
     causality: &impl Causality,
 ) -> Result<Option<Vec<FoldValue>>, FoldError> {
-    let events = events(appended, reverts);
+    let events = counted(folds, &events(appended, reverts), causality);
     let alive = alive(&events, causality);
     if alive.is_empty() {
         return Ok(None);
@@ -41,7 +42,7 @@ pub fn row(
         let acts = alive.iter().flat_map(|event| {
             let operations = match &event.effect {
                 Effect::Fold(columns) => columns.get(column),
-                Effect::Delete => None,
+                _ => None,
             };
             let operations = operations.into_iter().flatten();
             operations.map(|operation| Act { event, operation })
@@ -59,7 +60,7 @@ pub fn conflicts(
     reverts: &BTreeSet<Uuid>,
     causality: &impl Causality,
 ) -> Vec<Conflict> {
-    let events = events(appended, reverts);
+    let events = counted(folds, &events(appended, reverts), causality);
     let alive = alive(&events, causality);
     let of_column = |(column, _): (usize, &Fold)| {
         let writes: Vec<(&FoldEvent, &Option<Datum>, &Option<Datum>)> = alive
@@ -69,7 +70,7 @@ pub fn conflicts(
                     Operation::Write { by, value } => Some((*event, by, value)),
                     _ => None,
                 },
-                Effect::Delete => None,
+                _ => None,
             })
             .collect();
         let winner = writes.iter().max_by_key(|(event, by, _)| (Rank::of(by), event.mark));
@@ -138,6 +139,72 @@ fn alive<'a>(events: &'a [FoldEvent], causality: &impl Causality) -> Vec<&'a Fol
     let deletes = || events.iter().filter(|event| event.effect == Effect::Delete);
     let others = events.iter().filter(|event| event.effect != Effect::Delete);
     others.filter(|event| !deletes().any(|delete| sees(delete, event, causality))).collect()
+}
+
+/// The events of a view with `begin` that count, each with the operations that count. Events of other views are
+/// returned as they are.
+fn counted(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> Vec<FoldEvent> {
+    let all = || events.iter().filter_map(|event| Some((event, event.effect.life()?)));
+    if all().next().is_none() {
+        return events.to_vec();
+    }
+    let knows = |later: &FoldEvent, earlier: &FoldEvent| {
+        let heads = || later.effect.life().into_iter().flat_map(|effect| effect.seen.iter());
+        let is_named = |mark: EventPosition| {
+            heads().any(|head| (head.site, head.lane) == (mark.site, mark.lane) && mark.seq <= head.seq)
+        };
+        sees(later, earlier, causality) || earlier.all_marks().any(|mark| mark < later.mark && is_named(mark))
+    };
+    // A beginning lives until a delete has seen it.
+    let lives = |event: &FoldEvent, effect: &LifeEffect| {
+        matches!(effect.action, LifeAction::Write { begins: true, .. })
+            && !all().any(|(delete, its)| its.action == LifeAction::Delete && knows(delete, event))
+    };
+    // Any other event counts while a beginning lives that it has seen.
+    let mut writes: Vec<(&FoldEvent, Vec<Vec<Operation>>)> = Vec::new();
+    for (event, effect) in all() {
+        let LifeAction::Write { begins, kind, columns } = &effect.action else { continue };
+        if lives(event, effect) || !begins && all().any(|(other, its)| lives(other, its) && knows(event, other)) {
+            let columns = columns.iter().enumerate().map(|(column, operations)| {
+                operations.iter().filter_map(|one| replaced(one.clone(), effect.id, kind, column, events)).collect()
+            });
+            writes.push((event, columns.collect()));
+        }
+    }
+    // A sum is its last total, plus the amounts that no total has seen.
+    let summed = |event: &FoldEvent, column: usize, operation: &Operation| {
+        let is_total = |operation: &Operation| matches!(operation, Operation::Write { .. });
+        let mut totals = writes.iter().filter(|(_, columns)| columns.get(column).into_iter().flatten().any(is_total));
+        match operation {
+            _ if folds.get(column) != Some(&Fold::Sum) => Some(operation.clone()),
+            Operation::Write { value, .. } => {
+                value.clone().filter(|_| totals.all(|(total, _)| total.mark <= event.mark)).map(Operation::Give)
+            }
+            _ => totals.all(|(total, _)| !knows(total, event)).then(|| operation.clone()),
+        }
+    };
+    let plain = writes.iter().map(|(event, columns)| {
+        let columns = columns.iter().enumerate();
+        let columns = columns.map(|(at, all)| all.iter().filter_map(|one| summed(event, at, one)).collect());
+        FoldEvent { effect: Effect::Fold(columns.collect()), ..(*event).clone() }
+    });
+    plain.collect()
+}
+
+/// An operation of the event `id` after its first replacement, that one's first replacement, and so on. None if it is
+/// undone.
+fn replaced(operation: Operation, id: Uuid, kind: &str, column: usize, events: &[FoldEvent]) -> Option<Operation> {
+    let first = events.iter().filter_map(|event| event.effect.life()).find_map(|effect| {
+        let LifeAction::Yield { of, replacements } = &effect.action else { return None };
+        let mut own = replacements.iter().filter(|one| *of == id && one.column == column);
+        Some((effect.id, own.find(|one| one.kind.as_deref().unwrap_or(kind) == kind)?))
+    });
+    match (operation, first) {
+        (Operation::Write { by, .. }, Some((id, replacement))) => {
+            replaced(Operation::Write { by, value: replacement.value.clone()? }, id, kind, column, events)
+        }
+        (operation, _) => Some(operation),
+    }
 }
 
 /// Returns true if any dot of `earlier` is in the context of `later`'s first dot.

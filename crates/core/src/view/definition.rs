@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::columns::{Column, ColumnType, Columns, Selector, Source};
 use super::filter::Filter;
 use super::key::{Key, KeyPart, encode_key};
+use super::life::yielded_in;
 use super::path::{Document, EventView, Step};
 use crate::crdt::{Crdt, CrdtTextError};
 use crate::datum::{CastError, Datum, DatumType};
@@ -18,6 +19,7 @@ use crate::decimal::Decimal;
 use crate::fold::{Effect, Fold, FoldError, FoldValue, Operation, REVERTED, RowState, Shape, revert_id};
 use crate::json::{Json, Limits};
 use crate::limits::VIEW_KEY_BYTES_MAX;
+use crate::tracked::YIELDED;
 
 /// Definition of a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +32,8 @@ pub struct View {
     pub types: Option<Vec<String>>,
     /// Event types that delete a row.
     pub deletes: Vec<String>,
+    /// Event types that begin a row. If there are none, any event does.
+    pub begins: Vec<String>,
     /// Columns of the view.
     pub columns: Columns,
 }
@@ -102,7 +106,11 @@ pub enum ReadError {
 impl View {
     /// Structure of the view's rows.
     pub fn shape(&self) -> Shape {
-        Shape { folds: self.columns.0.iter().map(|column| column.fold).collect(), deletes: !self.deletes.is_empty() }
+        Shape {
+            folds: self.columns.0.iter().map(|column| column.fold).collect(),
+            deletes: !self.deletes.is_empty(),
+            begins: !self.begins.is_empty(),
+        }
     }
 
     /// Returns the row of a state, or None if there is none. Fails if a column cannot hold its value.
@@ -126,7 +134,12 @@ impl View {
         }
         let deletes = self.deletes.iter().any(|kind| kind == event.kind);
         let of_type = self.types.as_ref().is_none_or(|types| types.iter().any(|kind| kind == event.kind));
-        let taken = (deletes || of_type) && self.filter.as_ref().is_none_or(|filter| filter.takes(event));
+        let begins = self.begins.iter().any(|kind| kind == event.kind);
+        let taken = match !self.begins.is_empty() && event.kind == YIELDED {
+            // Types and filter apply to the write in whose place the event counts.
+            true => yielded_in(event).is_some(),
+            false => (begins || deletes || of_type) && self.filter.as_ref().is_none_or(|filter| filter.takes(event)),
+        };
         if !taken {
             return Reading::NotTaken;
         }
@@ -142,11 +155,15 @@ impl View {
         if bytes.len() > VIEW_KEY_BYTES_MAX {
             return Reading::LeftOut { key: Some(key), error: ReadError::KeyLength };
         }
-        if deletes {
-            return Reading::Event { key, bytes, effect: Effect::Delete };
-        }
-        match self.columns.0.iter().map(|column| column.operations(event)).collect() {
-            Ok(columns) => Reading::Event { key, bytes, effect: Effect::Fold(columns) },
+        let effect = if !self.begins.is_empty() {
+            self.life_effect(event).map(|effect| Effect::Life(Box::new(effect)))
+        } else if deletes {
+            Ok(Effect::Delete)
+        } else {
+            self.columns.0.iter().map(|column| column.operations(event)).collect::<Result<_, _>>().map(Effect::Fold)
+        };
+        match effect {
+            Ok(effect) => Reading::Event { key, bytes, effect },
             Err(error) => Reading::LeftOut { key: Some(key), error },
         }
     }
@@ -165,7 +182,7 @@ pub fn reverted_by(id: &Uuid, kind: &str, meta: &dyn Document) -> Option<Uuid> {
 }
 
 /// The value of a selector, with its source.
-struct Given<'a> {
+pub(super) struct Given<'a> {
     json: Cow<'a, Json>,
     source: &'a Source,
     negated: bool,
@@ -234,7 +251,7 @@ impl Column {
         Ok(operations)
     }
 
-    fn cast(&self, given: &Given<'_>, datum_type: DatumType) -> Result<Option<Datum>, ReadError> {
+    pub(super) fn cast(&self, given: &Given<'_>, datum_type: DatumType) -> Result<Option<Datum>, ReadError> {
         let datum = datum_type.cast(&given.json).map_err(|error| self.cast_error(given, error))?;
         let negative = match (datum, given.negated) {
             (Some(Datum::Numeric(number)), true) => Datum::Numeric(number.negated()),
@@ -294,7 +311,10 @@ impl Column {
 
 /// Evaluates a selector for an event. None if the path leads nowhere.
 fn given<'a>(selector: &'a Option<Selector>, event: &EventView<'a>) -> Option<Given<'a>> {
-    let source = selector.as_ref()?.of(event.kind)?;
+    given_by(selector.as_ref()?.of(event.kind)?, event)
+}
+
+pub(super) fn given_by<'a>(source: &'a Source, event: &EventView<'a>) -> Option<Given<'a>> {
     let (json, negated) = match source {
         Source::Path(path) => (path.find(event)?, path.negated),
         Source::Constant(json) => (Cow::Borrowed(json), false),

@@ -11,6 +11,7 @@
 //! | `filter` | conditions on events |
 //! | `columns` | the columns, parsed from JSON |
 //! | `definition` | the complete view, and the effect of an event on a row |
+//! | `life` | the effect of an event in a view with `begin` |
 //! | `example` | examples for the hints of errors |
 //! | `batch` | new events by key, and the decision which keys merge them and which are folded again |
 //! | `folder` | the state, row and history of a key |
@@ -27,6 +28,7 @@ mod folder;
 mod key;
 mod language;
 mod left_out;
+mod life;
 mod path;
 
 pub use alteration::{Alteration, AlterationError};
@@ -41,4 +43,5 @@ pub use folder::{Folded, Folder, PastEvent};
 pub use key::{Key, KeyPart, decode_key, encode_key};
 pub use language::{LanguageError, LanguageProblem};
 pub use left_out::not_updated;
+pub use life::BeginError;
 pub use path::{Document, EventView, Path, Root, Step};

@@ -41,11 +41,14 @@ pub enum View {
         /// Event types that delete a row, separated by commas
         #[arg(long, value_delimiter = ',', value_name = "TYPES")]
         delete: Vec<String>,
+        /// Event types that begin a row, separated by commas; deletes then win over other events
+        #[arg(long, value_delimiter = ',', value_name = "TYPES")]
+        begin: Vec<String>,
         /// Refuse to append events that the view cannot fold, instead of leaving them out
         #[arg(long)]
         strict: bool,
         /// SQL function that folds whole rows, such as 'f(jsonb, gundb.event)'; only at PostgreSQL sites
-        #[arg(long, value_name = "FUNCTION", conflicts_with_all = ["columns", "columns_file", "types", "filter", "delete", "strict"])]
+        #[arg(long, value_name = "FUNCTION", conflicts_with_all = ["columns", "columns_file", "types", "filter", "delete", "begin", "strict"])]
         reducer: Option<String>,
     },
     /// List all views
@@ -119,7 +122,19 @@ fn find(site: &dyn Site, name: &str) -> Result<Arc<crate::view::View>> {
 impl View {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self {
-            View::Create { name, stream, columns, columns_file, key, types, filter, delete, strict, reducer } => {
+            View::Create {
+                name,
+                stream,
+                columns,
+                columns_file,
+                key,
+                types,
+                filter,
+                delete,
+                begin,
+                strict,
+                reducer,
+            } => {
                 columns
                     .as_ref()
                     .map_or(Ok(()), |text| check_json("the argument with the columns", text, Some("--columns-file")))?;
@@ -131,7 +146,7 @@ impl View {
                 let is_new = context.watched("building", Counted::Steps, |_, progress| match reducer {
                     Some(reducer) => site.create_reducer_view(&name, &stream, &reducer, &key),
                     None => {
-                        let definition = Definition { stream, key, columns, types, filter, delete, strict };
+                        let definition = Definition { stream, key, columns, types, filter, delete, begin, strict };
                         site.create_view(&name, definition, progress)
                     }
                 })?;

@@ -33,7 +33,7 @@ pub use as_of::{Change, Row, key_values, shown};
 pub use build::fold_anew;
 pub use maintain::maintain;
 
-/// Definition of a view, with the parameters of `gundb.create_view`.
+/// Definition of a view, with the parameters of `gundb.create_view` and `gundb.set_view_begin`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Definition {
     /// Name of the stream.
@@ -51,6 +51,9 @@ pub struct Definition {
     /// Event types that delete a row.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delete: Vec<String>,
+    /// Event types that begin a row. If there are none, any event does.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub begin: Vec<String>,
     /// True if this site refuses to append events that the view cannot fold. Such events from other sites are always
     /// left out instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -109,7 +112,7 @@ fn parse(definition: &Definition) -> Result<gundb_core::view::View> {
     let invalid = |what: &str, why: String| {
         Error::new(Kind::Invalid, format!("invalid {what} of the view: {why}")).hint(example(what))
     };
-    Ok(gundb_core::view::View {
+    let view = gundb_core::view::View {
         key: definition.key.parse().map_err(|why: gundb_core::view::LanguageError| invalid("key", why.to_string()))?,
         filter: definition
             .filter
@@ -120,9 +123,12 @@ fn parse(definition: &Definition) -> Result<gundb_core::view::View> {
             .transpose()?,
         types: definition.types.clone(),
         deletes: definition.delete.clone(),
+        begins: definition.begin.clone(),
         columns: definition
             .columns
             .parse()
             .map_err(|why: gundb_core::view::ColumnsError| invalid("columns", why.to_string()))?,
-    })
+    };
+    view.check_begins().map_err(|why| Error::new(Kind::Invalid, why.to_string()).hint("Remove it from --begin."))?;
+    Ok(view)
 }

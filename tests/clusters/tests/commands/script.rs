@@ -179,6 +179,12 @@ fn script() -> Vec<(Vec<&'static str>, &'static str, Must)> {
             "{\"columns\":\"{\\\"n\\\": {\\\"fold\\\": \\\"count\\\"}}\",\"key\":\"hour::bigint as hour, @type as kind\",\"stream\":\"weather\",\"strict\":false,\"view\":\"hours\"}\n"))),
         (vec!["append", "weather", "Read", "--key", "k", "--data", "{\"hour\": 1, \"exact\": \"no\"}"], "", Fail(4, "cannot fold")),
         (vec!["view", "drop", "exact"], "", Say("view exact dropped\n")),
+        (vec!["view", "create", "begun", "moves", "{}", "--begin", "Gone", "--delete", "Gone"], "", Fail(4, "in both begin and delete")),
+        (vec!["view", "create", "begun", "moves", "{}", "--begin", "Never"], "", Say("view begun made\n")),
+        (vec!["view", "create", "begun", "moves", "{}", "--begin", "Never"], "", Say("view begun already exists\n")),
+        (vec!["view", "create", "begun", "moves", "{}"], "", Fail(5, "different definition")),
+        (vec!["view", "show", "begun"], "", Say("key\n")),
+        (vec!["view", "drop", "begun"], "", Say("view begun dropped\n")),
 
         (vec!["--json", "revert", "moves", "00000000-0000-0000-0000-000000000003"], "", Say("{\"dot\":\"DOT\",\"id\":\"UUID\"}\n")),
         (vec!["revert", "moves", "00000000-0000-0000-0000-000000000003"], "", Fail(5, "reverted")),

@@ -21,7 +21,12 @@ pub struct Known {
 /// Columns that define a view.
 const DEFINITION: &str =
     "v.view::oid::text, v.view::text, v.stream, v.key, v.columns::text, pg_catalog.to_jsonb(v.types)::text,
-    v.filter, pg_catalog.to_jsonb(v.delete)::text, (v.reducer IS NOT NULL)::text, v.strict::text";
+    v.filter, pg_catalog.to_jsonb(v.delete)::text, (v.reducer IS NOT NULL)::text, v.strict::text, v.begin";
+
+/// The views. An extension before 0.3.2 has no column `begin`; the name then refers to the outer query's NULL.
+const VIEWS: &str = "(SELECT w.* FROM (SELECT NULL::text[] AS begin) fallback, LATERAL (
+    SELECT view, stream, key, columns, types, filter, delete, reducer, strict, pg_catalog.to_jsonb(begin)::text AS begin
+      FROM gundb.view) w)";
 
 fn definition(row: &Record) -> Result<Definition> {
     let texts = |text: Option<&str>| -> Result<Option<Vec<String>>> {
@@ -34,19 +39,20 @@ fn definition(row: &Record) -> Result<Definition> {
         types: texts(row.optional(5)?)?,
         filter: row.optional(6)?.map(str::to_owned),
         delete: texts(row.optional(7)?)?.unwrap_or_default(),
+        begin: texts(row.optional(10)?)?.unwrap_or_default(),
         strict: row.text(9)? == "true",
     })
 }
 
 /// Returns all views by name.
 pub fn all(connection: &Connection) -> Result<Vec<(String, Definition)>> {
-    let statement = format!("SELECT {DEFINITION} FROM gundb.view v ORDER BY v.view::text COLLATE \"C\"");
+    let statement = format!("SELECT {DEFINITION} FROM {VIEWS} v ORDER BY v.view::text COLLATE \"C\"");
     let rows = connection.rows(&statement, &[])?;
     rows.iter().map(|row| Ok((row.text(1)?.to_owned(), definition(row)?))).collect()
 }
 
 pub fn create(connection: &Connection, name: &str, definition: &Definition) -> Result<bool> {
-    let Definition { stream, key, columns, types, filter, delete, strict } = definition;
+    let Definition { stream, key, columns, types, filter, delete, begin, strict } = definition;
     let statement = "SELECT gundb.create_view($1, $2, $3::json, key => $4, types => $5, filter => $6, delete => $7, strict => $8::boolean)::text";
     let values = [
         Value::Text(name),
@@ -58,18 +64,36 @@ pub fn create(connection: &Connection, name: &str, definition: &Definition) -> R
         Value::Texts((!delete.is_empty()).then_some(delete.as_slice())),
         Value::Text(if *strict { "true" } else { "false" }),
     ];
-    made(connection, name, statement, &values)
+    if !begin.is_empty() {
+        // Find out what would make the second step fail before the view exists.
+        View::described(name.to_owned(), definition.clone(), None)?;
+        if connection.row("SELECT (pg_catalog.to_regproc('gundb.set_view_begin') IS NULL)::text", &[])?.is(0)? {
+            return Err(Error::new(Kind::Invalid, "--begin needs version 0.3.2 of the extension")
+                .hint("Install it, then run ALTER EXTENSION gundb UPDATE;"));
+        }
+    }
+    let before = all(connection)?;
+    let table: String = connection.value(statement, &values)?;
+    match before.iter().find(|(other, _)| *other == table) {
+        Some((_, there)) if there.begin == *begin => Ok(false),
+        Some(_) => {
+            Err(Error::new(Kind::Conflict, format!("view \"{name}\" already exists with a different definition"))
+                .hint(format!("To define it again: gundb view drop {name}, then create it.")))
+        }
+        None if begin.is_empty() => Ok(true),
+        None => {
+            // In one transaction with create_view, appends would wait during this second build.
+            let values = [Value::Text(&table), Value::Texts(Some(begin))];
+            connection.row("SELECT gundb.set_view_begin($1::regclass, $2)", &values).map(|_| true)
+        }
+    }
 }
 
 pub fn create_reduced(connection: &Connection, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool> {
     let statement = "SELECT gundb.create_reducer_view($1, $2, $3::regprocedure, key => $4)::text";
-    made(connection, name, statement, &[Value::Text(name), Value::Text(stream), Value::Text(reducer), Value::Text(key)])
-}
-
-/// Creates a view. Returns false if it exists already.
-fn made(connection: &Connection, name: &str, statement: &str, values: &[Value<'_>]) -> Result<bool> {
+    let values = [Value::Text(name), Value::Text(stream), Value::Text(reducer), Value::Text(key)];
     let is_known = Known::look(connection, name)?.is_some();
-    connection.row(statement, values).map(|_| !is_known)
+    connection.row(statement, &values).map(|_| !is_known)
 }
 
 impl Known {
@@ -89,7 +113,7 @@ impl Known {
     fn look(connection: &Connection, name: &str) -> Result<Option<Known>> {
         let statement = format!(
             "SELECT {DEFINITION}
-               FROM gundb.view v
+               FROM {VIEWS} v
                JOIN pg_catalog.pg_class c ON c.oid = v.view
                JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
               WHERE $1 IN (c.relname, v.view::text, n.nspname || '.' || c.relname)
