@@ -34,7 +34,7 @@ pub struct Stream {
     pub by_key_but_updates: Option<Oid>,
     /// Index on hlc, if it exists.
     pub by_hlc: Option<Oid>,
-    /// Those of these indexes that are as gundb made them.
+    /// The indexes above that are as gundb made them.
     pub own_indexes: Vec<Oid>,
     /// Views of the stream.
     pub views: Vec<ViewTable>,

@@ -189,7 +189,7 @@ unsafe fn arguments(relation: pg_sys::Relation) -> Result<Option<Vec<String>>> {
     }
 }
 
-/// Returns the trigger's arguments for columns with these properties. Those that have none get one that was never `used`.
+/// Returns the trigger's arguments for columns with these properties. A column without one gets one never `used`.
 pub fn arguments_for(stream: &str, columns: Vec<(String, Option<String>)>, mut used: BTreeSet<String>) -> Vec<String> {
     let (mut arguments, mut dropped) = (vec![stream.to_owned()], used.clone());
     used.insert(ADD.to_owned());
@@ -214,7 +214,7 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Tracked> {
     }
 }
 
-/// Returns a table as it is tracked with a trigger that has these arguments, and with these choices or the declared ones.
+/// Returns a table as it is tracked with these arguments of its trigger, and with these or the declared choices.
 ///
 /// # Safety
 /// `relation` is open.

@@ -102,6 +102,7 @@ INSERT INTO statements (statement) VALUES
     ('SELECT gundb.begin_restore()'),
     ('SELECT gundb.end_restore()'),
     ('SELECT gundb.grant_admin(current_user)'),
+    ('SELECT gundb.track_table_with(''shop.moves'')'), ('SELECT gundb.once(''m'')'), ('SELECT gundb.table_problems()'),
     ('SELECT gundb.add_peer(''p'', ''postgres://h/d'')'), ('SELECT gundb.alter_peer(''p'')'), ('SELECT gundb.drop_peer(''p'')'), ('SELECT gundb.pause_peer(''p'')'),
     ('SELECT gundb.resume_peer(''p'')'), ('SELECT gundb.set_peer_secret(''p'', ''s'')'), ('SELECT gundb.sync_now(''p'')'),
     ('SELECT gundb.grant_peer(current_user)'), ('SELECT gundb.revoke_peer(current_user)'), ('SELECT gundb.new_identity(''n'')'),

@@ -42,7 +42,7 @@ pub enum Lack<'a> {
 /// The row that a key should have.
 pub struct Wanted {
     pub row: Option<Row>,
-    /// True if the key has a long history. Amounts that have arrived may be added to such a row, which must happen once.
+    /// True if the key has a long history. Amounts that have arrived may be added to its row, which must happen once.
     pub is_long: bool,
     /// A site whose events of this key do not count, since it began the table apart.
     pub apart: Option<SiteId>,

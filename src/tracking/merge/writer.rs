@@ -66,7 +66,7 @@ pub enum Found {
     Busy,
 }
 
-/// Whether the user's triggers fire.
+/// The user's triggers that fire.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Triggers {
     Replica,
