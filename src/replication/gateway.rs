@@ -19,7 +19,7 @@ use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;
 use gundb_core::sync::message::Accept;
 use gundb_replication::Export;
-use gundb_replication::scope::Scope;
+use gundb_replication::scope::ReplicationSet;
 use gundb_replication::session::sender::BUNDLE_BYTES;
 use uuid::Uuid;
 
@@ -120,11 +120,11 @@ sql_function! {
         let bytes_max = call.int8(3).unwrap_or(BUNDLE_BYTES as i64).clamp(BUNDLE_BYTES_LEAST, BUNDLE_BYTES_MAX) as u64;
         let (mine, scope) = spi::as_owner(|| {
             let mine = link_configuration::of_peer(&peer)?.hello(&Database::default(), run::now_ms())?;
-            let scope = theirs.as_ref().map_or_else(|| Scope::before_hello(&mine), |theirs| Scope::new(&mine, theirs));
+            let scope = theirs.as_ref().map_or_else(|| ReplicationSet::before_hello(&mine), |theirs| ReplicationSet::new(&mine, theirs));
             Ok((mine, scope))
         })?;
         // The run that sent the hello may have ended and lost its events, so the receiver is not assumed to hold them.
-        let scope = Scope { receiver: (SiteId(Uuid::nil()), mine.run), ..scope };
+        let scope = ReplicationSet { receiver: (SiteId(Uuid::nil()), mine.run), ..scope };
         let rows = call.values();
         let mut export = Export::within(&Database::default(), scope, &since)?.with_bytes_max(bytes_max);
         courier::put(&mut export, &rows, courier::BATCH_BYTES)?;

@@ -7,7 +7,7 @@
 use std::path::Path;
 
 use gundb_core::Clock;
-use gundb_node::typed::Coming;
+use gundb_node::typed::EventStream;
 use gundb_node::view::Definition;
 use gundb_node::{Edge, Kind, New, Options, Result};
 use schemars::JsonSchema;
@@ -74,18 +74,18 @@ pub async fn run(directory: &Path) -> Result<()> {
     assert_eq!(readings.append_to("deck", &hot).map_err(|why| why.kind), Err(Kind::Invalid));
 
     // Subscribe from the beginning, and later from the saved position, as after a restart.
-    let mut coming = readings.subscribe_after::<ReadingEvent>(Clock::new())?.coming();
+    let mut events = readings.subscribe_after::<ReadingEvent>(Clock::new())?.into_stream();
     let mut coldest = f64::MAX;
     for _ in 0..24 {
-        if let Some(ReadingEvent::Measured(Measured { celsius, .. })) = next(&mut coming).await? {
+        if let Some(ReadingEvent::Measured(Measured { celsius, .. })) = next(&mut events).await? {
             coldest = coldest.min(celsius);
         }
     }
     assert_eq!(coldest, -10.5);
-    let kept = coming.position().clone();
-    let mut coming = readings.subscribe_after::<Alarm>(kept)?.coming();
+    let kept = events.position().clone();
+    let mut events = readings.subscribe_after::<Alarm>(kept)?.into_stream();
     readings.append_to("deck", &ReadingEvent::Failed)?;
-    assert_eq!(next(&mut coming).await?, Some(Alarm::Failed));
+    assert_eq!(next(&mut events).await?, Some(Alarm::Failed));
 
     for Sensor { key, measured, coldest, failed } in edge.rows_of::<Sensor>("sensors")?.all()? {
         println!("{key}: {measured} readings, the coldest {coldest:?}, {failed} failures");
@@ -93,8 +93,8 @@ pub async fn run(directory: &Path) -> Result<()> {
     Ok(())
 }
 
-async fn next<S: gundb_node::typed::Events>(coming: &mut Coming<'_, S>) -> Result<Option<S>> {
-    Ok(coming.next().await.transpose()?.map(|received| received.event))
+async fn next<S: gundb_node::typed::Events>(events: &mut EventStream<'_, S>) -> Result<Option<S>> {
+    Ok(events.next().await.transpose()?.map(|received| received.event))
 }
 
 #[allow(dead_code, reason = "a test calls run")]

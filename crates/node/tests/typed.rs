@@ -218,13 +218,13 @@ async fn a_task_that_waits_is_woken_by_the_commit() {
     let directory = tempdir().unwrap();
     let edge = create(directory.path(), "a");
     let users = edge.stream::<UserEvent>("users").unwrap();
-    let mut coming = users.subscribe::<UserEvent>().unwrap().coming();
+    let mut events = users.subscribe::<UserEvent>().unwrap().into_stream();
     for _ in 0..3 {
         // The first event is appended only after the task has begun to wait.
-        let (received, ()) = tokio::join!(coming.next(), async { assert!(users.append(&UserGone).is_ok()) });
+        let (received, ()) = tokio::join!(events.next(), async { assert!(users.append(&UserGone).is_ok()) });
         assert_eq!(received.unwrap().unwrap().event, UserGone);
     }
-    assert_eq!(*coming.position(), *edge.clock());
+    assert_eq!(*events.position(), *edge.clock());
 }
 
 #[test]

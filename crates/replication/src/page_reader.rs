@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::scope::{Page, PageFilter, Query, Range, Scope};
+use crate::scope::{Page, PageFilter, Query, Range, ReplicationSet};
 use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
@@ -46,7 +46,7 @@ struct Fetched {
 /// State of reading one page.
 struct PageReader<'a, S> {
     snapshot: &'a S,
-    scope: &'a Scope,
+    scope: &'a ReplicationSet,
     bytes_max: u64,
     cursors: Vec<Cursor>,
     /// Clocks of epochs that the filter has asked for.
@@ -74,7 +74,7 @@ struct Found {
 }
 
 impl<'a, S: Snapshot> PageReader<'a, S> {
-    fn begin(snapshot: &'a S, after: &'a Clock, scope: &'a Scope, bytes_max: u64) -> Result<Self, S::Error> {
+    fn begin(snapshot: &'a S, after: &'a Clock, scope: &'a ReplicationSet, bytes_max: u64) -> Result<Self, S::Error> {
         let mut cursors = Vec::new();
         for (lane, last) in snapshot.heads()? {
             let fetched = after.get(lane.site, lane.stream, lane.lane);

@@ -15,9 +15,13 @@ use gundb_core::{
     Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
 };
 
+/// Former name of [`ReplicationSet`].
+#[doc(hidden)]
+pub type Scope = ReplicationSet;
+
 /// The events that one site sends to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Scope {
+pub struct ReplicationSet {
     /// The streams that the link carries.
     pub flow: Flow,
     /// The sending site.
@@ -80,7 +84,7 @@ pub enum Query {
         /// Events that the receiver has. Each lane is read from the next event on.
         after: Clock,
         /// Restricts what is sent to the receiver.
-        scope: Scope,
+        scope: ReplicationSet,
         /// Approximate maximum size in bytes. A single transaction that is larger is answered by [`Page::Large`].
         bytes_max: u64,
     },
@@ -171,10 +175,10 @@ impl Page {
     }
 }
 
-impl Scope {
+impl ReplicationSet {
     /// Returns the scope of what the site with the hello `mine` sends to the one with the hello `theirs`.
-    pub fn new(mine: &Hello, theirs: &Hello) -> Scope {
-        Scope {
+    pub fn new(mine: &Hello, theirs: &Hello) -> ReplicationSet {
+        ReplicationSet {
             flow: Flow { push: mine.push.clone(), pull: theirs.pull.clone() },
             own: mine.site,
             receiver: (theirs.site, theirs.run),
@@ -185,8 +189,8 @@ impl Scope {
     }
 
     /// Returns the scope of what the site with the hello `mine` sends by courier to one that has not sent a hello yet.
-    pub fn before_hello(mine: &Hello) -> Scope {
-        Scope {
+    pub fn before_hello(mine: &Hello) -> ReplicationSet {
+        ReplicationSet {
             flow: Flow { push: mine.push.clone(), pull: Filter::all() },
             own: mine.site,
             receiver: (SiteId(Uuid::nil()), mine.run),
@@ -224,13 +228,14 @@ impl Scope {
         holds: &Clock,
         stream_names: &BTreeMap<StreamId, N>,
     ) -> Clock {
-        let is = |dot: &Dot, rule: fn(&Scope, &str, &LaneKey) -> bool| {
+        let is = |dot: &Dot, rule: fn(&ReplicationSet, &str, &LaneKey) -> bool| {
             let lane = LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane };
             stream_names.get(&dot.stream).is_some_and(|name| rule(self, name.as_ref(), &lane))
         };
         let sent = since.meet(holds);
-        let sent = sent.iter().filter(|dot| is(dot, Scope::ships));
-        let sent_next = |dot: &Dot| self.receiver_accepts.is_none() && dot.site != self.own && is(dot, Scope::may_ship);
+        let sent = sent.iter().filter(|dot| is(dot, ReplicationSet::ships));
+        let sent_next =
+            |dot: &Dot| self.receiver_accepts.is_none() && dot.site != self.own && is(dot, ReplicationSet::may_ship);
         sent.chain(holds.iter().filter(sent_next)).collect()
     }
 
@@ -245,7 +250,7 @@ impl Scope {
 /// their greatest stamps.
 #[derive(Debug)]
 pub struct PageFilter<'a> {
-    scope: &'a Scope,
+    scope: &'a ReplicationSet,
     /// Lanes of transactions that the receiver refused, or would refuse, each from the first such event on.
     refused: BTreeMap<LaneKey, Seq>,
     /// Lanes of transactions that are held back, each from the first such event on.
@@ -256,7 +261,7 @@ pub struct PageFilter<'a> {
 
 impl<'a> PageFilter<'a> {
     /// A filter for one page.
-    pub fn new(scope: &'a Scope) -> PageFilter<'a> {
+    pub fn new(scope: &'a ReplicationSet) -> PageFilter<'a> {
         PageFilter { scope, refused: scope.blocked.clone(), held_lanes: BTreeMap::new(), held_back: Vec::new() }
     }
 

@@ -3,7 +3,7 @@
 use gundb_core::bundle::{Bundle, WireLimits, encode_bundle};
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, SiteId, StreamId};
-use gundb_replication::scope::Scope;
+use gundb_replication::scope::ReplicationSet;
 use gundb_replication::{
     Counts, Export, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, import_bundle, open_buffered,
 };
@@ -53,11 +53,11 @@ pub trait Bundles {
 }
 
 /// Returns the scope of what is sent to a peer with the hello `theirs`, if any.
-pub fn scope(mine: &Hello, theirs: Option<&Hello>) -> Scope {
-    let Some(theirs) = theirs else { return Scope::before_hello(mine) };
+pub fn scope(mine: &Hello, theirs: Option<&Hello>) -> ReplicationSet {
+    let Some(theirs) = theirs else { return ReplicationSet::before_hello(mine) };
     // The run of the hello may have ended and lost events, so do not assume that the peer holds what the run wrote.
     let nobody = (SiteId(Uuid::nil()), mine.run);
-    Scope { receiver: nobody, ..Scope::new(mine, theirs) }
+    ReplicationSet { receiver: nobody, ..ReplicationSet::new(mine, theirs) }
 }
 
 /// Courier operations of a store.

@@ -4,7 +4,7 @@
 use gundb_core::sync::filter::{Filter, Flow, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event, SiteId, StreamId};
-use gundb_replication::scope::{Page, Query, Scope};
+use gundb_replication::scope::{Page, Query, ReplicationSet};
 use gundb_replication::{NodeStore, StoreError};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -41,7 +41,7 @@ pub fn read<F: Fn(&Event) -> bool>(
     wanted: &Wanted<F>,
 ) -> Result<Events, StoreError> {
     let own = store.identity()?;
-    let scope = Scope {
+    let scope = ReplicationSet {
         flow: Flow { push: may.clone(), pull: wanted.streams.clone() },
         own: own.site,
         // An application is not a site and holds no events.

@@ -28,7 +28,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub use stream::Stream;
-pub use subscription::{Coming, Received, Subscription};
+/// Former name of [`EventStream`].
+#[doc(hidden)]
+pub use subscription::EventStream as Coming;
+pub use subscription::{EventStream, Received, Subscription};
 pub use variant::read;
 pub use view::Rows;
 

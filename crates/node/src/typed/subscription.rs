@@ -79,8 +79,14 @@ impl<'e, S: Events> Subscription<'e, S> {
     }
 
     /// Returns an async stream of the events. Polling it reads the file, a page at a time and mostly from the cache.
-    pub fn coming(self) -> Coming<'e, S> {
-        Coming(self)
+    pub fn into_stream(self) -> EventStream<'e, S> {
+        EventStream(self)
+    }
+
+    /// Former name of [`Subscription::into_stream`].
+    #[doc(hidden)]
+    pub fn coming(self) -> EventStream<'e, S> {
+        self.into_stream()
     }
 
     fn next_until(&mut self, until: Option<Instant>) -> Option<Result<Received<S>>> {
@@ -132,16 +138,16 @@ impl<S: Events> Iterator for Subscription<'_, S> {
 }
 
 /// An endless async stream of events.
-pub struct Coming<'e, S>(Subscription<'e, S>);
+pub struct EventStream<'e, S>(Subscription<'e, S>);
 
-impl<S: Events> Coming<'_, S> {
+impl<S: Events> EventStream<'_, S> {
     /// Returns [`Subscription::position`].
     pub fn position(&self) -> &Clock {
         self.0.position()
     }
 }
 
-impl<S: Events> futures_core::Stream for Coming<'_, S> {
+impl<S: Events> futures_core::Stream for EventStream<'_, S> {
     type Item = Result<Received<S>>;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {

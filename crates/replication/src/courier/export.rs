@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 use crate::courier::bundles::Courier;
-use crate::scope::{Page, Query, Range, Scope};
+use crate::scope::{Page, Query, Range, ReplicationSet};
 use crate::session::sender::BUNDLE_BYTES;
 use crate::{Identity, Store, StoreError};
 use gundb_core::bundle::{Bundle, Part};
@@ -17,7 +17,7 @@ use gundb_core::{Clock, EpochRecord, Hlc, SiteId, Transaction, TransactionId};
 #[derive(Debug)]
 pub struct Export {
     courier: Courier,
-    scope: Scope,
+    scope: ReplicationSet,
     large: Option<Large>,
     bytes_max: u64,
     more: bool,
@@ -40,7 +40,7 @@ impl Export {
     /// Exports the events after `since` of these streams, for any receiver.
     pub fn begin<S: Store + ?Sized>(store: &S, filter: Filter, since: &Clock) -> Result<Export, S::Error> {
         let own = store.identity()?;
-        let scope = Scope {
+        let scope = ReplicationSet {
             flow: Flow { push: filter.clone(), pull: Filter::all() },
             own: own.site,
             receiver: (SiteId(Uuid::nil()), own.run),
@@ -52,11 +52,16 @@ impl Export {
     }
 
     /// Exports the events after `since` that a scope lets through.
-    pub fn within<S: Store + ?Sized>(store: &S, scope: Scope, since: &Clock) -> Result<Export, S::Error> {
+    pub fn within<S: Store + ?Sized>(store: &S, scope: ReplicationSet, since: &Clock) -> Result<Export, S::Error> {
         Export::beyond(store, store.identity()?, scope, since)
     }
 
-    fn beyond<S: Store + ?Sized>(store: &S, own: Identity, scope: Scope, since: &Clock) -> Result<Export, S::Error> {
+    fn beyond<S: Store + ?Sized>(
+        store: &S,
+        own: Identity,
+        scope: ReplicationSet,
+        since: &Clock,
+    ) -> Result<Export, S::Error> {
         let since = scope.requirement(since, &store.clock()?, &store.known_streams()?);
         let courier = Courier::new(own.site, own.run, 0, since);
         Ok(Export { courier, scope, large: None, bytes_max: BUNDLE_BYTES, more: true })

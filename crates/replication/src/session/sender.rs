@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::epoch_deltas::EpochDeltas;
-use crate::scope::{HoldBack, Page, Query, Range, Scope};
+use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::has_come;
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
@@ -35,7 +35,7 @@ pub const ELSEWHERE_MS: u64 = 5_000;
 pub struct Sender {
     mine: Hello,
     theirs: Hello,
-    scope: Scope,
+    scope: ReplicationSet,
     /// Number of the last bundle.
     number: u64,
     /// Number of the first bundle since the sender last began or went back. Outcomes of earlier bundles no longer
@@ -109,7 +109,7 @@ impl Sender {
     pub fn new(mine: &Hello, theirs: &Hello) -> Sender {
         let told = theirs.clock.clone();
         Sender {
-            scope: Scope::new(mine, theirs),
+            scope: ReplicationSet::new(mine, theirs),
             mine: Hello { clock: Clock::new(), ..mine.clone() },
             theirs: Hello { clock: Clock::new(), ..theirs.clone() },
             number: 0,
@@ -303,7 +303,7 @@ impl Sender {
     }
 
     /// Returns the scope of what is sent.
-    pub fn scope(&self) -> &Scope {
+    pub fn scope(&self) -> &ReplicationSet {
         &self.scope
     }
 

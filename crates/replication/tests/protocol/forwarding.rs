@@ -5,7 +5,7 @@ use crate::sites::{Site, clock, set_time, some, two};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Outcome, Receipt};
 use gundb_core::*;
-use gundb_replication::scope::Scope;
+use gundb_replication::scope::ReplicationSet;
 
 #[test]
 fn a_receiver_does_not_wait_for_a_cause_that_the_link_does_not_carry() {
@@ -33,7 +33,7 @@ fn a_sender_forwards_events_of_any_writer_that_the_receiver_accepts() {
     let own = LaneKey { site: sites[0].hello().site, ..foreign };
     let third = LaneKey { site: SiteId(uuid::Uuid::from_u128(9)), ..foreign };
     let lost = LaneKey { lane: Lane::new(Run::new(99).unwrap(), 0), ..foreign };
-    let scope = |sites: &[Site]| Scope::new(&sites[0].hello(), &sites[1].hello());
+    let scope = |sites: &[Site]| ReplicationSet::new(&sites[0].hello(), &sites[1].hello());
     let any = scope(&sites);
     assert!(any.ships("s", &own) && any.ships("s", &third) && any.ships("s", &lost));
     assert!(!any.ships("s", &foreign), "the receiver wrote this in its present run");
