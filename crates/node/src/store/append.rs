@@ -176,9 +176,10 @@ fn append(
     if let Some(missing) = depends_on.map(|clock| clock.difference(&writing.state.clock))
         && let Some(dot) = missing.iter().next()
     {
+        let origin = writing.state.definitions.origin(dot.site, dot.stream);
         return Err(Error::new(
             Kind::Conflict,
-            format!("event {dot}, on which this one depends, has not arrived at this site"),
+            format!("the event depends on events of {origin} that have not arrived at this site"),
         )
         .hint("Wait until it has arrived. gundb clock shows which events this site has.")
         .reason(Reason::NotHeld));

@@ -148,6 +148,15 @@ impl Definitions {
     pub fn site_name(&self, site: SiteId) -> String {
         self.sites.get(&site).cloned().unwrap_or_else(|| site.to_string())
     }
+
+    /// Names the origin of events in a message, as in `site "paris" in stream "orders"`.
+    pub fn origin(&self, site: SiteId, stream: StreamId) -> String {
+        let site = self.site_name(site);
+        match self.name(stream) {
+            Some(stream) => format!("site \"{site}\" in stream \"{stream}\""),
+            None => format!("site \"{site}\" in an unknown stream"),
+        }
+    }
 }
 
 impl Stream {

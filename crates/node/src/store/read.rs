@@ -47,7 +47,10 @@ impl Edge {
         let snapshot = self.snapshot()?;
         let found = Reader::lane(&snapshot, &lane)?.and_then(|(number, _)| Place::new(number, dot.seq));
         let event = found.map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
-        event.ok_or_else(|| Error::new(Kind::NotFound, format!("event {dot} does not exist at this site")))
+        event.ok_or_else(|| {
+            let origin = self.shown().definitions.origin(dot.site, dot.stream);
+            Error::new(Kind::NotFound, format!("event {} of {origin} does not exist at this site", dot.seq))
+        })
     }
 
     /// Returns a hash of all events held, or of those of one stream. Sites that hold the same events have the same
@@ -81,16 +84,17 @@ impl Edge {
         progress.expect(snapshot.lanes(None)?.iter().map(|(_, head)| head.last.seq).sum());
         for (number, head) in snapshot.lanes(None)? {
             let LaneKey { site, stream, lane } = head.lane;
+            let origin = self.shown().definitions.origin(site, stream);
             let (mut chain, mut next) = (gundb_core::Chain::genesis(site, stream, lane), 1);
             snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |_, event| {
                 if event.dot.seq != next {
-                    problems.push(format!("event {next} of lane {site}/{stream}/{lane} is missing"));
+                    problems.push(format!("an event of {origin} is missing before event {}", event.id));
                     return Ok(false);
                 }
                 match gundb_core::verify_chain(&chain, &event) {
                     Ok(verified) => chain = verified,
-                    Err(why) => {
-                        problems.push(why.to_string());
+                    Err(_) => {
+                        problems.push(format!("event {} of {origin} does not match its hash", event.id));
                         return Ok(false);
                     }
                 }
@@ -99,7 +103,7 @@ impl Edge {
                 Ok(true)
             })?;
             if next == head.last.seq + 1 && chain != head.last.chain {
-                problems.push(format!("the head of lane {site}/{stream}/{lane} is not its last event"));
+                problems.push(format!("the last event of {origin} does not match the hash recorded for it"));
             }
         }
         Ok(problems)

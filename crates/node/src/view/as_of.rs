@@ -92,9 +92,10 @@ impl Edge {
         let snapshot = self.snapshot()?;
         let missing = clock.restrict_to_streams(|stream| stream == view.stream).difference(&Reader::clock(&snapshot)?);
         if let Some(dot) = missing.iter().next() {
+            let origin = self.shown().definitions.origin(dot.site, dot.stream);
             return Err(Error::new(
                 Kind::NotFound,
-                format!("the clock covers event {dot}, which has not arrived at this site"),
+                format!("the clock covers events of {origin} that have not arrived at this site"),
             )
             .hint("gundb clock shows which events this site has.")
             .reason(Reason::NotHeld));

@@ -25,7 +25,11 @@ pub fn sites(connection: &Connection) -> Result<Vec<KnownSite>> {
 
 pub fn id_of(connection: &Connection, dot: &Dot) -> Result<Uuid> {
     let rows = connection.rows(&format!("SELECT id::text FROM gundb.id_of('{dot}') id WHERE id IS NOT NULL"), &[])?;
-    rows.first().ok_or_else(|| Error::new(Kind::NotFound, format!("event {dot} does not exist here")))?.parsed(0)
+    if let Some(row) = rows.first() {
+        return row.parsed(0);
+    }
+    let site = site_names(connection)?.remove(&dot.site).unwrap_or_else(|| dot.site.to_string());
+    Err(Error::new(Kind::NotFound, format!("event {} of site \"{site}\" does not exist at this site", dot.seq)))
 }
 
 pub fn now_ms(connection: &Connection) -> Result<u64> {
@@ -176,8 +180,13 @@ pub fn digest(connection: &Connection, stream: Option<&str>) -> Result<[u8; 16]>
 pub fn verify(connection: &Connection) -> Result<Vec<String>> {
     let statement = "SELECT v.seq::text, v.site::text, v.stream, v.lane::text, v.problem FROM gundb.verify() v";
     let problem = |row: &Record| {
-        let [seq, site, stream, lane, problem] = [row.text(0)?, row.text(1)?, row.text(2)?, row.text(3)?, row.text(4)?];
-        Ok(format!("event {seq} of lane {site}/{}/{lane}: {problem}", StreamId::of_name(stream)))
+        let (stream, problem) = (row.text(2)?, row.text(4)?);
+        let dot =
+            Dot { site: row.parsed(1)?, stream: StreamId::of_name(stream), lane: row.parsed(3)?, seq: row.parsed(0)? };
+        // A missing event has no id.
+        let event = id_of(connection, &dot).map_or_else(|_| dot.seq.to_string(), |id| id.to_string());
+        let site = site_names(connection)?.remove(&dot.site).unwrap_or_else(|| dot.site.to_string());
+        Ok(format!("event {event} of site \"{site}\" in stream \"{stream}\": {problem}"))
     };
     connection.rows(statement, &[])?.iter().map(problem).collect()
 }
