@@ -4,6 +4,7 @@
 //! cut off never give out the same key, and need no agreement.
 //!
 //! Invariant: a value has at most one owner. A gift of what the giver does not own, as after a restore, is void.
+//! The giver still loses its part of such a gift, since the taker may have used it.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +65,7 @@ pub struct Ledger {
 
 #[derive(Debug, Clone, Default)]
 struct Account {
-    /// Ascending, with gaps in between.
+    /// Ascending and disjoint.
     blocks: Vec<Block>,
     asked_at_ms: Option<u64>,
     last_gift: Option<i64>,
@@ -119,7 +120,8 @@ impl Ledger {
 
     /// Returns true if the request of another site will become this site's business as time passes.
     pub fn has_young_request(&self, site: SiteId, now_ms: u64) -> bool {
-        let is_young = |account: &Account| account.asked_at_ms.is_some_and(|at| now_ms < at + PATIENCE_MS);
+        let is_young =
+            |account: &Account| account.asked_at_ms.is_some_and(|at| now_ms < at.saturating_add(PATIENCE_MS));
         self.accounts.iter().any(|(other, account)| *other != site && is_young(account))
     }
 
@@ -165,9 +167,11 @@ impl Ledger {
 
     /// Returns a site to which this one should give keys.
     fn taker(&self, &Situation { site, members, may_give, now_ms, .. }: &Situation<'_>) -> Option<SiteId> {
-        let wealth = |site: &&SiteId| self.blocks(**site).iter().map(|block| block.keys()).sum::<i64>();
-        let is_richest = self.accounts.keys().max_by_key(wealth) == Some(&site);
-        let is_due = |account: &Account| account.asked_at_ms.is_some_and(|at| is_richest || now_ms >= at + PATIENCE_MS);
+        let richest = self.accounts.iter().max_by_key(|(_, account)| account.keys());
+        let is_richest = richest.is_some_and(|(richest, _)| *richest == site);
+        let is_due = |account: &Account| {
+            account.asked_at_ms.is_some_and(|at| is_richest || now_ms >= at.saturating_add(PATIENCE_MS))
+        };
         let asking = self.accounts.iter().filter(|(_, account)| is_due(account)).map(|(other, _)| other);
         let new = members.iter().filter(|member| is_richest && !self.accounts.contains_key(member));
         asking.chain(new).copied().find(|other| may_give && *other != site)
@@ -186,25 +190,32 @@ impl Ledger {
 }
 
 impl Account {
+    /// Adds keys. They may extend a block at its end, but not at its start: a sequence in that block would never reach
+    /// them.
     fn add(&mut self, block: Block) {
-        self.blocks.push(block);
-        self.blocks.sort_unstable();
-        self.blocks.dedup_by(|later, earlier| {
-            let adjoins = earlier.last + 1 == later.first;
-            if adjoins {
-                earlier.last = later.last;
-            }
-            adjoins
-        });
+        match self.blocks.iter_mut().find(|own| own.last + 1 == block.first) {
+            Some(own) => own.last = block.last,
+            None => self.blocks.insert(self.blocks.partition_point(|own| *own < block), block),
+        }
     }
 
-    /// Takes keys out. Returns false, and takes none, unless the account has all of them.
+    /// Takes keys out. Returns true if the account had all of them.
     fn remove(&mut self, block: Block) -> bool {
-        let has = |own: &Block| block.is_valid() && own.contains(block.first) && own.contains(block.last);
-        let Some(at) = self.blocks.iter().position(has) else { return false };
-        let own = self.blocks.remove(at);
-        let rest = [Block { last: block.first - 1, ..own }, Block { first: block.last + 1, ..own }];
-        rest.into_iter().filter(|rest| rest.is_valid()).for_each(|rest| self.add(rest));
-        true
+        if !block.is_valid() {
+            return false;
+        }
+        let before = self.keys();
+        let rest = |&own: &Block| {
+            [
+                Block { last: own.last.min(block.first - 1), ..own },
+                Block { first: own.first.max(block.last + 1), ..own },
+            ]
+        };
+        self.blocks = self.blocks.iter().flat_map(rest).filter(|rest| rest.is_valid()).collect();
+        before - self.keys() == block.keys()
+    }
+
+    fn keys(&self) -> i64 {
+        self.blocks.iter().copied().map(Block::keys).sum()
     }
 }
