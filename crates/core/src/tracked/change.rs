@@ -27,7 +27,8 @@ pub struct Change {
     /// Positions of later events with the same id.
     pub(super) others: Vec<EventPosition>,
     late_since: Option<Hlc>,
-    seen: Option<Clock>,
+    /// Events that the author had seen beyond its epoch.
+    pub(super) seen: Option<Clock>,
 }
 
 /// Effect of an event on a row.

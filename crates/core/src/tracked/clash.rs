@@ -35,7 +35,7 @@ pub enum Concession {
     Undo(Vec<String>),
     /// A column gets another value.
     Replace(String, Json),
-    /// It is deleted.
+    /// The row is deleted.
     Remove,
 }
 
@@ -82,7 +82,8 @@ impl<C: Causality> History<'_, C> {
         let last = cells().map(|(_, cell)| cell).max_by_key(|cell| cell.change.mark);
         let Some(write) = last.map(|cell| cell.change).or(fold.lives.last().copied()) else { return Vec::new() };
         if let Action::Update(update) = &write.action {
-            let undone: Vec<_> = tied.iter().filter(|tied| update.columns().any(|name| name == *tied)).collect();
+            let group = columns.iter().map(|column| &column.name).chain(tied);
+            let undone: BTreeSet<_> = group.filter(|column| update.columns().any(|name| name == *column)).collect();
             let can_undo = |cell: &Cell<'_>| cell.has_earlier && cell.replacements == 0 && !cell.is_sum();
             if !undone.is_empty() && cells().all(|(_, cell)| cell.change.id != write.id || can_undo(cell)) {
                 return vec![self.settlement(write.id, Concession::Undo(undone.into_iter().cloned().collect()))];

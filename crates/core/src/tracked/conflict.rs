@@ -81,10 +81,17 @@ impl<'c, C: Causality> History<'c, C> {
     fn deleted<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
         let standing = || self.changes.iter().filter(|change| !fold.is_reverted(change));
         let deletes: Vec<_> = standing().filter(|change| change.action == Action::Delete).collect();
+        let inserts: Vec<_> = standing().filter(|change| matches!(change.action, Action::Insert(_))).collect();
         let lost = standing().filter(|change| change.write().is_some() && !fold.counts(change));
         let lost = lost.filter(|write| !deletes.iter().rev().any(|delete| delete.knew_of(write, self.causality)));
         let conflict = |write: &'a Change| {
-            let delete = deletes.iter().find(|delete| !write.knew_of(delete, self.causality))?;
+            let is_its_life = |insert: &&Change| match write.action {
+                Action::Insert(_) => insert.id == write.id,
+                _ => write.has_seen(insert, self.causality),
+            };
+            let lives: Vec<_> = inserts.iter().copied().filter(is_its_life).collect();
+            let mut unknown = deletes.iter().filter(|delete| !write.knew_of(delete, self.causality));
+            let delete = unknown.find(|delete| lives.iter().any(|insert| delete.has_seen(insert, self.causality)))?;
             Some(RowConflict::of_whole(ConflictKind::Deleted, delete, write))
         };
         lost.filter_map(conflict).collect()
@@ -94,7 +101,13 @@ impl<'c, C: Causality> History<'c, C> {
         let mut conflicts = Vec::new();
         for winner in self.changes.iter().filter(|change| change.clash.is_some() && !fold.is_reverted(change)) {
             let Some((clash, other)) = winner.clash.as_ref().zip(self.first_write(winner)) else { continue };
+            let inserts_again = |change: &Change| {
+                matches!(change.action, Action::Insert(_))
+                    && !fold.is_reverted(change)
+                    && change.has_seen(winner, self.causality)
+            };
             match &winner.action {
+                Action::Delete if self.changes.iter().any(inserts_again) => {}
                 Action::Delete if fold.lives.is_empty() && !fold.is_reverted(other) => {
                     conflicts.push(RowConflict::of_whole(ConflictKind::Clash, winner, other));
                 }

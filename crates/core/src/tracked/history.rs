@@ -1,7 +1,7 @@
 //! The changes of one key, and what a table must write because of them.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
@@ -15,6 +15,8 @@ use crate::json::Json;
 #[derive(Debug, Clone)]
 pub struct History<'c, C> {
     pub(super) changes: Vec<Change>,
+    /// Columns of later events with a repeated id. A table that got such an event first has its values.
+    repeated_columns: BTreeSet<String>,
     pub(super) crdts: &'c [String],
     pub(super) causality: &'c C,
 }
@@ -36,12 +38,16 @@ impl<'c, C: Causality> History<'c, C> {
     /// Orders the changes of a key. `crdts` are the columns whose values merge.
     pub fn new(mut changes: Vec<Change>, crdts: &'c [String], causality: &'c C) -> Self {
         changes.sort_unstable_by_key(|change| (change.id, change.mark));
+        let mut repeated_columns = BTreeSet::new();
         changes.dedup_by(|later, first| {
-            first.others.extend((later.id == first.id).then_some(later.mark));
+            if later.id == first.id {
+                first.others.push(later.mark);
+                repeated_columns.extend(later.write().into_iter().flat_map(Write::columns).map(str::to_owned));
+            }
             later.id == first.id
         });
         changes.sort_unstable_by_key(|change| change.mark);
-        History { changes, crdts, causality }
+        History { changes, repeated_columns, crdts, causality }
     }
 
     /// Returns the changes.
@@ -78,7 +84,8 @@ impl<'c, C: Causality> History<'c, C> {
         let are_updates = self.are_updates(&is_new);
         let writes = self.changes.iter().filter(|change| !are_updates || is_new(&change.mark));
         let mut patches = BTreeMap::new();
-        for column in writes.filter_map(Change::write).flat_map(Write::columns) {
+        let repeated = self.repeated_columns.iter().map(String::as_str).filter(|_| !are_updates);
+        for column in writes.filter_map(Change::write).flat_map(Write::columns).chain(repeated) {
             let patch = || row.cells.get(column).map_or(Patch::Reset, |cell| Patch::Set(cell.value()));
             patches.entry(column).or_insert_with(patch);
         }
@@ -88,7 +95,8 @@ impl<'c, C: Causality> History<'c, C> {
     /// Like [`History::patches`] for an existing row, from a history without the updates before the first new change.
     /// So the cost does not grow with the age of a row. Returns None if the whole history is needed.
     ///
-    /// `summed` are the columns to which amounts may ever have been added. The ids of new changes must be new.
+    /// `summed` are the columns to which amounts may ever have been added. No change may have the id of an update that
+    /// was left out.
     pub fn recent_patches(
         &self,
         is_new: impl Fn(&EventPosition) -> bool,

@@ -65,7 +65,7 @@ pub(super) struct Fold<'a, 'c, C> {
     /// The inserts that no delete has seen.
     pub(super) lives: Vec<&'a Change>,
     reverts: BTreeSet<Uuid>,
-    /// The first event that replaces (Some) or undoes (None) a value, by write and column.
+    /// An event that undoes a value (None), else the first that replaces it (Some), by write and column.
     yields: BTreeMap<(Uuid, &'a str), (Uuid, Option<&'a Json>)>,
     amounts: BTreeMap<&'a str, Vec<(&'a Change, &'a Decimal)>>,
     /// The first update of each run that counts. Later ones have seen as much, which saves reading their epochs.
@@ -85,9 +85,12 @@ impl<'a, 'c, C: Causality> Fold<'a, 'c, C> {
                 (Action::Insert(_), _) => fold.lives.push(change),
                 (Action::Delete, _) => fold.lives.retain(|insert| !change.has_seen(insert, causality)),
                 (Action::Yield(write), Some(clash)) => {
-                    let replaced = write.values.iter().map(|(column, value)| (column, Some(value)));
-                    for (column, value) in replaced.chain(clash.undone.iter().map(|column| (column, None))) {
-                        fold.yields.entry((clash.of, column)).or_insert((change.id, value));
+                    for (column, value) in &write.values {
+                        fold.yields.entry((clash.of, column)).or_insert((change.id, Some(value)));
+                    }
+                    // An undo beats a replacement, which would keep one of the tied columns without the others.
+                    for column in &clash.undone {
+                        fold.yields.insert((clash.of, column), (change.id, None));
                     }
                 }
                 _ => {}
@@ -129,7 +132,10 @@ impl<'a, 'c, C: Causality> Fold<'a, 'c, C> {
     /// Adds the next write in total order.
     pub(super) fn take(&mut self, change: &'a Change) {
         let Some(write) = change.write().filter(|_| self.counts(change)) else { return };
-        self.informed.entry((change.mark.site, change.mark.lane.run())).or_insert(change.mark);
+        // Other transactions of the run need not have seen the events that arrived in this one.
+        if change.seen.is_none() {
+            self.informed.entry((change.mark.site, change.mark.lane.run())).or_insert(change.mark);
+        }
         for (column, value) in &write.values {
             let Some(mut cell) = self.cell(change, column, value) else { continue };
             if let Some(earlier) = self.row.cells.get(column.as_str()) {
