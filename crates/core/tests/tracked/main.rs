@@ -1,0 +1,17 @@
+//! Tracked tables: rows against a specification, conflicts, clashes and blocks of keys.
+
+mod clashes;
+mod conflicts;
+mod key_blocks;
+mod network;
+mod rows;
+mod specification;
+#[path = "../strategies/mod.rs"]
+mod strategies;
+#[path = "../world/mod.rs"]
+mod world;
+
+/// Returns the seeds of a test: `usual` many, or as many as `GUNDB_SEEDS` says.
+fn seeds(usual: u64) -> std::ops::RangeInclusive<u64> {
+    1..=std::env::var("GUNDB_SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(usual)
+}
