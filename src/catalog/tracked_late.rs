@@ -88,7 +88,7 @@ pub fn due_row_keys(table: Oid, is_apart: bool) -> Result<Vec<String>> {
     run(statement, &args, |row| row.text(1))
 }
 
-/// Makes all late rows of a table due. Nobody else may be writing to the table.
+/// Makes all late rows of a table due. The caller holds the lock for writing them.
 pub fn hasten_late_rows(table: Oid) -> Result<()> {
     let statement = "UPDATE gundb.table_late SET tries = 0 WHERE relation = $1 AND tries > 0";
     run(statement, &[arg::oid(table)], |_| Some(())).map(drop)

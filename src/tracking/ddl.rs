@@ -8,6 +8,7 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
+use crate::pg::advisory;
 use crate::pg::boundary::try_pg;
 use crate::pg::spi::as_table_owner;
 use crate::state::transaction;
@@ -134,7 +135,9 @@ pub fn after(statement: Statement) -> Result<()> {
             refusal::refuse_sum(&now, column)?;
         }
     }
-    catalog::hasten_late_rows(now.table)?;
+    if advisory::try_lock_rows(now.table) {
+        catalog::hasten_late_rows(now.table)?;
+    }
     if now.properties == before.properties { Ok(()) } else { share_columns(&before, &now) }
 }
 

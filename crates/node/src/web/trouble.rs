@@ -202,6 +202,12 @@ pub fn kind_of(kind: &str) -> (Mark, &'static str, &'static str, &'static str) {
             "not up to date",
             "It is tried again within a minute. If it stays, correct the constraint or trigger of the view's table.",
         ),
+        "row" => (
+            Mark::Warning,
+            "row of a table",
+            "not up to date",
+            "It is tried again within a minute. If it stays, alter the table so that it takes the row.",
+        ),
         "event" => (
             Mark::Warning,
             "event",

@@ -1,8 +1,11 @@
 //! Tracked tables that several sites write to.
 
+#[path = "../nodes/mod.rs"]
+mod nodes;
 mod random;
 mod restores;
 mod script;
+mod sources;
 
 use gundb_clusters::Session;
 use std::time::{Duration, Instant};
