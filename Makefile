@@ -85,6 +85,9 @@ test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 sim: ## Seeds of the simulator on all cores, and which faults struck in which states (SEEDS=20000: some ten minutes on two)
 	@cargo run --release -p gundb-sim -- --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going --matrix
 
+sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10000)
+	@cargo run --release -p gundb-sim -- --tables --seeds $(or $(SEEDS),10000) --jobs "$$(nproc)" --keep-going
+
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
 $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
@@ -244,6 +247,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

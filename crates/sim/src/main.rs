@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use gundb_sim::{Counts, Cut, Failed, Filters, Mutation, TraceLevel, run, run_quietly, shrink};
+use gundb_sim::{Counts, Cut, Failed, Filters, Mutation, TraceLevel, run, run_quietly, shrink, tables};
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
 /// allocations.
@@ -47,6 +47,12 @@ struct Arguments {
     /// Print which faults struck in which states, and fail if a possible combination never occurred
     #[arg(long)]
     matrix: bool,
+    /// Simulate users of a tracked table instead
+    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix"])]
+    tables: bool,
+    /// Plant a fault in the tracked table, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "tables")]
+    plant_in_table: Option<tables::Mutation>,
 }
 
 /// Results of all seeds.
@@ -90,6 +96,10 @@ impl Arguments {
     }
 
     fn run_seed(&self, seed: u64) -> Result<Counts, Box<Failed>> {
+        if self.tables {
+            let failed = |failure| Box::new(Failed { seed, cut: Cut::default(), failure, last_steps: Vec::new() });
+            return tables::run(seed, self.plant_in_table, self.trace).map_err(failed);
+        }
         let mutation = self.plant.unwrap_or_default();
         if !self.trace && self.cut.is_none() {
             return run_quietly(seed, self.filters(), mutation);
@@ -99,7 +109,7 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        if !self.trace && self.cut.is_none() {
+        if !self.tables && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }
