@@ -24,6 +24,7 @@ use crate::admin::object_access;
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
+use crate::pg::executor::elements;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, stream, transaction};
 use crate::tracking::ddl;
@@ -297,12 +298,6 @@ const RESHAPES: [pg_sys::AlterTableType::Type; 3] = [
 unsafe fn any(alter: &pg_sys::AlterTableStmt, kinds: &[pg_sys::AlterTableType::Type]) -> bool {
     // SAFETY: the statement's list of commands.
     unsafe { elements(alter.cmds).any(|command| kinds.contains(&(*command.cast::<pg_sys::AlterTableCmd>()).subtype)) }
-}
-
-/// Returns the elements of a list of nodes.
-unsafe fn elements(list: *const pg_sys::List) -> impl Iterator<Item = *mut core::ffi::c_void> {
-    let count = if list.is_null() { 0 } else { unsafe { (*list).length } };
-    (0..count as usize).map(move |i| unsafe { (*(*list).elements.add(i)).ptr_value })
 }
 
 fn needs_sessions_gone(tag: pg_sys::NodeTag) -> bool {

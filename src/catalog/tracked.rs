@@ -177,6 +177,30 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
     })
 }
 
+/// Returns whether a table is tracked. Takes no lock on it.
+pub fn is_tracked(table: Oid) -> Result<bool> {
+    let statement = "SELECT 1 FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND t.tgfoid = $2";
+    let args = [arg::oid(table), arg::oid(extension()?.track_function)];
+    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
+}
+
+/// Returns a table without a primary key that has a trigger with this function. The extension need not exist.
+pub fn tracked_without_key(track_function: Oid) -> Result<Option<Oid>> {
+    let statement = "SELECT t.tgrelid FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND NOT EXISTS (
+                         SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = t.tgrelid AND i.indisprimary)";
+    spi::connect(|spi| {
+        Ok(spi.run(statement, &[arg::oid(track_function)], Mode::Latest, 1)?.first().and_then(|row| row.oid(1)))
+    })
+}
+
+/// Returns whether a column has a default that is not the number 0.
+pub fn has_default_but_zero(table: Oid, place: usize) -> Result<bool> {
+    let statement = "SELECT 1 FROM pg_catalog.pg_attrdef d
+                      WHERE d.adrelid = $1 AND d.adnum = $2 AND pg_catalog.pg_get_expr(d.adbin, $1) !~ '^''?[0.]+''?(::[a-z]+)?$'";
+    let args = [arg::oid(table), arg::int8(place as i64 + 1)];
+    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
+}
+
 /// Returns the tracked table that needs this trigger.
 pub fn tracked_by(trigger: Oid) -> Result<Option<String>> {
     spi::connect(|spi| {

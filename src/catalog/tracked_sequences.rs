@@ -9,13 +9,15 @@ use pgrx::pg_sys::Oid;
 
 /// A sequence, and a column that takes its values.
 pub struct Sequence {
-    oid: Oid,
+    pub oid: Oid,
     table: Oid,
     /// Qualified and quoted name.
     pub label: String,
     pub column: String,
     /// True if the sequence belongs to this column, and no other uses it.
     pub is_owned: bool,
+    /// The table and the position of the column that it belongs to.
+    pub owner: Option<(Oid, usize)>,
     /// True if an index finds the column's greatest value.
     pub is_indexed: bool,
     /// MINVALUE and MAXVALUE.
@@ -32,15 +34,15 @@ const STOPPED: Block = Block { first: -1, last: 0 };
 pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
     let statement = "
         SELECT s.seqrelid, s.seqrelid::regclass::text, a.attname::text,
-               EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = s.seqrelid
-                                                 AND d.refobjid = a.attrelid AND d.refobjsubid = a.attnum)
+               (o.refobjid = a.attrelid AND o.refobjsubid = a.attnum) IS TRUE
                    AND (SELECT count(*) <= 1 FROM pg_depend d WHERE d.refclassid = 'pg_class'::regclass
                            AND d.refobjid = s.seqrelid AND d.classid = 'pg_attrdef'::regclass),
                EXISTS (SELECT FROM pg_index i WHERE i.indrelid = a.attrelid AND i.indkey[0] = a.attnum),
-               s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement
+               s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, o.refobjid, o.refobjsubid
           FROM gundb.table_sequences($1) t
           JOIN pg_sequence s ON s.seqrelid = t.sequence JOIN pg_type y ON y.oid = s.seqtypid
-          JOIN pg_attribute a ON a.attrelid = $1 AND a.attname = t.\"column\"";
+          JOIN pg_attribute a ON a.attrelid = $1 AND a.attname = t.\"column\"
+          LEFT JOIN pg_depend o ON o.classid = 'pg_class'::regclass AND o.objid = s.seqrelid AND o.refobjsubid > 0";
     let sequence = |row: Row| {
         Some(Sequence {
             oid: row.oid(1)?,
@@ -48,6 +50,7 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
             label: row.text(2)?,
             column: row.text(3)?,
             is_owned: row.bool(4)?,
+            owner: row.oid(10).zip(row.int4(11).map(|number| number as usize - 1)),
             is_indexed: row.bool(5)?,
             bounds: Block { first: row.int8(6)?, last: row.int8(7)? },
             type_max: i64::MAX >> (64 - 8 * row.int4(8)?),

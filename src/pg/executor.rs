@@ -133,12 +133,16 @@ pub fn on_conflict(table: Oid) -> OnConflict {
     // SAFETY: the entry lives in the frame of a hook that is still running, and so does its plan.
     unsafe {
         let statement = (*(*running).query).plannedstmt;
-        let plans = core::iter::once((*statement).planTree.cast()).chain(list((*statement).subplans));
+        let plans = core::iter::once((*statement).planTree.cast()).chain(elements((*statement).subplans));
         plans.map(|plan| of_plan(plan.cast(), statement, table)).max().unwrap_or(OnConflict::Fails)
     }
 }
 
-unsafe fn list(list: *const pg_sys::List) -> impl Iterator<Item = *mut core::ffi::c_void> {
+/// Returns the elements of a list of nodes.
+///
+/// # Safety
+/// `list` is null, or outlives the iterator.
+pub unsafe fn elements(list: *const pg_sys::List) -> impl Iterator<Item = *mut core::ffi::c_void> {
     let count = if list.is_null() { 0 } else { unsafe { (*list).length } };
     // SAFETY: indexes below the length.
     (0..count).map(move |i| unsafe { (*(*list).elements.add(i as usize)).ptr_value })
@@ -159,7 +163,7 @@ unsafe fn of_plan(plan: *const pg_sys::Plan, statement: *const pg_sys::PlannedSt
         let count = if relations.is_null() { 0 } else { (*relations).length };
         let inserts_here = (0..count).any(|i| {
             let index = (*(*relations).elements.add(i as usize)).int_value;
-            let entry = list((*statement).rtable).nth((index - 1) as usize);
+            let entry = elements((*statement).rtable).nth((index - 1) as usize);
             entry.is_some_and(|entry| (*entry.cast::<pg_sys::RangeTblEntry>()).relid == table)
         });
         if inserts_here { action } else { OnConflict::Fails }

@@ -84,7 +84,7 @@ fn is_verified() -> Result<bool> {
 /// Records the current place as the site's own, which permits the exchange of events.
 pub fn settle(is_verified: bool) -> Result<()> {
     if standing()? != Standing::Settled {
-        crate::tracking::keys::skip_ahead()?;
+        crate::tracking::keys::skip_ahead(&mut Vec::new())?;
     }
     if catalog::has_place()? { catalog::record_place(&here(), is_verified, None) } else { Ok(()) }
 }

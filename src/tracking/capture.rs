@@ -42,9 +42,9 @@ sql_function! {
             match trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK {
                 pg_sys::TRIGGER_EVENT_TRUNCATE => truncate(trigger.tg_relation)?,
                 event => {
- refusal::refuse_unfit_row(trigger, event)?;
- note(trigger, event);
-}
+                    refusal::refuse_unfit_row(trigger, event)?;
+                    note(trigger, event);
+                }
             }
         }
         Ok(Datum::null())

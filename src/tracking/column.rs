@@ -29,6 +29,8 @@ pub struct Column {
     pub scale: Option<usize>,
     /// Maximum characters of a text; None for other types.
     pub characters_max: Option<usize>,
+    /// The type and its modifier, seen through domains.
+    base: (Oid, i32),
     pub is_time: bool,
     pub is_crdt: bool,
 }
@@ -69,9 +71,37 @@ impl Column {
             output,
             scale,
             characters_max: (category as u8 == pg_sys::TYPCATEGORY_STRING).then(|| limit.unwrap_or(usize::MAX)),
+            base: (base, modifier),
             is_time: [pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&base),
             is_crdt: type_name.strip_prefix("gundb.").is_some_and(is_crdt),
         }
+    }
+
+    /// Returns whether a value keeps its text when it is cast to the type of another column.
+    pub fn prints_like(&self, other: &Column) -> bool {
+        let is_text = |column: &Column| [pg_sys::TEXTOID, pg_sys::VARCHAROID].contains(&column.base.0);
+        self.base == other.base
+            || self.scale.is_some() && self.scale == other.scale
+            || is_text(other) && (is_text(self) || self.scale.is_some() || self.base.0 == pg_sys::UUIDOID)
+    }
+
+    /// Returns whether the type would round the value of this text.
+    pub fn would_round(&self, text: &str) -> bool {
+        /// The text of a `real` has at most this many significant digits.
+        const REAL_DIGITS: usize = 9;
+        let places = match self.base {
+            (pg_sys::FLOAT4OID, _) => {
+                return text.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() > REAL_DIGITS;
+            }
+            (pg_sys::TIMESTAMPOID | pg_sys::TIMESTAMPTZOID | pg_sys::TIMEOID | pg_sys::TIMETZOID, precision) => {
+                usize::try_from(precision).ok()
+            }
+            _ => self.scale,
+        };
+        places.is_some_and(|places| {
+            let fraction = text.split_once('.').map_or("", |(_, rest)| rest);
+            fraction.bytes().take_while(u8::is_ascii_digit).skip(places).any(|digit| digit != b'0')
+        })
     }
 }
 

@@ -4,17 +4,17 @@
 //! Must hold: a column keeps its name in events for as long as it exists, so a renamed column keeps its history. No
 //! later column gets that name, so sites that run the same migrations agree on the names.
 //!
-//! Unsafe: parse nodes.
+//! Unsafe: relation descriptors.
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
-use crate::pg::boundary::try_pg;
 use crate::pg::spi::as_table_owner;
-use crate::state::transaction;
+use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::declare_layout;
+use crate::tracking::declarations::{declare_layout, declare_name, own_sites};
+use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::versions::are_written;
 use crate::tracking::{merge, refusal};
@@ -23,89 +23,71 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A statement that may concern tracked tables. It has nothing to drop if the statement fails.
+/// The work that is left for after a statement. It has nothing to drop if the statement fails.
 #[derive(Clone, Copy)]
-pub struct Statement {
+pub struct Afterwards {
     /// The tracked table that it alters.
     altered: Option<Oid>,
-    /// True if it may write the table's rows again without firing triggers.
     rewrites: bool,
+    /// The trigger function of tracked tables, if the statement may drop the key of one.
+    guards_keys: Option<Oid>,
+}
+
+/// A tracked table as it was before a statement that alters it.
+struct Before {
+    tracked: Rc<Tracked>,
+    /// The name that a new stream for it would have had.
+    name: String,
+    statement: Statement,
 }
 
 thread_local! {
-    /// Tracked tables as they were before the statements that alter them. That of a failed statement stays until the
-    /// table is altered again.
-    static BEFORE: RefCell<BTreeMap<u32, Rc<Tracked>>> = const { RefCell::new(BTreeMap::new()) };
+    /// The entry of a failed statement stays until the table is altered again.
+    static BEFORE: RefCell<BTreeMap<u32, Before>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Runs before a utility statement. Returns what [`after`] needs, if it is to be called.
 ///
 /// # Safety
 /// `node` is a node of the parser's making, or null.
-pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Statement>> {
-    use pg_sys::NodeTag::*;
-    if node.is_null() {
+pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
+    // SAFETY: reads a flag.
+    if node.is_null() || !unsafe { pg_sys::IsTransactionState() } {
         return Ok(None);
-    }
-    // SAFETY: as above.
-    let tag = unsafe { (*node).type_ };
-    let (alters, rewrites) = match tag {
-        T_AlterTableStmt => (true, true),
-        T_RenameStmt => (true, false),
-        T_ClusterStmt => (false, true),
-        T_DropStmt | T_DropOwnedStmt | T_AlterTypeStmt | T_AlterEnumStmt | T_AlterOwnerStmt | T_ReassignOwnedStmt => {
-            (false, false)
-        }
-        _ => return Ok(None),
-    };
-    write_all()?;
-    // SAFETY: as above.
-    let altered = if alters { unsafe { altered_table(node)? } } else { None };
-    let altered = altered.map(|tracked| {
-        let table = tracked.table;
-        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), tracked));
-        table
-    });
-    Ok(Some(Statement { altered, rewrites }))
-}
-
-/// Returns the tracked table that a statement alters.
-unsafe fn altered_table(node: *const pg_sys::Node) -> Result<Option<Rc<Tracked>>> {
-    unsafe extern "C-unwind" {
-        fn RangeVarGetRelidExtended(
-            relation: *const pg_sys::RangeVar,
-            lock: pg_sys::LOCKMODE,
-            flags: u32,
-            callback: pg_sys::RangeVarGetRelidCallback,
-            callback_arg: *mut core::ffi::c_void,
-        ) -> Oid;
     }
     // SAFETY: the caller's promise.
-    let relation = unsafe {
-        match (*node).type_ {
-            pg_sys::NodeTag::T_RenameStmt => (*node.cast::<pg_sys::RenameStmt>()).relation,
-            _ => (*node.cast::<pg_sys::AlterTableStmt>()).relation,
-        }
-    };
-    // SAFETY: reads a flag.
-    let is_usable = unsafe { pg_sys::IsTransactionState() } && !relation.is_null();
-    if !is_usable || catalog::find_extension()?.is_none_or(|extension| extension.track_function == Oid::INVALID) {
+    let Some(statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
+    let function = catalog::find_extension()?.map(|extension| extension.track_function);
+    let Some(function) = function.filter(|function| *function != Oid::INVALID) else { return Ok(None) };
+    // Triggers alter and drop tables of their own in the middle of statements whose rows are not all noted yet.
+    let mut matters = statement.tables.is_none();
+    for table in statement.tables.iter().flatten() {
+        matters |= catalog::is_tracked(*table)? || catalog::is_history(*table)?;
+    }
+    if !matters {
         return Ok(None);
     }
-    const MISSING_OK: u32 = pg_sys::RVROption::RVR_MISSING_OK;
-    let (lock, none) = (pg_sys::NoLock as i32, core::ptr::null_mut());
-    // SAFETY: the statement's own node.
-    let table = try_pg(|| unsafe { RangeVarGetRelidExtended(relation, lock, MISSING_OK, None, none) })?;
-    if table == Oid::INVALID { Ok(None) } else { table::find(table) }
+    write_all()?;
+    let guards_keys = (statement.cascades && catalog::tracked_without_key(function)?.is_none()).then_some(function);
+    let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys };
+    if let Some(tracked) = statement.altered.map(table::find).transpose()?.flatten() {
+        let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
+        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), Before { tracked, name, statement }));
+        afterwards.altered = Some(table);
+    }
+    Ok(Some(afterwards))
 }
 
 /// Runs after a utility statement.
-pub fn after(statement: Statement) -> Result<()> {
-    if statement.rewrites && transaction::with(|t| t.changes.is_empty()) {
+pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Result<()> {
+    if rewrites && transaction::with(|t| t.changes.is_empty()) {
         are_written();
     }
-    let before = statement.altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
-    let Some(before) = before else { return Ok(()) };
+    if let Some(table) = guards_keys.map(catalog::tracked_without_key).transpose()?.flatten() {
+        return Err(key_is_fixed(table)?.into());
+    }
+    let before = altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
+    let Some(Before { tracked: before, name, statement }) = before else { return Ok(()) };
     // SAFETY: the relation is open while it is read.
     unsafe {
         let relation = pg_sys::try_relation_open(before.table, pg_sys::AccessShareLock as i32);
@@ -117,14 +99,7 @@ pub fn after(statement: Statement) -> Result<()> {
         pg_sys::relation_close(relation, pg_sys::NoLock as i32);
         let had = before.key.iter().map(|column| before.columns[*column].place).collect::<Vec<_>>();
         if key.ok().as_ref() != Some(&had) {
-            let label = catalog::quoted_table(before.table)?;
-            return Err(Error::new(
-                state::IMMUTABLE,
-                format!("cannot change the primary key of tracked table {label}"),
-            )
-            .detail("The key says which events belong to a row.")
-            .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label)))
-            .into());
+            return Err(key_is_fixed(before.table)?.into());
         }
         keep_properties(&before, &columns)?;
     }
@@ -135,10 +110,42 @@ pub fn after(statement: Statement) -> Result<()> {
             refusal::refuse_sum(&now, column)?;
         }
     }
+    if now.declarations.is_shared()? {
+        refuse_new_values(&before, &now, &statement)?;
+    }
+    if let Some(stream_table) = stream::table_by_name(&now.stream)?.filter(|_| statement.changes_owner) {
+        catalog::adopt_history(stream_table, now.table)?;
+    }
+    let new_name = catalog::stream_name_of_table(now.table)?;
+    if new_name != name && now.declarations.origin.is_some() {
+        declare_name(&now.stream, &new_name)?;
+    }
     if advisory::try_lock_rows(now.table) {
         catalog::hasten_late_rows(now.table)?;
     }
     if now.properties == before.properties { Ok(()) } else { share_columns(&before, &now) }
+}
+
+fn key_is_fixed(table: Oid) -> Result<Error> {
+    let label = catalog::quoted_table(table)?;
+    Ok(Error::new(state::IMMUTABLE, format!("cannot change the primary key of tracked table {label}"))
+        .detail("The key says which events belong to a row.")
+        .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label))))
+}
+
+/// Raises an error if a change of type has given rows keys or values that their events do not have.
+fn refuse_new_values(before: &Tracked, now: &Tracked, statement: &Statement) -> Result<()> {
+    let is_computed = |column: &&Column| statement.computed.contains(&column.name);
+    let mut keys = before.key.iter().zip(&now.key).map(|(old, new)| (&before.columns[*old], &now.columns[*new]));
+    if keys.any(|(old, new)| is_computed(&new) || !old.prints_like(new)) {
+        return Err(key_is_fixed(now.table)?.into());
+    }
+    let Some(Column { name, .. }) = now.value_columns().find(is_computed) else { return Ok(()) };
+    let label = catalog::quoted_table(now.table)?;
+    Err(Error::new(state::IMMUTABLE, format!("cannot compute column \"{name}\" of shared table {label} by USING"))
+        .detail("That makes no events, and other sites go on writing values of the old kind.")
+        .hint("Add a column, fill it by gundb.once('name', 'UPDATE ...'), then drop the old one.")
+        .into())
 }
 
 /// Tells other sites of a table's changed columns, and fills new ones with what other sites have written to them.
@@ -154,8 +161,13 @@ fn share_columns(before: &Tracked, now: &Tracked) -> Result<()> {
 
 /// Makes the trigger's arguments say what events call the columns, if they have changed.
 fn keep_properties(before: &Tracked, columns: &BTreeMap<usize, String>) -> Result<()> {
-    let dropped = before.arguments[1..].chunks_exact(2).filter(|pair| pair[0].is_empty()).map(|pair| &pair[1]);
-    let used = dropped.chain(before.properties.values().map(|(_, property)| property)).cloned().collect();
+    let dropped = before.dropped_properties();
+    // DROP TYPE ... CASCADE drops columns without a change of the arguments.
+    let (own, mut layouts) = (own_sites()?, before.declarations.layouts(before.declarations.origin));
+    let declared =
+        layouts.rfind(|(site, _)| own.contains(site)).into_iter().flat_map(|(_, last)| last.columns.values());
+    let used =
+        dropped.chain(declared).chain(before.properties.values().map(|(_, property)| property)).cloned().collect();
     let kept =
         columns.iter().map(|(place, name)| (name.clone(), before.properties.get(place).map(|had| had.1.clone())));
     let arguments = table::arguments_for(&before.stream, kept.collect(), used);

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 const TABLE_CONFIGURED: &str = "TableConfigured";
+const TABLE_RENAMED: &str = "TableRenamed";
 
 /// A site's table, declared when the site begins to track it and whenever its columns change.
 #[derive(Serialize, Deserialize)]
@@ -71,6 +72,17 @@ impl Declarations {
         self.layouts.iter().filter(move |(site, _)| self.lineage.origin_of(site) == origin)
     }
 
+    /// Returns the last layout of each other site that shares this origin.
+    pub fn layouts_of_others(&self, origin: Option<SiteId>) -> Result<BTreeMap<SiteId, &Layout>> {
+        let own = own_sites()?;
+        Ok(self.layouts(origin).filter(|(site, _)| !own.contains(site)).map(|(site, layout)| (*site, layout)).collect())
+    }
+
+    /// Returns true if other sites have the table, or may have joined it unknown to this one.
+    pub fn is_shared(&self) -> Result<bool> {
+        Ok(self.origin.is_some() && (catalog::has_peered()? || !self.layouts_of_others(self.origin)?.is_empty()))
+    }
+
     /// Returns the origins of all sites, the earliest first.
     pub fn origins(&self) -> impl Iterator<Item = SiteId> {
         self.layouts.iter().filter_map(|(site, _)| self.lineage.origin_of(site))
@@ -120,4 +132,22 @@ pub fn declare_layout(stream: &str, layout: &Layout) -> Result<()> {
 /// Sets the choices for all sites whose table has this origin.
 pub fn declare_choices(stream: &str, origin: SiteId, choices: Choices) -> Result<()> {
     catalog::define_for_table(TABLE_CONFIGURED, stream, &Configuration { origin: origin.0, choices })
+}
+
+#[derive(Serialize, Deserialize)]
+struct Renamed {
+    stream: String,
+}
+
+/// Tells sites that join later which stream a table of this name has.
+pub fn declare_name(stream: &str, name: &str) -> Result<()> {
+    catalog::define_for_table(TABLE_RENAMED, name, &Renamed { stream: stream.to_owned() })
+}
+
+/// Returns the stream of the table that was last renamed to this name, unless a table here has it. Else the name.
+pub fn stream_for(name: String) -> Result<String> {
+    match catalog::table_definitions(&name, &[TABLE_RENAMED])?.last().and_then(|last| last.data()) {
+        Some(Renamed { stream }) if catalog::table_tracked_by(&stream)?.is_none() => Ok(stream),
+        _ => Ok(name),
+    }
 }

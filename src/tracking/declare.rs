@@ -13,8 +13,8 @@ use crate::sql_function;
 use crate::state::{stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_layout, own_sites};
-use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
+use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_layout, own_sites, stream_for};
+use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_sum_without_base, refuse_unfit};
 use crate::tracking::rows::with_relation;
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::are_written;
@@ -58,8 +58,9 @@ fn track(call: Call, options: &Options) -> Result<Datum> {
     let tracked = match table::find(table)? {
         Some(tracked) => again(table, tracked.stream_table()?, options)?,
         None => {
-            let name =
-                options.stream.map_or_else(|| catalog::stream_name_of_table(table), |name| Ok(name.to_owned()))?;
+            let name = options
+                .stream
+                .map_or_else(|| stream_for(catalog::stream_name_of_table(table)?), |name| Ok(name.to_owned()))?;
             let name = stream_name(&name)?;
             as_owner(catalog::lock_streams)?;
             match history_of_table(table, name.as_str())? {
@@ -122,7 +123,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
         join::give_rows(&tracked, options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
     } else {
-        sync::write(&tracked)?;
+        sync::write(&tracked, &[])?;
     }
     Ok(tracked)
 }
@@ -140,7 +141,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let origin = first.or(declarations.origin).map_or_else(run::site, Ok)?;
     let is_new_origin = Some(origin) != declarations.origin && catalog::shares_tables()?;
     if is_new_origin && (first.is_some() || has_events_of_others(stream_table, &own_sites()?)?) {
-        sync::write(&before)?;
+        sync::write(&before, &[])?;
         join::give_way(&before, origin, options.theirs)?;
         let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
         merge::rewrite_all(&tracked, None)?;
@@ -148,7 +149,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
         return Ok(tracked);
     }
     let tracked = declare(table, arguments, origin, declarations.choices(), options)?;
-    boundary::notice(match sync::write(&tracked)? {
+    boundary::notice(match sync::write(&tracked, &declarations.choices().exclude)? {
         0 => format!("table {label} is tracked already, and its history is complete"),
         written => format!("table {label} is tracked already; {} added to its history", quantity(written, "event")),
     })?;
@@ -170,7 +171,10 @@ fn declare(
     if !catalog::shares_tables()? {
         return Ok(plain);
     }
+    let summed = choices.sum.clone();
     choose(&plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
+    let is_new_sum = |column: &&Column| choices.sum.contains(&column.property) && !summed.contains(&column.property);
+    plain.columns.iter().filter(is_new_sum).try_for_each(|column| refuse_sum_without_base(&plain, column, origin))?;
     choose(&plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
     if let Some(both) = choices.sum.iter().find(|property| choices.exclude.contains(property)) {
         return Err(Error::new(state::INVALID_PARAMETER, format!("cannot both sum and exclude \"{both}\"")).into());
@@ -312,10 +316,10 @@ sql_function! {
         refuse_stranger(table)?;
         // What this transaction has changed still belongs to the history.
         capture::write_all()?;
+        keys::release(&tracked)?;
         let stream_table = stream::table_by_name(&tracked.stream)?;
         as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::forget_late_rows(Some(table))?;
-        keys::release(&tracked)?;
         Ok(call.void())
     }
 }

@@ -10,9 +10,9 @@ use crate::tracking::content::{Before, Content};
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::rows::{each, with_relation};
-use crate::tracking::sync;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{text_for, told};
+use crate::tracking::{refusal, sync};
 use crate::view::build::clock_of;
 use crate::view::reading::may_read;
 use crate::{catalog, sql_function};
@@ -174,8 +174,31 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
             format!("Table {label} was begun separately here and at {other}, so neither shows the other's rows.");
         report("CRITICAL", message, format!("{place}, and nowhere else, run SELECT gundb.track_table({literal});"));
     }
+    if let Some((why, remedy)) = refusal::objection(tracked.table, &catalog::trackable(tracked.table)?, &label)? {
+        let remedy = remedy.unwrap_or_else(|| format!("SELECT gundb.untrack_table({literal});"));
+        report("CRITICAL", format!("Table {label} is no longer fit to be tracked: {why}."), remedy);
+    }
+    let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
+    let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
+    for (name, _) in tracked.properties.values() {
+        let is_newer = |property: &String| !had.contains(&property);
+        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
+            let message = format!(
+                "Column \"{name}\" of {label} was replaced at {}, so its values are not shared.",
+                name_of_site(site)?
+            );
+            let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
+                          the values that you want to keep.";
+            report("WARNING", message, remedy.to_owned());
+        }
+    }
     for sequence in catalog::sequences_of(tracked.table)? {
-        if sequence.is_used_up()? {
+        if !catalog::may_own(sequence.oid)? {
+            let message =
+                format!("Sequence {} has another owner than {label}, so sites cannot divide its keys.", sequence.label);
+            let status = if others.is_empty() { "OK" } else { "CRITICAL" };
+            report(status, message, format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label));
+        } else if sequence.is_used_up()? {
             let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
             let remedy = "Exchange events in both directions with a site that tracks the table; it gives keys by itself. \
                           If no site has any (gundb.key_block), make column and sequence bigint at all sites.";

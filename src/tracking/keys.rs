@@ -89,39 +89,59 @@ pub fn release(tracked: &Tracked) -> Result<()> {
     )
 }
 
-/// Skips the keys that this site may have given out after the backup from which it was restored.
-pub fn skip_ahead() -> Result<()> {
+/// Skips the keys that this site may have given out after the backup from which it was restored. Leaves out the
+/// tables that are `done`, and adds to them.
+pub fn skip_ahead(done: &mut Vec<pg_sys::Oid>) -> Result<()> {
     for (table, _) in catalog::tracked_tables()? {
+        if done.contains(&table) {
+            continue;
+        }
         let skip = |Keys { sequence, ledger, .. }: &mut Keys| {
             let position = sequence.position()?;
             let distance = (ledger.block_keys() / 100).min(sequence.bounds.last.saturating_sub(position) / 2);
             if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
         };
         // A table that is locked must not keep the site from its peers.
-        attempt(LockTimeout::Short, || {
+        let skipped = attempt(LockTimeout::Short, || {
             catalog::lock(table, pg_sys::AccessShareLock)?;
             table::find(table)?.map_or(Ok(()), |tracked| for_each(&tracked, skip))
-        })?
-        .ok();
+        })?;
+        done.extend(skipped.is_ok().then_some(table));
     }
     Ok(())
 }
 
 /// Runs `f` for each sequence of a table, as the table's owner.
 fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Result<()> {
-    let Some(origin) = tracked.declarations.origin else { return Ok(()) };
+    if tracked.declarations.origin.is_none() {
+        return Ok(());
+    }
     spi::as_table_owner(tracked.table, || {
         for sequence in catalog::sequences_of(tracked.table)? {
-            let Some(column) = tracked.columns.iter().find(|column| column.name == sequence.column) else { continue };
-            let (name, origin) = match sequence.is_owned {
-                true => (format!("{}/{}", tracked.stream, column.property), Some(origin.0)),
-                false => (sequence.label.clone(), None),
-            };
+            if tracked.columns.iter().all(|column| column.name != sequence.column) {
+                continue;
+            }
+            let (name, origin) = ledger_of(&sequence)?;
             advisory::lock_name("gundb keys", &name)?;
             f(&mut Keys { ledger: read(&name, origin)?, sequence, name, origin })?;
         }
         Ok(())
     })
+}
+
+/// Returns the name and the origin of a sequence's ledger. It is named after the column that has the sequence to itself,
+/// which outlasts renames, or else after the sequence. A ledger stays in use when other users come or go.
+fn ledger_of(sequence: &Sequence) -> Result<(String, Option<Uuid>)> {
+    if let Some((table, place)) = sequence.owner
+        && let Some(owner) = table::find(table)?
+        && let (Some(origin), Some((_, property))) = (owner.declarations.origin, owner.properties.get(&place))
+    {
+        let (name, origin) = (format!("{}/{property}", owner.stream), Some(origin.0));
+        if read(&name, origin)?.claimed() > 0 || sequence.is_owned && read(&sequence.label, None)?.claimed() == 0 {
+            return Ok((name, origin));
+        }
+    }
+    Ok((sequence.label.clone(), None))
 }
 
 fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {

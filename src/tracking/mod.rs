@@ -40,6 +40,7 @@ mod once;
 pub mod past;
 pub mod refusal;
 mod rows;
+mod statement;
 mod sync;
 pub mod table;
 mod told;

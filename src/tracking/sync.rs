@@ -7,6 +7,7 @@ use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::tracking::begin::Snapshot;
+use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, with_histories};
@@ -39,12 +40,16 @@ pub fn each_key(
 }
 
 /// Appends events until the history ends with the rows that the table has. Returns their number. Nobody else may be
-/// writing to the table or its stream.
-pub fn write(tracked: &Tracked) -> Result<u64> {
+/// writing to the table or its stream. The properties of `anyway` are written whatever the history says.
+pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
     appending_for_each_key(tracked, |content, key, row, history| {
         // A column that no event speaks of is as good as NULL.
-        let or_null = |json: Option<String>| json.or_else(|| Some("null".to_owned()));
-        let before = history.row().map(|row| told(tracked, &row).into_iter().map(or_null).collect());
+        let known = |(json, column): (Option<String>, &Column)| match anyway.contains(&column.property) {
+            true => Some(String::new()),
+            false => json.or_else(|| Some("null".to_owned())),
+        };
+        let before =
+            history.row().map(|row| told(tracked, &row).into_iter().zip(&tracked.columns).map(known).collect());
         // SAFETY: a row of the table.
         let (kind, data) = unsafe {
             match (row, &before) {

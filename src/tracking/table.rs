@@ -68,6 +68,11 @@ impl Tracked {
         }
     }
 
+    /// Returns the properties of the columns that were dropped.
+    pub fn dropped_properties(&self) -> impl Iterator<Item = &String> {
+        self.arguments[1..].chunks_exact(2).filter(|pair| pair[0].is_empty()).map(|pair| &pair[1])
+    }
+
     /// Returns the table as other sites are told of it.
     pub fn layout(&self, origin: SiteId) -> Layout {
         let key = self.key.iter().map(|number| self.columns[*number].property.clone()).collect();

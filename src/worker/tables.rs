@@ -37,8 +37,8 @@ pub struct KeyBlocks {
     streams: BTreeSet<String>,
     due: Option<Instant>,
     peers_generation: u32,
-    /// True once the sequences of a restored database have skipped ahead.
-    has_skipped: bool,
+    /// The tables of a restored database whose sequences have skipped ahead.
+    skipped: Vec<Oid>,
 }
 
 impl KeyBlocks {
@@ -74,8 +74,8 @@ impl KeyBlocks {
                 return Ok(None);
             }
             let is_settled = standing()? == Standing::Settled;
-            if !is_settled && !core::mem::replace(&mut self.has_skipped, true) {
-                keys::skip_ahead()?;
+            if !is_settled {
+                keys::skip_ahead(&mut self.skipped)?;
             }
             Ok(Some((tables, is_settled)))
         })?;

@@ -203,7 +203,9 @@ impl<'a> Batch<'a> {
             Err(_) if self.histories.of(&job.key)?.row().is_none() => return Ok(()),
             _ => {}
         }
-        if !why.reason.ends_with(';') {
+        if ["42883", "42P01"].contains(&why.sqlstate.as_str()) {
+            why.reason += "; give the functions of the table's checks and triggers a search path: ALTER FUNCTION ... SET search_path";
+        } else if !why.reason.ends_with(';') {
             why.reason += "; alter the table so that it takes the row, or change the row, or revert the event";
         }
         self.put_off(job, why)

@@ -37,15 +37,13 @@ impl<'a> Input<'a> {
 
     /// Reads a value of the column with this number.
     pub fn value(&mut self, number: usize, json: &Json) -> Result<Option<Datum>> {
-        let column = &self.tracked.columns[number];
+        let (column, text) = (&self.tracked.columns[number], text_for(json));
         // PostgreSQL would round it without a word, and the sites would differ.
-        if let (Json::Number(value), Some(scale)) = (json, column.scale)
-            && value.as_str().split_once('.').is_some_and(|(_, digits)| digits.trim_end_matches('0').len() > scale)
-        {
-            let why = format!("column \"{}\" has too few decimal places for {}", column.name, value.as_str());
+        if let Some(value) = text.as_ref().filter(|text| column.would_round(text)) {
+            let why = format!("column \"{}\" has too few decimal places for {value}", column.name);
             return Err(Error::new(state::REFUSED_ROW, why).into());
         }
-        self.text(number, text_for(json).as_deref())
+        self.text(number, text.as_deref())
     }
 
     pub fn text(&mut self, number: usize, text: Option<&str>) -> Result<Option<Datum>> {

@@ -1,0 +1,107 @@
+//! Reads from a utility statement's parse tree what matters to tracked tables.
+//!
+//! Unsafe: parse nodes.
+
+use crate::error::Result;
+use crate::pg::boundary::try_pg;
+use crate::pg::executor::elements;
+use pgrx::pg_sys::{self, NodeTag, Oid};
+use std::ffi::CStr;
+
+/// A statement that may concern tracked tables.
+#[derive(Default)]
+pub struct Statement {
+    /// The existing tables that it names, or None if it is about something else than tables.
+    pub tables: Option<Vec<Oid>>,
+    /// The relation that it alters.
+    pub altered: Option<Oid>,
+    /// Columns whose values it replaces by something else than a cast of them.
+    pub computed: Vec<String>,
+    /// True if it may write rows again without firing triggers.
+    pub rewrites: bool,
+    /// True if it may drop columns of tables that it does not name.
+    pub cascades: bool,
+    pub changes_owner: bool,
+}
+
+/// Returns None for a statement that cannot concern tracked tables.
+///
+/// # Safety
+/// `node` is a node of the parser's making.
+pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
+    use NodeTag::*;
+    let mut it = Statement::default();
+    // SAFETY: each node is read as what its tag says.
+    unsafe {
+        match (*node).type_ {
+            T_AlterTableStmt => {
+                let node = &*node.cast::<pg_sys::AlterTableStmt>();
+                (it.altered, it.rewrites) = (relation(node.relation)?, true);
+                it.tables = (node.objtype == pg_sys::ObjectType::OBJECT_TABLE).then(|| Vec::from_iter(it.altered));
+                for command in elements(node.cmds).map(|command| &*command.cast::<pg_sys::AlterTableCmd>()) {
+                    it.changes_owner |= command.subtype == pg_sys::AlterTableType::AT_ChangeOwner;
+                    if command.subtype == pg_sys::AlterTableType::AT_AlterColumnType {
+                        let name = CStr::from_ptr(command.name);
+                        if !is_cast_of((*command.def.cast::<pg_sys::ColumnDef>()).raw_default, name) {
+                            it.computed.push(name.to_string_lossy().into_owned());
+                        }
+                    }
+                }
+            }
+            T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
+            T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,
+            T_ClusterStmt => it.rewrites = true,
+            T_DropStmt => {
+                let node = &*node.cast::<pg_sys::DropStmt>();
+                it.cascades = node.behavior == pg_sys::DropBehavior::DROP_CASCADE;
+                if node.removeType == pg_sys::ObjectType::OBJECT_TABLE {
+                    let names = elements(node.objects)
+                        .map(|name| pg_sys::makeRangeVarFromNameList(name.cast::<pg_sys::List>()));
+                    it.tables = Some(names.filter_map(|name| relation(name).transpose()).collect::<Result<_>>()?);
+                }
+            }
+            T_DropOwnedStmt => it.cascades = true,
+            T_AlterTypeStmt | T_AlterEnumStmt | T_AlterOwnerStmt | T_ReassignOwnedStmt => {}
+            _ => return Ok(None),
+        }
+    }
+    Ok(Some(it))
+}
+
+/// Returns whether the expression of USING is absent, or only casts the column.
+unsafe fn is_cast_of(mut node: *const pg_sys::Node, column: &CStr) -> bool {
+    // SAFETY: each node is read as what its tag says.
+    unsafe {
+        while !node.is_null() && (*node).type_ == NodeTag::T_TypeCast {
+            node = (*node.cast::<pg_sys::TypeCast>()).arg;
+        }
+        let is_column = |field: *mut core::ffi::c_void| {
+            (*field.cast::<pg_sys::Node>()).type_ == NodeTag::T_String
+                && CStr::from_ptr((*field.cast::<pg_sys::String>()).sval) == column
+        };
+        node.is_null()
+            || (*node).type_ == NodeTag::T_ColumnRef
+                && elements((*node.cast::<pg_sys::ColumnRef>()).fields).last().is_some_and(is_column)
+    }
+}
+
+/// Returns the relation of a name, if it exists. Takes no lock.
+unsafe fn relation(name: *const pg_sys::RangeVar) -> Result<Option<Oid>> {
+    unsafe extern "C-unwind" {
+        fn RangeVarGetRelidExtended(
+            relation: *const pg_sys::RangeVar,
+            lock: pg_sys::LOCKMODE,
+            flags: u32,
+            callback: pg_sys::RangeVarGetRelidCallback,
+            callback_arg: *mut core::ffi::c_void,
+        ) -> Oid;
+    }
+    if name.is_null() {
+        return Ok(None);
+    }
+    const MISSING_OK: u32 = pg_sys::RVROption::RVR_MISSING_OK;
+    let (lock, none) = (pg_sys::NoLock as i32, core::ptr::null_mut());
+    // SAFETY: the statement's own node.
+    let table = try_pg(|| unsafe { RangeVarGetRelidExtended(name, lock, MISSING_OK, None, none) })?;
+    Ok((table != Oid::INVALID).then_some(table))
+}
