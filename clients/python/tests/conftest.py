@@ -11,9 +11,10 @@ import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 import pytest
-from sqlalchemy import Engine, create_engine, make_url, text
+from sqlalchemy import Engine, create_engine, text
 from sqlalchemy.orm import Session
 
 import gundb
@@ -67,6 +68,39 @@ def new_site(name: str) -> Iterator[Engine]:
     engine.dispose()
 
 
+def sql(engine: Engine, statement: str) -> list[tuple[Any, ...]]:
+    """Runs a statement in a transaction of its own, and returns its rows."""
+    with engine.begin() as connection:
+        result = connection.execute(text(statement))
+        return [tuple(row) for row in result] if result.returns_rows else []
+
+
+def tracked_tables(engine: Engine) -> dict[str, tuple[list[str], list[str]]]:
+    """Returns the summed and the excluded columns of each tracked table."""
+    rows = sql(engine, 'SELECT "table"::text, sum, exclude FROM gundb.tracked_table')
+    return {table: (summed or [], excluded or []) for table, summed, excluded in rows}
+
+
+def add_peer(here: Engine, there: Engine) -> None:
+    """Makes one site dial another."""
+    role = f"from_{here.url.database}"
+    sql(there, f"DROP ROLE IF EXISTS {role}")
+    sql(there, f"CREATE ROLE {role} LOGIN")
+    sql(there, f"SELECT gundb.grant_peer('{role}', accept => 'any')")
+    peer = there.url.set(drivername="postgres", username=role)
+    sql(here, f"SELECT gundb.add_peer('{there.url.database}', '{peer}')")
+
+
+def sync(here: Engine, there: Engine, until: str = "SELECT true") -> None:
+    """Exchanges events with a peer that this site dials, until a query here returns true."""
+    deadline = time.monotonic() + 60
+    while True:
+        assert sql(here, f"SELECT gundb.sync_now('{there.url.database}', '60 s')") == [(True,)]
+        if sql(here, until) == [(True,)]:
+            return
+        assert time.monotonic() < deadline, until
+
+
 class Sites:
     """Two sites that are peers."""
 
@@ -88,13 +122,7 @@ class Sites:
 @pytest.fixture(scope="session")
 def sites() -> Iterator[Sites]:
     with new_site("rome") as here, new_site("oslo") as there:
-        with there.begin() as connection:
-            connection.execute(text("DROP ROLE IF EXISTS from_rome"))
-            connection.execute(text("CREATE ROLE from_rome LOGIN"))
-            connection.execute(text("SELECT gundb.grant_peer('from_rome', accept => 'any')"))
-        with here.begin() as connection:
-            peer = make_url(url("oslo")).set(drivername="postgres", username="from_rome")
-            connection.execute(text("SELECT gundb.add_peer('oslo', :url)"), {"url": str(peer)})
+        add_peer(here, there)
         yield Sites(here, there)
 
 

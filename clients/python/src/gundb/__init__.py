@@ -5,7 +5,7 @@ See README.md for an introduction, and each module for details.
 
 from gundb import fold
 from gundb.base import SiteMetaData, metadata
-from gundb.conflict import DeleteConflict, IdConflict, ValueConflict, conflicts, settle
+from gundb.conflict import DeleteConflict, IdConflict, RowConflict, ValueConflict, conflicts, settle
 from gundb.consumer import Consumer
 from gundb.declare import create_all
 from gundb.errors import (
@@ -41,6 +41,8 @@ from gundb.event import Appended, Event, New, Page, Reverted, Stored
 from gundb.schema import Schema
 from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for
 from gundb.stream import EventStream
+from gundb.tracked import Tracked
+from gundb.tracking import set_context, track
 from gundb.types import Clock, Dot
 from gundb.view import View, key_column
 
@@ -74,11 +76,13 @@ __all__ = [
     "ReadOnlyError",
     "RenamedEventWarning",
     "Reverted",
+    "RowConflict",
     "Schema",
     "SchemaViolationError",
     "SiteError",
     "SiteMetaData",
     "Stored",
+    "Tracked",
     "UndefinedEventTypeError",
     "UnknownEventError",
     "ValueConflict",
@@ -95,8 +99,10 @@ __all__ = [
     "fold",
     "key_column",
     "metadata",
+    "set_context",
     "settle",
     "site_clock",
+    "track",
     "view_at",
     "view_history",
     "wait_for",

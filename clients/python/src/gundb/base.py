@@ -16,7 +16,7 @@ from weakref import WeakSet
 
 from sqlalchemy import ARRAY, BigInteger, Boolean, Date, DateTime, Enum, MetaData, Numeric, Table, Text, Uuid, event
 from sqlalchemy.engine import Connection
-from sqlalchemy.orm import DeclarativeBase, ORMExecuteState, Session, scoped_session
+from sqlalchemy.orm import DeclarativeBase, ORMExecuteState, Session, class_mapper, scoped_session
 
 from gundb.errors import GundbError, ReadOnlyError
 from gundb.types import ExactJSON
@@ -126,14 +126,25 @@ def run(session: Any, work: Callable[[Any], T]) -> Any:
     return work(session() if isinstance(session, scoped_session) else session)
 
 
-def in_text(cls: type[Base]) -> str:
+def in_text(cls: type[Any]) -> str:
     """Returns the qualified table name escaped for SQLAlchemy's ``text``, where a colon starts a parameter."""
     return qualified(cls).replace(":", "\\:")
 
 
-def qualified(cls: type[Base]) -> str:
+def qualified(cls: type[Any]) -> str:
     """The table's name as SQL writes it, with its schema where one was given."""
-    parts = [cls._table().schema, cls._table().name]
+    return quoted(table_of(cls).schema, table_of(cls).name)
+
+
+def table_of(cls: type[Any]) -> Table:
+    """Returns the table of a mapped class."""
+    table = class_mapper(cls, configure=False).local_table
+    assert isinstance(table, Table)
+    return table
+
+
+def quoted(*parts: str | None) -> str:
+    """Returns the SQL name of a table, given its schema or None, and its name."""
     return ".".join('"' + part.replace('"', '""') + '"' for part in parts if part)
 
 

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, overload
+from typing import TYPE_CHECKING, Any, Literal, overload
 from uuid import UUID
 
 from sqlalchemy import Enum, text
@@ -96,6 +96,22 @@ class IdConflict:
     dots: tuple[Dot, ...]
 
 
+@dataclass(frozen=True)
+class RowConflict:
+    """A conflict that only tracked tables have, with the columns of ``gundb.conflict``."""
+
+    kind: Literal["deleted", "clash", "orphan"]
+    """A write to a deleted row, a unique value that another row had first, or a row whose parent was deleted."""
+    stream: str
+    table: str
+    key: str
+    column: str | None
+    winner: Dot | None
+    winner_value: str | None
+    other: Dot | None
+    other_value: str | None
+
+
 @overload
 def conflicts(
     session: SyncSession, view: type[View], *, key: str | None = None
@@ -107,11 +123,11 @@ def conflicts(
 @overload
 def conflicts(
     session: SyncSession, *, metadata: SiteMetaData = metadata
-) -> list[ValueConflict | DeleteConflict | IdConflict]: ...
+) -> list[ValueConflict | DeleteConflict | IdConflict | RowConflict]: ...
 @overload
 def conflicts(
     session: AnyAsyncSession, *, metadata: SiteMetaData = metadata
-) -> Awaitable[list[ValueConflict | DeleteConflict | IdConflict]]: ...
+) -> Awaitable[list[ValueConflict | DeleteConflict | IdConflict | RowConflict]]: ...
 def conflicts(
     session: Any, view: type[View] | None = None, *, key: str | None = None, metadata: SiteMetaData = metadata
 ) -> Any:
@@ -201,7 +217,7 @@ def settle(
     return run(session, work)
 
 
-def _dots(conflict: ValueConflict | DeleteConflict | IdConflict) -> tuple[str, ...]:
+def _dots(conflict: ValueConflict | DeleteConflict | IdConflict | RowConflict) -> tuple[str, ...]:
     """Returns the dots that identify a conflict."""
     match conflict:
         case ValueConflict():
@@ -210,13 +226,18 @@ def _dots(conflict: ValueConflict | DeleteConflict | IdConflict) -> tuple[str, .
             return conflict.event, conflict.delete
         case IdConflict():
             return conflict.dots
+        case RowConflict():
+            return conflict.winner or "", conflict.other or ""
 
 
-def _conflict(row: Any, view: type[View] | None) -> ValueConflict | DeleteConflict | IdConflict:
+def _conflict(row: Any, view: type[View] | None) -> ValueConflict | DeleteConflict | IdConflict | RowConflict:
     if row.kind == "id":
         return IdConflict(row.stream, row.id, tuple(Dot(dot) for dot in row.dots))
     if row.kind == "delete":
         return DeleteConflict(row.stream, row.view, row.key, Dot(row.winner), Dot(row.other))
+    if row.kind in ("deleted", "clash", "orphan"):
+        writes = (row.winner, row.winner_value, row.other, row.other_value)
+        return RowConflict(row.kind, row.stream, row.view, row.key, row.column, *writes)
     read = _reader(view, row.column)
     values = [None if value is None else read(value) for value in (row.winner_value, row.other_value)]
     return ValueConflict(

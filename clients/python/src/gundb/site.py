@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, overload
 
 from sqlalchemy import Row, column, select, text
 
-from gundb.base import in_text, qualified, run
+from gundb.base import in_text, qualified, run, table_of
 from gundb.declare import VIEW
 from gundb.stream import EventStream
 from gundb.types import Clock, ExactJSON
@@ -51,7 +51,7 @@ def wait_for(session: Any, clock: Clock, *, peer: str | None = None, timeout: ti
 @overload
 def view_at(
     session: SyncSession,
-    view: type[View],
+    view: type[Any],
     *,
     at: datetime | None = None,
     clock: Clock | None = None,
@@ -60,22 +60,22 @@ def view_at(
 @overload
 def view_at(
     session: AnyAsyncSession,
-    view: type[View],
+    view: type[Any],
     *,
     at: datetime | None = None,
     clock: Clock | None = None,
     key: str | None = None,
 ) -> Awaitable[Sequence[Row[Any]]]: ...
 def view_at(
-    session: Any, view: type[View], *, at: datetime | None = None, clock: Clock | None = None, key: str | None = None
+    session: Any, view: type[Any], *, at: datetime | None = None, clock: Clock | None = None, key: str | None = None
 ) -> Any:
-    """Returns a view's rows as of a time or clock. They are plain rows that the session does not track."""
+    """Returns the rows of a view or tracked class as of a time or clock, as plain rows outside the session."""
     rows = (
         text(
             f"SELECT * FROM gundb.view_at(CAST(NULL AS {in_text(view)}), at => CAST(:at AS timestamptz), "
             "clock => CAST(:clock AS gundb.clock), key => CAST(:key AS text))"
         )
-        .columns(*(column(one.name, one.type) for one in view._table().columns))
+        .columns(*(column(one.name, one.type) for one in table_of(view).columns))
         .subquery()
     )
     # Select from a subquery so that each column is decoded by its type.
@@ -85,11 +85,11 @@ def view_at(
 
 
 @overload
-def view_history(session: SyncSession, view: type[View], key: str) -> Sequence[Row[Any]]: ...
+def view_history(session: SyncSession, view: type[Any], key: str) -> Sequence[Row[Any]]: ...
 @overload
-def view_history(session: AnyAsyncSession, view: type[View], key: str) -> Awaitable[Sequence[Row[Any]]]: ...
-def view_history(session: Any, view: type[View], key: str) -> Any:
-    """Each state of a view's row in total order, with the event that made it: rows of dot, time, type, id, row."""
+def view_history(session: AnyAsyncSession, view: type[Any], key: str) -> Awaitable[Sequence[Row[Any]]]: ...
+def view_history(session: Any, view: type[Any], key: str) -> Any:
+    """Each state of a row of a view or tracked class, with the event that made it: dot, time, type, id, row."""
     parameters = {"view": qualified(view), "key": key}
     return run(session, lambda session: session.execute(HISTORY, parameters).all())
 

@@ -3,7 +3,8 @@
     INSTALLED_APPS = [..., "gundb.django"]
     DATABASE_ROUTERS = ["gundb.django.Router"]
 
-The app adds a check that these models are unmanaged, and an ``inspectdb`` that skips gundb's tables.
+The app adds a check that these models are unmanaged, and an ``inspectdb`` that skips gundb's tables. It also tracks
+the tables of ordinary models: see ``gundb.django.tracking``.
 """
 
 from __future__ import annotations
@@ -11,11 +12,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from gundb.django.router import Router
+from gundb.django.tracking import context
 
 if TYPE_CHECKING:
     from gundb.django.models import StreamModel, ViewModel
 
-__all__ = ["Router", "StreamModel", "ViewModel"]
+__all__ = ["Router", "StreamModel", "ViewModel", "context"]
 
 
 def __getattr__(name: str) -> Any:
