@@ -123,6 +123,9 @@ test-docker: extension-15 ## Images and compose: three sites and an edge node, c
 test-python: extension-15 ## The Python package on real sites, mypy, ruff (arguments: tests/python.sh -k NAME)
 	@tests/python.sh
 
+test-applications: extension-15 ## Test suites of Django and SQLAlchemy projects, plain and with all tables tracked (TESTS=… for some)
+	@tests/applications.sh $(TESTS)
+
 test-demo: extension-15 ## The demo: that it is true, plain in a log, and told where it goes wrong
 	@$(PROGRAM)
 	@tests/demo.sh
@@ -246,7 +249,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use sim \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)
