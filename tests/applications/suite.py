@@ -24,8 +24,10 @@ DJANGO = {
     "django-guardian": ("guardian.testapp.testsettings", ["guardian"]),
     "wagtail": ("wagtail.test.settings", [f"wagtail.tests.test_{module}" for module in WAGTAIL]),
 }
-# Mailman's models and its Alembic migrations. Most of its other tests start mail and web servers.
+# Mailman's models and its Alembic migrations. Its whole suite takes too long.
 MAILMAN = r"mailman\.(model|database)\.tests"
+
+STREAM_NAME_MAX = 57
 
 # Any DROP statement first writes the events of the transaction's changes so far.
 WRITE_EVENTS = "DROP TABLE IF EXISTS no_such_table"
@@ -109,6 +111,7 @@ def forbid_network():
 
 def run_django(name, mode, outcome):
     import django
+    from django.apps import apps
     from django.core.management import call_command
     from django.db import connection
     from django.test import TestCase, TransactionTestCase
@@ -122,12 +125,16 @@ def run_django(name, mode, outcome):
     settings.PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
     if mode == "tracked":
         settings.INSTALLED_APPS = [*settings.INSTALLED_APPS, "gundb.django"]
-        settings.GUNDB_TRACK = True
+        settings.GUNDB_TRACK = {"*": True}
     django.setup()
     runner = DiscoverRunner(interactive=False, keepdb=True)
     runner.setup_test_environment()
     # Test modules may define models, so they are imported first.
     suite = runner.build_suite(labels)
+    if mode == "tracked":
+        for model in apps.get_models(include_auto_created=True):
+            if len(model._meta.db_table) > STREAM_NAME_MAX and not model._meta.proxy:
+                settings.GUNDB_TRACK[model._meta.label] = gundb.Tracked(stream=model._meta.db_table[-STREAM_NAME_MAX:])
     runner.setup_databases()
     if mode == "schema":
         return
