@@ -250,6 +250,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use sim \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

@@ -5,6 +5,7 @@ use crate::catalog::{extension, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg};
+use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
 
@@ -347,13 +348,22 @@ pub fn quoted_table(table: Oid) -> Result<String> {
 }
 
 /// Returns the name for the stream of a table: that of the table, after that of its schema if this is not `public`.
+/// The end of a name that is too long gives way to a hash.
 pub fn stream_name_of_table(table: Oid) -> Result<String> {
-    spi::connect(|spi| {
+    let mut name = spi::connect(|spi| {
         let statement =
             "SELECT CASE n.nspname WHEN 'public' THEN c.relname ELSE n.nspname || '.' || c.relname END::text
                            FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                           WHERE c.oid = $1";
         let rows = spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?;
         rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("a table is gone"))
-    })
+    })?;
+    if name.len() > StreamName::BYTES_MAX {
+        let hash = format!("_{:08x}", StreamId::of_name(&name).0.as_fields().0);
+        while name.len() + hash.len() > StreamName::BYTES_MAX {
+            name.pop();
+        }
+        name += &hash;
+    }
+    Ok(name)
 }

@@ -32,6 +32,7 @@ struct Data {
     origin: Option<Uuid>,
     #[serde(skip_serializing_if = "Option::is_none")]
     to: Option<Uuid>,
+    /// In a request, the last block that the site has.
     #[serde(skip_serializing_if = "Option::is_none")]
     keys: Option<(i64, i64)>,
 }
@@ -154,14 +155,19 @@ fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {
             GIVEN => Entry::Gift(SiteId(data.to?), block?),
             _ => Entry::Spent(block?),
         };
-        Some((definition, entry))
+        Some((definition, entry, block.is_none()))
     };
     let definitions = catalog::table_definitions(name, &[CLAIMED, REQUESTED, GIVEN, SPENT])?;
     let mut entries = definitions.into_iter().filter_map(entry).collect::<Vec<_>>();
     // No other site can take the keys from the one that began the table, whatever its clock says.
-    entries.sort_by_key(|(definition, entry)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
+    entries
+        .sort_by_key(|(definition, entry, _)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
     let (mut ledger, mut requests) = (Ledger::default(), BTreeMap::new());
-    for (TableDefinition { site, hlc, is_trusted, .. }, entry) in entries {
+    for (TableDefinition { site, hlc, is_trusted, .. }, entry, had_no_keys) in entries {
+        // A first request that has crossed an unasked gift is answered already.
+        if had_no_keys && !ledger.blocks(site).is_empty() {
+            continue;
+        }
         let count = requests.entry(site).or_insert(0);
         *count += usize::from(entry == Entry::Request && !is_trusted);
         if entry != Entry::Request || *count <= UNTRUSTED_REQUESTS_MAX {
@@ -188,7 +194,7 @@ impl Keys {
     fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
         let (kind, to, block) = match entry {
             Entry::Claim(block) => (CLAIMED, None, Some(block)),
-            Entry::Request => (REQUESTED, None, None),
+            Entry::Request => (REQUESTED, None, self.ledger.blocks(site).last().copied()),
             Entry::Gift(to, block) => (GIVEN, Some(to.0), Some(block)),
             Entry::Spent(block) => (SPENT, None, Some(block)),
         };

@@ -27,10 +27,8 @@ DJANGO = {
 # Mailman's models and its Alembic migrations. Its whole suite takes too long.
 MAILMAN = r"mailman\.(model|database)\.tests"
 
-STREAM_NAME_MAX = 57
-
-# Any DROP statement first writes the events of the transaction's changes so far.
-WRITE_EVENTS = "DROP TABLE IF EXISTS no_such_table"
+# DROP TYPE first writes the events of the transaction's changes so far.
+WRITE_EVENTS = "DROP TYPE IF EXISTS no_such_type"
 ROWS_WRITTEN = """
     SELECT "table"::text, pg_stat_get_xact_tuples_inserted("table") + pg_stat_get_xact_tuples_updated("table")
                           + pg_stat_get_xact_tuples_deleted("table")
@@ -111,7 +109,6 @@ def forbid_network():
 
 def run_django(name, mode, outcome):
     import django
-    from django.apps import apps
     from django.core.management import call_command
     from django.db import connection
     from django.test import TestCase, TransactionTestCase
@@ -131,10 +128,6 @@ def run_django(name, mode, outcome):
     runner.setup_test_environment()
     # Test modules may define models, so they are imported first.
     suite = runner.build_suite(labels)
-    if mode == "tracked":
-        for model in apps.get_models(include_auto_created=True):
-            if len(model._meta.db_table) > STREAM_NAME_MAX and not model._meta.proxy:
-                settings.GUNDB_TRACK[model._meta.label] = gundb.Tracked(stream=model._meta.db_table[-STREAM_NAME_MAX:])
     runner.setup_databases()
     if mode == "schema":
         return
