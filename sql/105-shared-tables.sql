@@ -50,6 +50,7 @@ COMMENT ON TABLE gundb.table_late IS
     'Rows of tracked tables that do not show all of their events yet, each with the first event that it lacks. To read '
     'it, query gundb.pending.';
 CREATE INDEX table_late_key ON gundb.table_late (key, relation);
+ALTER TABLE gundb.table_late REPLICA IDENTITY FULL;
 SELECT pg_catalog.pg_extension_config_dump('gundb.table_late', '');
 
 -- --------------------------------------------------------------------------------------------------------------------

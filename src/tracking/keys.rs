@@ -130,7 +130,7 @@ fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Re
     })
 }
 
-/// Returns the name and the origin of a sequence's ledger. It is named after the column that has the sequence to itself,
+/// Returns name and origin of a sequence's ledger. It is named after the column that has the sequence to itself,
 /// which outlasts renames, or else after the sequence. A ledger stays in use when other users come or go.
 fn ledger_of(sequence: &Sequence) -> Result<(String, Option<Uuid>)> {
     if let Some((table, place)) = sequence.owner
