@@ -91,7 +91,8 @@ impl Column {
         const REAL_DIGITS: usize = 9;
         let places = match self.base {
             (pg_sys::FLOAT4OID, _) => {
-                return text.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() > REAL_DIGITS;
+                let mantissa = text.split('e').next().unwrap_or(text);
+                return mantissa.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() > REAL_DIGITS;
             }
             (pg_sys::TIMESTAMPOID | pg_sys::TIMESTAMPTZOID | pg_sys::TIMEOID | pg_sys::TIMETZOID, precision) => {
                 usize::try_from(precision).ok()
