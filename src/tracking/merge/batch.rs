@@ -18,6 +18,7 @@ use crate::tracking::versions::are_written;
 use gundb_core::SiteId;
 use gundb_core::tracked::Change;
 use pgrx::pg_sys::{self, Oid};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 /// Rows that are written in one subtransaction.
@@ -174,10 +175,10 @@ impl<'a> Batch<'a> {
     fn note(&mut self, job: Job<'a>, outcome: Outcome) -> Result<()> {
         match outcome {
             Outcome::Written { apart: Some(site), .. } => {
-                if !self.apart.contains_key(&site) {
+                if let Entry::Vacant(entry) = self.apart.entry(site) {
                     let name = crate::admin::name_of_site(&site)?;
                     let reason = format!("the table was begun separately here and at {name}; see gundb.health");
-                    self.apart.insert(site, AttemptError::new(state::BEGUN_APART, reason));
+                    entry.insert(AttemptError::new(state::BEGUN_APART, reason));
                 }
                 return self.put_off(job, self.apart[&site].clone());
             }
