@@ -25,4 +25,5 @@ DROP TABLE :t;
 -- A name that is too long for a stream.
 CREATE TABLE a_table_with_a_very_long_name_that_a_stream_could_not_have_too (id integer PRIMARY KEY);
 SELECT gundb.track_table('a_table_with_a_very_long_name_that_a_stream_could_not_have_too');
+SELECT gundb.untrack_table('a_table_with_a_very_long_name_that_a_stream_could_not_have_too');
 SELECT gundb.track_table('a_table_with_a_very_long_name_that_a_stream_could_not_have_too', stream => 'short');

@@ -231,7 +231,10 @@ fn has_total(folds: impl Iterator<Item = Fold>, columns: &[Vec<Operation>]) -> b
 fn replace(operation: &mut Operation, (mut id, column): (Uuid, usize), kind: &str, all: &mut Replacements<'_>) -> bool {
     let Operation::Write { value, .. } = operation else { return true };
     let fits = |(_, one): &(Uuid, &Replacement)| one.kind.as_ref().is_none_or(|wanted| wanted == kind);
-    while let Some((next, replacement)) = all.remove(&(id, column)).into_iter().flatten().find(fits) {
+    let undo_first = |(_, one): &(Uuid, &Replacement)| one.value.is_some();
+    while let Some((next, replacement)) =
+        all.remove(&(id, column)).into_iter().flatten().filter(fits).min_by_key(undo_first)
+    {
         let Some(new) = &replacement.value else { return false };
         (id, *value) = (next, new.clone());
     }

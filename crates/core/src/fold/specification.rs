@@ -191,15 +191,15 @@ fn counted(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> 
     plain.collect()
 }
 
-/// An operation of the event `id` after its first replacement, that one's first replacement, and so on. None if it is
-/// undone.
+/// An operation of the event `id` after its first replacement, that one's first replacement, and so on. None if any
+/// event undoes it.
 fn replaced(operation: Operation, id: Uuid, kind: &str, column: usize, events: &[FoldEvent]) -> Option<Operation> {
-    let first = events.iter().filter_map(|event| event.effect.life()).find_map(|effect| {
+    let all = events.iter().filter_map(|event| event.effect.life()).filter_map(|effect| {
         let LifeAction::Yield { of, replacements } = &effect.action else { return None };
-        let mut own = replacements.iter().filter(|one| *of == id && one.column == column);
-        Some((effect.id, own.find(|one| one.kind.as_deref().unwrap_or(kind) == kind)?))
+        let own = replacements.iter().filter(|one| *of == id && one.column == column);
+        Some(own.filter(|one| one.kind.as_deref().unwrap_or(kind) == kind).map(|one| (effect.id, one)))
     });
-    match (operation, first) {
+    match (operation, all.flatten().min_by_key(|(_, one)| one.value.is_some())) {
         (Operation::Write { by, .. }, Some((id, replacement))) => {
             replaced(Operation::Write { by, value: replacement.value.clone()? }, id, kind, column, events)
         }

@@ -89,7 +89,8 @@ impl Column {
                 && let Some(member @ Step::Name(name)) = path.steps.first()
                 && (clash.undone.contains(name) || event.data.at(std::slice::from_ref(member)).is_some())
             {
-                replacements.push(Replacement { column, kind: kind.cloned(), value: self.written(path, event)? });
+                let value = if clash.undone.contains(name) { None } else { self.written(path, event)? };
+                replacements.push(Replacement { column, kind: kind.cloned(), value });
             }
         }
         Ok(replacements)
