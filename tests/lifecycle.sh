@@ -153,6 +153,11 @@ sql -d two -c BEGIN -c "SELECT gundb.pause_peer('one')" -c "PREPARE TRANSACTION 
 ok 'one that was paused so is not' until_true 5 bash -c '
     [[ $(psql -X -qAt -d postgres -c "SELECT count(*) FROM pg_stat_activity WHERE datname = '"'one'"' AND backend_type = '"'client backend'"'") == 0 ]]'
 sql -d one -c "SELECT gundb.create_stream('far')" -c "DO \$\$ BEGIN FOR i IN 1..300 LOOP INSERT INTO far (type) SELECT 'a' FROM generate_series(1, 200); COMMIT; END LOOP; END \$\$" >/dev/null
+# Without a brake, catching up can be over before the worker has first reported on it.
+sql -d two -c "SELECT gundb.create_stream('far')" \
+    -c "CREATE FUNCTION brake() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.02); RETURN NULL; END'" \
+    -c 'CREATE TRIGGER brake AFTER INSERT ON far FOR EACH ROW WHEN (NEW.seq % 200 = 0) EXECUTE FUNCTION brake()' \
+    -c 'ALTER TABLE far ENABLE ALWAYS TRIGGER brake' >/dev/null
 sql -d two -c "SELECT gundb.resume_peer('one')" >/dev/null
 catches_up() { [[ $(sql -d two -c "SELECT to_receive BETWEEN 1 AND 60010 FROM gundb.peer_status") == t ]]; }
 ok 'a site that catches up shows what is left' until_true 20 catches_up
