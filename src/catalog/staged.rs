@@ -116,7 +116,7 @@ pub struct Staged {
 }
 
 /// Returns the waiting transactions of these sites. They are sorted by stamp, which is also each lane's order within a
-/// run.
+/// run, and puts causes before their effects.
 pub fn staged(sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
     read_staged("site = ANY ($1)", sites)
 }
@@ -129,7 +129,7 @@ pub fn staged_of_others(sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
 fn read_staged(which: &str, sites: &BTreeSet<SiteId>) -> Result<Vec<Staged>> {
     let statement = format!(
         "SELECT site, run, xact, accepted, document::text, stream, until, dot, kind, reason, greatest
-           FROM gundb.staged WHERE {which} ORDER BY site, run, greatest"
+           FROM gundb.staged WHERE {which} ORDER BY greatest, site, run"
     );
     as_owner(|| {
         spi::with_latest_snapshot(|| {
@@ -196,14 +196,22 @@ pub struct Due {
 pub fn staged_sites(due: Option<Due>) -> Result<BTreeSet<SiteId>> {
     let (statement, args) = match due {
         None => ("SELECT DISTINCT site FROM gundb.staged", Vec::new()),
-        // A transaction behind another one is retried together with it.
+        // A transaction may be behind one of any site. It is retried together with those that are due, and when no
+        // earlier one waits for a reason of its own any more.
         Some(Due { stamp_max, refused }) => (
-            "SELECT DISTINCT site FROM gundb.staged s
-              WHERE s.kind <> 'behind'
-                AND (s.kind = 'time' AND (s.accepted OR s.until <= ($1)[1])
-                     OR s.kind = 'table' AND $2
-                     OR s.kind = 'stream' AND EXISTS (
-                            SELECT FROM gundb.stream_table t WHERE gundb.stream_id(t.name) = s.stream))",
+            "WITH due AS (
+                 SELECT site FROM gundb.staged s
+                  WHERE s.kind <> 'behind'
+                    AND (s.kind = 'time' AND (s.accepted OR s.until <= ($1)[1])
+                         OR s.kind = 'table' AND $2
+                         OR s.kind = 'stream' AND EXISTS (
+                                SELECT FROM gundb.stream_table t WHERE gundb.stream_id(t.name) = s.stream)))
+             TABLE due
+             UNION
+             SELECT site FROM gundb.staged s
+              WHERE s.kind = 'behind'
+                AND (EXISTS (TABLE due) OR (s.greatest < (
+                         SELECT f.greatest FROM gundb.staged f WHERE f.kind <> 'behind' ORDER BY 1 LIMIT 1)) IS NOT FALSE)",
             vec![hlcs(std::iter::once(Some(stamp_max)))?, arg::bool(refused)],
         ),
     };
