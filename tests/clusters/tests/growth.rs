@@ -1,31 +1,34 @@
 //! Costs that must not grow with the number of savepoints, streams or stored events.
 //!
 //! Each test compares a duration with the same duration at a smaller size, on one server. The limits allow for a busy
-//! machine, but not for a cost of a higher order. The tests run one after the other, and alternate between small and
-//! large sizes, so that other load affects both. `GUNDB_EVENTS` sets the number of events for the start-up test.
+//! machine, but not for a cost of a higher order. Other tests run at the same time, so durations are the processor time
+//! of the backend, which waiting for a core does not change. `GUNDB_EVENTS` sets the number of events for the start-up
+//! test.
 
 use gundb_clusters::session::Session;
 use gundb_clusters::{Cluster, Postgres, events, seed};
 use std::time::{Duration, Instant};
-use tokio::sync::Mutex;
-
-/// Held by the test that is measuring.
-static MEASURING: Mutex<()> = Mutex::const_new(());
 
 /// Maximum factor for ten times the work. Quadratic cost would give at least 100.
 const TEN_TIMES_MAX: f64 = 30.0;
 
-/// Runs SQL and returns the duration.
-async fn timed(session: &Session, sql: &str) -> Duration {
-    let start = Instant::now();
-    session.run(sql).await;
-    start.elapsed()
+/// Returns the processor time that a process has used.
+fn processor_time(pid: &str) -> Duration {
+    let figures = std::fs::read_to_string(format!("/proc/{pid}/schedstat")).expect("the backend runs");
+    Duration::from_nanos(figures.split(' ').next().and_then(|first| first.parse().ok()).expect("nanoseconds"))
 }
 
-/// Returns the best duration of each statement. The statements run alternately in several rounds, because other load
-/// usually affects a whole round, but rarely all of them.
+/// Runs SQL and returns the processor time that it took.
+async fn timed(session: &Session, sql: &str) -> Duration {
+    let pid = session.value("SELECT pg_backend_pid()").await;
+    let before = processor_time(&pid);
+    session.run(sql).await;
+    processor_time(&pid) - before
+}
+
+/// Returns the best duration of each statement. The statements run alternately in several rounds.
 async fn best<const N: usize>(statements: [(&Session, &str); N]) -> [Duration; N] {
-    const ROUNDS: usize = 7;
+    const ROUNDS: usize = 3;
     let mut best = [Duration::MAX; N];
     for _ in 0..ROUNDS {
         for (best, (session, sql)) in best.iter_mut().zip(statements) {
@@ -47,7 +50,6 @@ fn assert_linear(what: &str, small: Duration, large: Duration) {
 
 #[tokio::test]
 async fn ten_thousand_savepoints_in_one_transaction_take_linear_time_and_leave_no_gap() {
-    let _measuring = MEASURING.lock().await;
     let cluster = Cluster::start(&Postgres::fifteen(), &[]);
     let session = cluster.database("savepoints").await;
     session.run("SELECT gundb.create_stream('moves')").await;
@@ -77,7 +79,6 @@ async fn ten_thousand_savepoints_in_one_transaction_take_linear_time_and_leave_n
 
 #[tokio::test]
 async fn a_thousand_streams_do_not_slow_down_appends() {
-    let _measuring = MEASURING.lock().await;
     const STREAMS: usize = 1_000;
     const APPENDS: usize = 2_000;
     let cluster = Cluster::start(&Postgres::fifteen(), &[("max_locks_per_transaction", "256")]);
@@ -137,7 +138,6 @@ async fn a_thousand_streams_do_not_slow_down_appends() {
 
 #[tokio::test]
 async fn first_append_after_a_restart_is_independent_of_the_event_count() {
-    let _measuring = MEASURING.lock().await;
     let many = seed::count("GUNDB_EVENTS", 100_000);
     let cluster = Cluster::start(&Postgres::fifteen(), &[("max_wal_size", "4GB")]);
     let sizes = [1_000, many];
