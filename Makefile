@@ -88,6 +88,9 @@ sim: ## Seeds of the simulator on all cores, and which faults struck in which st
 sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10000)
 	@cargo run --release -p gundb-sim -- --tables --seeds $(or $(SEEDS),10000) --jobs "$$(nproc)" --keep-going
 
+sim-forget: ## Seeds of the simulator for forgetting, on all cores (SEEDS=20000)
+	@cargo run --release -p gundb-sim -- --forget --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going
+
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
 $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
@@ -144,19 +147,20 @@ accept-docs: $(VERSIONS:%=extension-%) ## Take what the documents' SQL and shell
 
 fuzz: $(VERSIONS:%=extension-%) ## Random and mutated input, fifty times what CI tries; libFuzzer for FUZZ_SECONDS=60 a target
 	@GUNDB_CASES_TIMES=50 cargo test --release -p gundb-core -p gundb-replication --tests
-	@GUNDB_BINARY_VALUES=50000 tests/clusters.sh --nocapture binary_values
+	@NEXTEST_PROFILE=long GUNDB_BINARY_VALUES=50000 tests/clusters.sh --nocapture binary_values
 	@fuzz/run.sh
 
 # By the names of their tests: CI runs a slice of each.
-test-long: $(VERSIONS:%=extension-%) ## The long runs: 1,000 kills, a power cut at each write of 1,000 operations, 1 M events, 40,000 streams, 100 orders of arrival, 20 restores of each kind, 12 histories
-	@GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
-	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 \
+test-long: $(VERSIONS:%=extension-%) ## The long runs: 1,000 kills, a power cut at each write of 1,000 operations, 1 M events, 40,000 streams, 100 orders of arrival, 20 restores of each kind, 12 histories, 300 devices
+	@NEXTEST_PROFILE=long GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
+	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 \
 	    tests/clusters.sh --nocapture kills streams first_append order_of_arrival lost not_received come_back until_they \
-	    same_hub large_transaction causally_consistent
+	    same_hub large_transaction causally_consistent key_with_many_events
+	@GUNDB_DEVICES=300 cargo test --release -p gundb-node --test processes -- --nocapture devices_join
 	@GUNDB_POWER_OPERATIONS=1000 cargo test --release -p gundb-node --test power -- --nocapture after_a_power_cut
 
 chaos: $(VERSIONS:%=extension-%) ## Ten minutes of partitions, kills, full disks over PostgreSQL sites and edge nodes, and a table (CHAOS_SECONDS=… for others)
-	@GUNDB_CHAOS_DISK=1 GUNDB_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),600) tests/clusters.sh --nocapture after_chaos
+	@NEXTEST_PROFILE=long GUNDB_CHAOS_DISK=1 GUNDB_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),600) tests/clusters.sh --nocapture after_chaos
 
 accept: extension-15 ## Take what the SQL tests print now as expected, then read the diff (TESTS=… for some)
 	@tests/regress.sh 15 --accept $(TESTS)
@@ -197,6 +201,10 @@ bench-import: setup ## A CSV file of a million rows into a PostgreSQL site, besi
 bench-tables: setup ## A tracked table beside the plain one and a hand-written audit trigger (ROWS=… for some)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/tables.sh $(ROWS)
+
+bench-forget: setup ## Forgetting 1,000 events among ten million, beside reverting them (BENCH_EVENTS=… for fewer)
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/forget.sh
 
 compare-tables: extension-18 ## What two sites show after clashing writes: a tracked table beside logical replication in both directions
 	@benches/clashes.sh
@@ -249,7 +257,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-tables lint \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables sim-forget \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

@@ -56,8 +56,9 @@ COMMENT ON FUNCTION gundb.define_event(text, text, jsonb, integer, regprocedure)
     'Defines an event type, or a new version of it, and returns the version''s number: 1, 2, 3 ... schema: a JSON '
     'Schema (draft 2020-12) that the data of new events must satisfy, or NULL for any data. It applies in this '
     'transaction at once, and in others after the commit. version: the number that you expect; error 22023 if the '
-    'next version has another one. If the type is already defined like this, only raises a notice. upcast is not '
-    'supported yet. Types that are not defined, misspelt ones too, are accepted unless the stream is closed.';
+    'next version has another one. If the type is already defined like this, only raises a notice. upcast: must be '
+    'NULL; use gundb.define_upcast. Types that are not defined, misspelt ones too, are accepted unless the stream is '
+    'closed.';
 
 CREATE FUNCTION gundb.site_id() RETURNS uuid
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_site_id';
@@ -96,25 +97,6 @@ CREATE FUNCTION gundb.runs()
     RETURNS TABLE (site uuid, run bigint, previous bigint, started gundb.hlc)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_runs';
 COMMENT ON FUNCTION gundb.runs() IS 'Returns the runs of this site, without duplicates.';
-
-CREATE VIEW gundb.site AS
-    WITH own AS (
-        SELECT r.site, pg_catalog.count(*) AS runs, pg_catalog.min(r.started) AS since, pg_catalog.max(r.started) AS latest
-          FROM gundb.runs() r GROUP BY r.site
-    ), named AS (
-        SELECT DISTINCT ON (d.key) d.key::uuid AS site, d.data->>'name' AS name
-          FROM gundb.definitions() d
-         WHERE d.type = 'SiteNamed' AND d.key ~ '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$'
-         ORDER BY d.key, d.hlc DESC, d.site DESC, d.lane DESC, d.seq DESC
-    )
-    SELECT site,
-           coalesce(named.name, pg_catalog.substr(pg_catalog.replace(site::text, '-', ''), 1, 8)) AS name,
-           coalesce(own.latest = (SELECT pg_catalog.max(o.latest) FROM own o), false) AS own,
-           coalesce(own.runs, 0) AS runs,
-           own.since::timestamptz AS since
-      FROM own FULL JOIN named USING (site);
-COMMENT ON VIEW gundb.site IS 'Sites that are known here, including this one.';
-GRANT SELECT ON gundb.site TO PUBLIC;
 
 CREATE VIEW gundb.event_type AS
     SELECT DISTINCT ON (d.key, d.data->>'type')

@@ -34,7 +34,8 @@ BEGIN
         RAISE EXCEPTION 'arguments "stream" and "key" must not be null' USING ERRCODE = '22004';
     END IF;
     RETURN QUERY EXECUTE format(
-        'SELECT gundb.dot(e.site, gundb.stream_id(%1$L), e.lane, e.seq), e.hlc, e.id, e.type, e.data, e.meta
+        'SELECT gundb.dot(e.site, gundb.stream_id(%1$L), e.lane, e.seq), e.hlc, e.id, e.type,
+                gundb.upcast(%1$L, e.type, e.data), e.meta
            FROM ONLY %2$s e WHERE e.key = $1 ORDER BY e.hlc, e.site, e.lane, e.seq',
         stream, gundb.stream_regclass(stream)) USING key;
 END

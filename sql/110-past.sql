@@ -80,7 +80,7 @@ BEGIN
            FROM ONLY %2$s e
           WHERE e.id IN (SELECT r.id FROM ONLY %2$s r GROUP BY r.id HAVING count(*) > 1)
           GROUP BY e.id
-         HAVING count(DISTINCT (e.type, e.key, e.data::text, (e.meta - ''actor'')::text)) > 1',
+         HAVING count(DISTINCT (e.type, e.key, e.data::text, (e.meta - ''actor'' - ''gundb.forgotten'')::text)) > 1',
         stream, gundb.stream_regclass(stream));
 END
 $$;

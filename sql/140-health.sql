@@ -11,7 +11,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
-                    copies, clocks, adoption, rebuild, foreign_keys, standing, tables}'::text[])
+                    copies, clocks, adoption, rebuild, foreign_keys, standing, tables, forgotten, history, keys}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -161,6 +161,12 @@ BEGIN
                CASE WHEN count(*) > 0 THEN 'For each of them, run SELECT gundb.rebuild_view(''...''); Appends continue meanwhile.' END
           INTO status, message, what_to_do
           FROM gundb.suspect_views() s JOIN gundb.view_definitions() d ON d.number = s.view;
+        IF status = 'OK' AND EXISTS (SELECT FROM gundb.outdated_views()) THEN
+            SELECT 'WARNING', 'Views that do not use the current upcasts yet: ' || string_agg(v::text, ', ' ORDER BY v::text) || '.',
+                   'The worker rebuilds them. If this stays, gundb.rebuild_view shows the error.'
+              INTO status, message, what_to_do
+              FROM gundb.outdated_views() v;
+        END IF;
 
     WHEN 'foreign_keys' THEN
         SELECT 'OK',
@@ -189,6 +195,12 @@ BEGIN
           INTO status, message, what_to_do
           FROM (SELECT * FROM gundb.table_problems() t
                  ORDER BY array_position('{CRITICAL, WARNING, UNKNOWN, OK}', t.status), t.message) p;
+
+    WHEN 'forgotten', 'history' THEN
+        SELECT * INTO status, message, what_to_do FROM gundb.judge_members(check_health.name);
+
+    WHEN 'keys' THEN
+        SELECT * INTO status, message, what_to_do FROM gundb.judge_keys();
     END CASE;
     IF facts IS NOT NULL THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_health(json_build_object(check_health.name, facts));

@@ -98,7 +98,7 @@ COMMENT ON COLUMN gundb.peer_status.problem IS 'Why figures are NULL: the sessio
 COMMENT ON COLUMN gundb.pending.kind IS
     'event: a view cannot use the event, or its table rejects the row. key: the event is still missing from a row of '
     'a view, because another transaction holds the row, or the view''s table rejects it. row: the same for a tracked '
-    'table. The other kinds are '
+    'table. forget: the event is not hidden yet, or it is shortened and its order has not come. The other kinds are '
     'transactions of other sites, each shown by its first event. time: its events are in the future. stream: its '
     'stream does not exist here. table: a constraint, index or trigger of yours on the stream''s table rejects it. '
     'behind: it waits for one of these. bundle: a part of something whose rest has not arrived. fork, malformed: it '
@@ -116,13 +116,6 @@ COMMENT ON COLUMN gundb.pending.tries IS 'How often it was tried.';
 COMMENT ON COLUMN gundb.pending.event_stream IS 'Stream of the event; NULL if it does not exist here.';
 COMMENT ON COLUMN gundb.pending.event_id IS 'Id of the event; NULL for a waiting transaction that is larger than a bundle.';
 COMMENT ON COLUMN gundb.pending.event_site IS 'Name of the site that wrote the event.';
-
-COMMENT ON COLUMN gundb.site.site IS 'UUID of the site.';
-COMMENT ON COLUMN gundb.site.name IS 'Name of the site, or the first eight digits of its UUID if it has none.';
-COMMENT ON COLUMN gundb.site.own IS 'Whether it is this site.';
-COMMENT ON COLUMN gundb.site.runs IS
-    'Number of server starts after which this database has appended as this site; 0 for other sites.';
-COMMENT ON COLUMN gundb.site.since IS 'When this database first appended as this site; NULL for other sites.';
 
 COMMENT ON COLUMN gundb.stream.name IS 'Name of the stream, the same at every site.';
 COMMENT ON COLUMN gundb.stream.stream IS 'UUID of the stream, derived from its name.';

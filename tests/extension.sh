@@ -6,7 +6,7 @@
 #
 # cargo decides what to rebuild. The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric
 # order. In an upgrade script, sql/gundb--A--B.sql, the line "-- include FILE" is replaced by such a file, and "--
-# replace FILE" by a file whose functions exist already. DESTDIR is supported for packagers.
+# replace FILE" by a file whose functions and views exist already. DESTDIR is supported for packagers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022
@@ -22,7 +22,7 @@ write_scripts() {
     for upgrade in sql/gundb--*--*.sql; do
         awk '$1 == "--" && ($2 == "include" || $2 == "replace") {
                  while ((getline line <("sql/" $3)) > 0) {
-                     if ($2 == "replace") sub(/^CREATE FUNCTION/, "CREATE OR REPLACE FUNCTION", line)
+                     if ($2 == "replace") if (line ~ /^CREATE (FUNCTION|VIEW)/) sub(/^CREATE/, "CREATE OR REPLACE", line)
                      print line
                  }
                  next

@@ -306,7 +306,7 @@ END
     ok "release $release appends with this library, upgrades, and folds in a session that was there before" \
         test "$seen" = $'1\nv\n2\n2'
     ok "release $release, upgraded, has the passwords of its peers in a user mapping" \
-        test "$(sql -d "$old" -c "SELECT umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers'")" = "${secret//$'\n'/}"
+        test "$(sql -d "$old" -c "SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers'")" = "${secret//$'\n'/}"
     ok "release $release, upgraded, has what a fresh installation has" \
         diff <(echo "$fresh") <(members "$old")
     records=tests/releases/$release
@@ -364,6 +364,29 @@ ok 'one that was restored without its stream says so' grep -q 'stream "product" 
 sql -d alone -c "$(sed -n 's/^HINT:  Begin a new history: //p' <<<"$error")" -c 'UPDATE product SET cents = 1' >/dev/null
 ok 'and begins a new history by the command in the hint' test \
     "$(sql -d alone -c "SELECT \"row\"->>'cents' FROM gundb.view_history('product', '1')")" = $'35\n1'
+
+# --- Orders to forget, from before an upgrade -------------------------------------------------------------------------
+
+# The other server has more databases than workers.
+cluster_start orders "$version" fsync=off
+cluster_use orders
+# An extension before 0.3.3 stores an order to forget like any other event.
+for name in ordering holding; do sql -d postgres -c "CREATE DATABASE $name"; done
+bundle=$(sql -d ordering <<'END' | tail -n 1
+CREATE EXTENSION gundb;
+SELECT gundb.create_stream('s');
+INSERT INTO s (type, key, data) VALUES ('Got', 'ann', '{"name": "Ann"}'), ('Got', 'bob', '{"name": "Bob"}');
+SELECT gundb.forget('s', 'ann');
+SELECT gundb.export_bundle();
+END
+)
+sql -d holding -c "CREATE EXTENSION gundb VERSION '0.2.0'" -c "SELECT gundb.create_stream('s')" \
+    -c "SELECT gundb.create_view('v', 's', '{\"name\": {\"fold\": \"lww\", \"value\": \"name\"}}')" \
+    -c "SELECT gundb.import_bundle('$bundle')" >/dev/null
+has_names() { [[ $(sql -d holding -c 'SELECT name FROM v ORDER BY 1' -c "SELECT count(*) FROM s WHERE data ? 'name'" | xargs) == "$1" ]]; }
+ok 'release 0.2.0 holds an order to forget, and shows the events' has_names 'Ann Bob 2'
+sql -d holding -c 'ALTER EXTENSION gundb UPDATE'
+ok 'after the upgrade it carries the order out' until_true 30 has_names 'Bob 1'
 
 echo "$version: $passed passed, $failed failed"
 exit $((failed > 0))

@@ -64,7 +64,7 @@ files() { find / -xdev \( -path /proc -o -path /tmp -o -path /run -o -path /var/
 as_postgres() { runuser -u postgres -- "$@"; }
 sql() { as_postgres psql -X -qAt -v ON_ERROR_STOP=1 "$@" </dev/null; }
 
-apt-get install --simulate --no-install-recommends ./*.deb | grep -q "^Inst postgresql-$GUNDB_MAJOR " || { echo "the extension does not ask for PostgreSQL"; exit 1; }
+apt-get install --simulate --no-install-recommends ./*.deb | grep "^Inst postgresql-$GUNDB_MAJOR " >/dev/null || { echo "the extension does not ask for PostgreSQL"; exit 1; }
 
 mkdir -p /etc/postgresql-common/createcluster.d
 echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/gundb.conf

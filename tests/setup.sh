@@ -63,6 +63,7 @@ list_missing() {
     need build-essential have cc
     need make have make
     need pkg-config have pkg-config
+    need age have age
     need clang have clang
     need libclang-dev compgen -G '/usr/lib/llvm-*/lib/libclang*.so*'
     [[ -x target/venv/bin/python ]] || need python3-venv python3 -c 'import ensurepip, venv'

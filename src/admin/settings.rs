@@ -1,5 +1,6 @@
 //! The settings `gundb.*`, documented in `docs/settings.md`.
 
+use gundb_core::forget::FORGET_AFTER_MS;
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::{Json, Limits};
 use pgrx::guc::{GucContext, GucFlags, GucRegistry, GucSetting};
@@ -10,12 +11,14 @@ use std::time::Duration;
 static MAX_DATABASES: GucSetting<i32> = GucSetting::<i32>::new(64);
 static MAX_EVENT_SIZE: GucSetting<i32> = GucSetting::<i32>::new(64 * 1024);
 static MAX_TIME_DRIFT: GucSetting<i32> = GucSetting::<i32>::new((CLOCK_LEAD_MAX_MS / 1_000) as i32);
+static FORGET_AFTER: GucSetting<i32> = GucSetting::<i32>::new((FORGET_AFTER_MS / 1_000) as i32);
 static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
+static ADDRESS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static CONTEXT: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 
 /// Maximum databases of the cluster that may use gundb.
@@ -33,6 +36,11 @@ pub fn max_time_drift_ms() -> u64 {
     MAX_TIME_DRIFT.get() as u64 * 1_000
 }
 
+/// Time between the arrival of an order to forget and the destruction of the content.
+pub fn forget_after_ms() -> u64 {
+    FORGET_AFTER.get() as u64 * 1_000
+}
+
 /// Returns whether the session user is stored in `meta.actor`.
 pub fn stamp_actor() -> bool {
     STAMP_ACTOR.get()
@@ -41,6 +49,11 @@ pub fn stamp_actor() -> bool {
 /// Schema for the tables of streams that come from peers.
 pub fn stream_schema() -> String {
     STREAM_SCHEMA.get().map_or_else(|| "public".to_owned(), |schema| schema.to_string_lossy().into_owned())
+}
+
+/// URL by which devices reach this site, if one is set.
+pub fn address() -> Option<String> {
+    ADDRESS.get().map(|address| address.to_string_lossy().into_owned()).filter(|address| !address.is_empty())
 }
 
 /// Calls `f` with the JSON object that is added to the events of tracked tables, if one is set.
@@ -107,6 +120,16 @@ pub fn register() {
         GucFlags::UNIT_KB,
     );
     GucRegistry::define_int_guc(
+        c"gundb.forget_after",
+        c"Sets the time between the arrival of an order to forget and the destruction of the content.",
+        c"Until then the content is hidden, and gundb.restore_forgotten() can append it anew.",
+        &FORGET_AFTER,
+        0,
+        i32::MAX,
+        GucContext::Sighup,
+        GucFlags::UNIT_S,
+    );
+    GucRegistry::define_int_guc(
         c"gundb.max_time_drift",
         c"Sets how far the time of another site's event may be ahead of this server's clock.",
         c"Events from further ahead wait in gundb.pending. gundb.health warns if this site's own events are further \
@@ -130,6 +153,14 @@ pub fn register() {
         c"Sets the schema in which tables are created for streams that come from peers.",
         c"The tables belong to the extension's owner, and nobody else has privileges on them.",
         &STREAM_SCHEMA,
+        GucContext::Suset,
+        GucFlags::default(),
+    );
+    GucRegistry::define_string_guc(
+        c"gundb.address",
+        c"Sets the URL by which invited devices reach this site.",
+        c"gundb.invite() puts it into codes, unless it is given another.",
+        &ADDRESS,
         GucContext::Suset,
         GucFlags::default(),
     );

@@ -157,6 +157,7 @@ sql_function! {
 /// Excludes a stream that was dropped or detached, and makes sessions with peers begin again.
 fn leave(name: &str) -> Result<()> {
     catalog::forget_spans()?;
+    catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
     let is_new = catalog::leave_stream(name)?;
     transaction::with(|t| t.peers_changed |= is_new);
     Ok(())
@@ -192,8 +193,9 @@ sql_function! {
             .into());
         }
         if call.arg(4).is_some() {
-            return Err(Error::new(state::FEATURE_NOT_SUPPORTED, "upcasts are not supported yet")
-                .hint("Omit upcast. Readers see each event as it was appended.")
+            return Err(Error::new(state::FEATURE_NOT_SUPPORTED, "an upcast cannot be a function")
+                .detail("Functions are not replicated, so sites could read the same event differently.")
+                .hint("Omit upcast, and pass a mapping to gundb.define_upcast().")
                 .into());
         }
         let schema = match call.bytes(2) {
@@ -247,7 +249,7 @@ sql_function! {
 sql_function! {
     /// `site_name()`
     fn gundb_site_name(_call) {
-        monitoring::ensure_readable(&["definition"])?;
+        monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
         Ok(ret::text(&name_of_site(&run::site()?)?))
     }
 }
@@ -315,11 +317,12 @@ sql_function! {
                 as_table_owner(stream.table, || object_access::allowed(|| catalog::truncate(stream.table)))?;
             }
             for view in catalog::views()? {
-                catalog::clear_view(view.number)?;
+                catalog::clear_view_states(view.number)?;
                 crate::view::empty(view.relation)?;
             }
             catalog::forget_positions()?;
             catalog::forget_applied()?;
+            catalog::delete_orders(None)?;
             // All appenders are locked out, and later ones begin a new run, so no dot is issued twice.
             shared::database()?.end_run();
             transaction::with(transaction::Transaction::forget_run);
@@ -335,6 +338,9 @@ sql_function! {
         let keep = call.required(call.bool(0), "keep_tables")?;
         catalog::forget_peer_secrets()?;
         as_owner(|| {
+            // The worker checks for a deadlock once, soon after it starts to wait. With locks that are taken one by
+            // one, the cycle could close later, and the caller would be its victim.
+            let streams = lock_all_streams()?;
             for view in catalog::views()? {
                 as_table_owner(view.relation, || {
                     object_access::allowed(|| {
@@ -348,8 +354,7 @@ sql_function! {
                 let stream_table = stream::table_by_name(&stream)?;
                 as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
             }
-            for stream in catalog::streams()? {
-                catalog::lock_table(stream.table)?;
+            for stream in streams {
                 catalog::set_maintained(stream.table, false)?;
                 shared::database()?.raise_lane_floor();
                 as_table_owner(stream.table, || {

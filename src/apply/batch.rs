@@ -4,6 +4,7 @@ use crate::apply::store::{self, StoredLanes};
 use crate::apply::{Outcome, REFUSED, Work, staged_json};
 use crate::catalog::{self, Refused};
 use crate::error::Result;
+use crate::forget::arrival;
 use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Incoming, Problem, Verdict, Wait};
@@ -36,6 +37,8 @@ impl Work<'_> {
         let mut stored = StoredLanes::default();
         taken(&all, &verdicts).for_each(|event| stored.add(&event.dot));
         stored.update_views(self.database, self.local)?;
+        let held = all.iter().zip(&verdicts).filter(|(_, verdict)| **verdict == Verdict::Held);
+        arrival::come_again(&held.flat_map(|(incoming, _)| &incoming.transaction.events).collect::<Vec<_>>())?;
         let outcomes = counts.into_iter().zip(verdicts).map(|(events, verdict)| Outcome { events, verdict });
         Ok(if have_waited { Vec::new() } else { outcomes.collect() })
     }

@@ -12,7 +12,7 @@ use crate::view::duplicate_ids::Probe;
 use gundb_core::apply::{BlockedTransactions, LaneHead, Receiver, Refusal};
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, Run, SiteId, StreamId, TransactionId};
 use pgrx::pg_sys;
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -60,7 +60,7 @@ impl OpenStream {
 pub struct LocalState {
     own: (SiteId, Run),
     lane_floor: u32,
-    tables: Vec<StreamTable>,
+    tables: Rc<[StreamTable]>,
     /// Streams looked up so far; None for those without a table here.
     streams: RefCell<BTreeMap<StreamId, Option<Rc<OpenStream>>>>,
     /// Epochs looked up so far, and whether they are known here.
@@ -69,6 +69,10 @@ pub struct LocalState {
     refused: BlockedTransactions,
     /// Dismissed runs, each with the stamp from which it was dismissed; loaded on first use.
     dismissed: OnceCell<BTreeMap<(SiteId, Run), Hlc>>,
+    /// True if the events that are being stored come from a peer that may bring any site's; None if they have waited.
+    pub is_trusted: Cell<Option<bool>>,
+    /// True once events were stored that orders to forget concern.
+    pub has_forgotten: Cell<bool>,
     /// Error of a lookup in a method that cannot return one.
     failure: RefCell<Option<Failure>>,
 }
@@ -86,12 +90,14 @@ impl LocalState {
         Ok(LocalState {
             own: (SiteId(Uuid::from_bytes(running.site)), own),
             lane_floor: shared::database()?.lane_floor(),
-            tables: spi::with_latest_snapshot(catalog::streams)?,
+            tables: catalog::current_streams()?,
             streams: RefCell::default(),
             epochs: RefCell::default(),
             waiting,
             refused,
             dismissed: OnceCell::new(),
+            is_trusted: Cell::new(None),
+            has_forgotten: Cell::new(false),
             failure: RefCell::new(None),
         })
     }

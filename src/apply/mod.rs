@@ -75,6 +75,8 @@ pub struct Delivery {
     pub refused: BlockedTransactions,
     /// True if transactions that are refused because of a gap are sent again, as in a session.
     pub comes_again: bool,
+    /// True if the peer that brings it may bring any site's events; None if no peer does.
+    pub is_trusted: Option<bool>,
 }
 
 /// Maximum bytes of an event's documents: the upper limit of `gundb.max_event_size`, so it fits events from any site.
@@ -122,6 +124,7 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ou
     let is_retry = delivery.transactions.is_empty() && delivery.chunked.is_none();
     let mut groups = if may_wait { waiting(&sites)? } else { Vec::new() };
     let waiting = if may_wait { waiting_of_others(&sites)? } else { BlockedTransactions::default() };
+    let waited = groups.len();
     if !delivery.transactions.is_empty() {
         groups.push(Group::Batch(Batch { all: delivery.transactions, waited: None }));
     }
@@ -140,7 +143,8 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ou
         objections: BTreeMap::new(),
     };
     let mut outcomes = Vec::new();
-    for group in groups {
+    for (number, group) in groups.into_iter().enumerate() {
+        local.is_trusted.set(delivery.is_trusted.filter(|_| number >= waited));
         match group {
             Group::Batch(batch) => outcomes.append(&mut work.apply_batch(batch)?),
             Group::Chunked(chunked) => outcomes.extend(work.apply_chunked(&chunked)?),

@@ -4,6 +4,7 @@ use crate::apply::local_state::{LocalState, OpenStream};
 use crate::apply::rows::{self, Fires};
 use crate::apply::{constraints, replica_mode};
 use crate::error::{Error, ErrorClass, Result};
+use crate::forget::arrival;
 use crate::log::run;
 use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
@@ -64,6 +65,9 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
     for (stream, events) in by_stream {
         if let Some(open) = local.stream(stream) {
             store_in(&open, &events)?;
+            if arrival::note(&open.stream, &events, local.is_trusted.get())? {
+                local.has_forgotten.set(true);
+            }
         }
     }
     Ok(())
@@ -137,6 +141,9 @@ impl StoredLanes {
             unsafe {
                 tracking::merge::bring_in(open.relation(), &open.stream, &lanes)?;
                 view::bring_in(open.relation(), &open.stream, &lanes)?;
+            }
+            if local.has_forgotten.get() {
+                arrival::carry_out(&open.stream.table(), false)?;
             }
         }
         Ok(())

@@ -48,6 +48,7 @@ pub fn ensure_system_table() -> Result<()> {
 pub(super) fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -> Result<()> {
     as_owner(|| {
         ensure_system_table()?;
+        crate::state::transaction::with(|t| t.needs_key = true);
         spi::connect(|spi| {
             let mut all = vec![arg::text(kind), arg::text(key)];
             all.extend_from_slice(args);
@@ -55,6 +56,11 @@ pub(super) fn define(kind: &str, key: &str, data_sql: &str, args: &[spi::Arg]) -
             spi.run(&statement, &all, Mode::Write, 0).map(drop)
         })
     })
+}
+
+/// Appends a definition that core has made, under a new id.
+pub fn append_definition(event: &gundb_core::forget::NewEvent) -> Result<()> {
+    define(&event.kind, event.key.as_deref().unwrap_or_default(), "$3::jsonb", &[arg::text(&event.data)])
 }
 
 /// Declares a stream.
@@ -205,23 +211,48 @@ pub fn newest_definition(stream: &str, kind: &str) -> Result<Option<Definition>>
     Ok(newest(stream)?.1.remove(kind))
 }
 
-/// Returns the latest name of a site.
-pub fn site_name(site: &SiteId) -> Result<Option<String>> {
+/// The name of a site.
+pub struct SiteName {
+    pub site: SiteId,
+    pub name: String,
+    /// False if it is the first name, which the site's former identity gave it.
+    pub is_own: bool,
+}
+
+/// Returns the names of all sites, or of one. A site's name is the last that it has given itself; before that, the
+/// first that a trusted definer gave it. This site takes a first name only from its former identities.
+pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
     if system_table()?.is_none() {
-        return Ok(None);
+        return Ok(Vec::new());
     }
+    let is_definer =
+        if super::own_table("definer")?.is_some() { "d.site IN (SELECT site FROM gundb.definer)" } else { "true" };
+    let which = if only.is_some() { "d.key = $1" } else { "$1 IS NULL" };
+    let statement = format!(
+        "SELECT DISTINCT ON (d.key) d.key, d.data->>'name', d.key = d.site::text
+           FROM gundb.definition d
+          WHERE d.type = 'SiteNamed' AND {which} AND d.key ~ '^[0-9a-f]{{8}}(-[0-9a-f]{{4}}){{3}}-[0-9a-f]{{12}}$'
+            AND CASE WHEN d.key = d.site::text OR d.site IN (SELECT site FROM gundb.own_run) THEN true
+                     ELSE d.key NOT IN (SELECT site::text FROM gundb.own_run) AND {is_definer} END
+          ORDER BY d.key, CASE WHEN d.key = d.site::text THEN d.hlc END DESC NULLS LAST, d.hlc, d.site, d.lane DESC, d.seq DESC"
+    );
+    let of_row =
+        |row: Row| Some(SiteName { site: row.text(1)?.parse().ok()?, name: row.text(2)?, is_own: row.bool(3)? });
+    let key = only.map(SiteId::to_string);
     as_owner(|| {
         spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT data->>'name' FROM gundb.definition WHERE key = $1 AND type = 'SiteNamed'
-                  ORDER BY hlc DESC, site DESC, lane DESC, seq DESC LIMIT 1",
-                &[arg::text(&site.0.to_string())],
-                Mode::Read,
-                1,
-            )?;
-            Ok(rows.first().and_then(|row| row.text(1)))
+            Ok(spi
+                .run(&statement, &[arg::text_or_null(key.as_deref())], Mode::Read, 0)?
+                .iter()
+                .filter_map(of_row)
+                .collect())
         })
     })
+}
+
+/// Returns the name of a site.
+pub fn site_name(site: &SiteId) -> Result<Option<String>> {
+    Ok(site_names(Some(site))?.pop().map(|named| named.name))
 }
 
 /// Returns the sites that currently have this name.

@@ -71,10 +71,9 @@ pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     as_owner(|| {
         spi::connect(|spi| {
             let rows = spi.run(
-                "SELECT DISTINCT ON (e.site, e.run, e.number) e.number, e.clock, e.site, e.run
+                "SELECT e.number, e.clock, e.site, e.run
                    FROM unnest($1, $2, $3) AS wanted (site, run, number)
-                   JOIN gundb.epoch e ON e.site = wanted.site AND e.run = wanted.run AND e.number = wanted.number
-                  ORDER BY e.site, e.run, e.number",
+                   JOIN gundb.epoch e ON e.site = wanted.site AND e.run = wanted.run AND e.number = wanted.number",
                 &epoch_args(epochs),
                 Mode::Read,
                 0,
@@ -84,6 +83,9 @@ pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
                 Ok(EpochRecord { epoch: epoch(row)?, clock })
             };
             let mut found = rows.iter().map(record).collect::<Result<Vec<_>>>()?;
+            // In the query, a sort would take longer than the lookup.
+            found.sort_by_key(|record| record.epoch);
+            found.dedup_by_key(|record| record.epoch);
             let recent = found.iter().map(|record| record.epoch).collect();
             found.extend(packed_epochs(spi, &(epochs - &recent))?);
             Ok(found)
@@ -97,7 +99,7 @@ pub fn known_epochs(wanted: &BTreeSet<Epoch>) -> Result<BTreeSet<Epoch>> {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "SELECT DISTINCT e.number, NULL, e.site, e.run FROM unnest($1, $2, $3) AS wanted (site, run, number)
+                    "SELECT e.number, NULL, e.site, e.run FROM unnest($1, $2, $3) AS wanted (site, run, number)
                        JOIN gundb.epoch e ON e.site = wanted.site AND e.run = wanted.run AND e.number = wanted.number",
                     &epoch_args(wanted),
                     Mode::Read,

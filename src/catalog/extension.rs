@@ -142,3 +142,8 @@ pub fn is_newer_than_library(version: &str) -> bool {
     let parts = |version: &str| version.split('.').map(|part| part.parse::<u64>().unwrap_or(0)).collect::<Vec<_>>();
     parts(version) > parts(env!("CARGO_PKG_VERSION"))
 }
+
+/// Returns false for an extension before 0.3.3, which has no keys.
+pub fn keeps_keys() -> Result<bool> {
+    Ok(own_table("trust_note")?.is_some())
+}

@@ -1,5 +1,6 @@
 //! Queries of the monitoring functions on gundb's own tables.
 
+use crate::catalog::peer_states::invited_sessions;
 use crate::catalog::{keeps_sqlstates, shares_tables};
 use crate::error::Result;
 
@@ -16,6 +17,9 @@ impl Monitored {
         format!("SELECT {names} FROM ({}) AS q ({names})", self.statement)
     }
 }
+
+/// Tables from which the name of a site is read.
+pub const SITE_NAME_TABLES: &[&str] = &["definition", "definer", "own_run"];
 
 pub const DEFINITIONS: Monitored = Monitored {
     tables: &["definition"],
@@ -43,7 +47,7 @@ pub const CONSUMERS: Monitored = Monitored {
 
 /// Query for the status of the peers that this site connects to, and of the roles as which others connect.
 pub const PEERS: Monitored = Monitored {
-    tables: &["peer", "peer_grant", "peer_state"],
+    tables: &["peer", "peer_grant", "peer_state", "trust_note"],
     statement: "
         WITH known AS (
             SELECT p.name AS peer, NULL::name AS role, p.url, p.push, p.pull, p.accept, p.paused_since, p.paused_reason, p.added,
@@ -56,6 +60,19 @@ pub const PEERS: Monitored = Monitored {
         SELECT k.*, s.site, s.site_name, s.software, s.state, s.since, s.lost, s.last_contact, s.last_error, s.last_error_at,
                s.events_sent, s.bytes_sent, s.events_received, s.bytes_received, s.round_trip_ms, s.skew_ms, s.pid, NULL::text
           FROM known k LEFT JOIN gundb.peer_state s ON s.name = k.state_name AND s.role = k.state_role",
+};
+
+/// Query like [`PEERS`] for invited sites that came without a grant.
+pub const INVITED_PEERS: Monitored = Monitored {
+    tables: &["peer_grant", "peer_state", "trust_note"],
+    statement: concat!(
+        "SELECT NULL::text, s.role::name, NULL::text, t.pull, t.push, CASE WHEN t.accepts_any THEN 'any' ELSE 'own' END,
+                s.paused_since, s.paused_reason, NULL::timestamptz, s.name, s.role,
+                s.site, s.site_name, s.software, s.state, s.since, s.lost, s.last_contact, s.last_error, s.last_error_at,
+                s.events_sent, s.bytes_sent, s.events_received, s.bytes_received, s.round_trip_ms, s.skew_ms, s.pid, NULL::text
+           FROM ",
+        invited_sessions!("gundb.peer_state")
+    ),
 };
 
 /// Query for peers whose status is unknown, for example on a standby; $1 is the reason.
@@ -77,7 +94,11 @@ pub const PEERS_ALONE: Monitored = Monitored {
 /// views.
 pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
     let staged = if keeps_sqlstates()? { &STAGED } else { &STAGED_BEFORE_0_3_1 };
-    Ok(PENDING.iter().chain([staged]).chain(shares_tables()?.then_some(&LATE_ROWS)))
+    Ok(PENDING
+        .iter()
+        .chain([staged])
+        .chain(shares_tables()?.then_some(&LATE_ROWS))
+        .chain(super::forgets()?.then_some(&FORGET_DUE)))
 }
 
 /// Columns of those queries. The id is NULL for events that are stored in their streams.
@@ -89,6 +110,17 @@ const LATE_ROWS: Monitored = Monitored {
         SELECT 'row'::text, l.relation, l.key, l.dot, l.reason, l.sqlstate, l.since, l.tries, NULL::uuid
           FROM gundb.table_late l JOIN pg_catalog.pg_class c ON c.oid = l.relation
          WHERE $2 OR pg_catalog.pg_has_role($1, c.relowner, 'USAGE')",
+};
+
+const FORGET_DUE: Monitored = Monitored {
+    tables: &["forget_due"],
+    statement: "
+        SELECT 'forget'::text, NULL::regclass, NULL::text, d.dot,
+               coalesce(d.reason, 'another transaction is forgetting in the stream, or building a view of it'),
+               coalesce(d.sqlstate, '55P03'), d.since, d.tries, d.id
+          FROM gundb.forget_due d
+         WHERE $2 OR d.stream IN (SELECT gundb.stream_id(t.name) FROM gundb.stream_table t JOIN pg_catalog.pg_class c ON c.oid = t.relid
+                                   WHERE pg_catalog.pg_has_role($1, c.relowner, 'USAGE'))",
 };
 
 const STAGED: Monitored = Monitored {

@@ -11,6 +11,19 @@ use gundb_core::{Clock, Run, SiteId};
 use pgrx::pg_sys::{self, Datum};
 use uuid::Uuid;
 
+/// Sessions of invited sites that came without a grant, each with its terms, for a FROM clause.
+macro_rules! invited_sessions {
+    ($states:literal) => {
+        concat!(
+            $states,
+            " s JOIN gundb.trust_note n ON n.name = 'site/' || s.name AND n.note->'terms' <> 'null' AND s.role <> ''
+                 AND NOT EXISTS (SELECT FROM gundb.peer_grant g WHERE g.role::text = s.role),
+               pg_catalog.jsonb_to_record(n.note->'terms') AS t (push text[], pull text[], accepts_any boolean)"
+        )
+    };
+}
+pub(super) use invited_sessions;
+
 /// Changes to a peer's status. None leaves a value unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct PeerStatusUpdate {
@@ -168,11 +181,18 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
             theirs: filters(&row, 8),
         })
     };
+    let invited = concat!(
+        "UNION ALL SELECT s.name, s.role, s.holds, s.site, t.pull, t.push, t.accepts_any,
+                          s.their_push, s.their_pull, s.their_accept = 'any' FROM ",
+        invited_sessions!("said")
+    );
+    let invited = if super::keeps_keys()? { invited } else { "" };
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "WITH said AS (
+                    &format!(
+                        "WITH said AS (
                          -- A site's last word counts, by whatever way it came.
                          SELECT s.name, s.role, s.site, s.their_push, s.their_pull, s.their_accept,
                                 first_value(s.holds) OVER (PARTITION BY coalesce(s.site::text, s.name)
@@ -185,7 +205,9 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                      SELECT s.name, s.role, s.holds, s.site, g.pull, g.push, g.accept = 'any',
                             s.their_push, s.their_pull, s.their_accept = 'any'
                        FROM said s JOIN gundb.peer_grant g ON g.role::text = s.role
-                      ORDER BY 1, 2",
+                      {invited}
+                      ORDER BY 1, 2"
+                    ),
                     &[],
                     Mode::Read,
                     0,

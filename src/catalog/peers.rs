@@ -5,6 +5,8 @@ use crate::catalog::peer_states;
 use crate::catalog::tables::quote_identifier;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, Spi, arg, as_owner};
+use crate::state::deferred::DeferredWork;
+use crate::state::{shared, transaction};
 use pgrx::pg_sys::{self, Oid};
 
 /// A peer that this site connects to.
@@ -246,13 +248,21 @@ pub fn role_name(role: Oid) -> Result<String> {
 /// Makes sites trusted definers, whose definitions count here.
 pub fn add_definers(sites: &[gundb_core::SiteId]) -> Result<()> {
     let sites = super::argument::uuids(sites.iter().map(|site| site.0.as_bytes()));
-    change(
+    let added = change(
         "INSERT INTO gundb.definer (site) SELECT DISTINCT site FROM unnest($1) AS new (site)
           WHERE NOT EXISTS (SELECT FROM gundb.definer d WHERE d.site = new.site)
          ON CONFLICT DO NOTHING",
         &[sites],
-    )
-    .map(drop)
+    )?;
+    // Definitions that are stored already may count from now on.
+    if added > 0 {
+        for stream in super::streams()? {
+            // SAFETY: the table was looked up in this transaction.
+            unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };
+        }
+        transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
+    }
+    Ok(())
 }
 
 /// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites.

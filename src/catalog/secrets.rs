@@ -1,4 +1,5 @@
-//! Passwords of peers, stored as options of one user mapping on a foreign server that belongs to the extension.
+//! Passwords of peers and the site's secret key, stored as options of one user mapping on a foreign server that belongs
+//! to the extension.
 //!
 //! Publications and pg_dump do not include user mappings, but `pg_upgrade` copies them. Only the server's owner and
 //! superusers can read the options. The mapping is for PUBLIC, so that REASSIGN OWNED and DROP OWNED do not remove it.
@@ -17,6 +18,9 @@ use std::ffi::CString;
 
 /// The foreign server whose user mapping holds the passwords.
 const SERVER: &CStr = c"gundb_peers";
+
+/// Name of the option with the site's keys. No peer has a name with a slash.
+const SITE: &str = "site/keys";
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
@@ -82,9 +86,7 @@ pub fn set_peer_secret(peer: &str, secret: Option<&str>) -> Result<()> {
     try_pg(|| unsafe { PreventCommandIfReadOnly(c"gundb.set_peer_secret()".as_ptr()) })?;
     as_owner(|| {
         // All passwords are in one row of the catalog, so concurrent changes by two sessions would fail.
-        let mode = pg_sys::ShareUpdateExclusiveLock as pg_sys::LOCKMODE;
-        // SAFETY: as above.
-        try_pg(|| unsafe { LockDatabaseObject(pg_sys::ForeignServerRelationId, server, 0, mode) })?;
+        lock_secrets()?;
         let (name, options) = (option_of(peer), options(server)?);
         let before = options.as_deref().and_then(|options| find(options, &name));
         let action = match (before, secret) {
@@ -95,6 +97,22 @@ pub fn set_peer_secret(peer: &str, secret: Option<&str>) -> Result<()> {
         };
         change_mapping(options.is_some(), &name, secret, action)
     })
+}
+
+/// Waits for every other transaction that changes a secret, or a note about a key.
+pub fn lock_secrets() -> Result<()> {
+    let Some(server) = server() else { return Ok(()) };
+    let mode = pg_sys::ShareUpdateExclusiveLock as pg_sys::LOCKMODE;
+    // SAFETY: an error is caught.
+    try_pg(|| unsafe { LockDatabaseObject(pg_sys::ForeignServerRelationId, server, 0, mode) })
+}
+
+pub fn site_secrets() -> Result<Option<String>> {
+    peer_secret(SITE)
+}
+
+pub fn set_site_secrets(secrets: &str) -> Result<()> {
+    set_peer_secret(SITE, Some(secrets))
 }
 
 /// Adds, sets or drops one option of the mapping, and creates the mapping if there is none.
@@ -156,11 +174,10 @@ pub fn forget_peer_secrets() -> Result<()> {
     })
 }
 
-/// Replaces the text of the running statement, which contains a password, wherever PostgreSQL would show or log it
+/// Replaces the text of the running statement, which contains a secret, wherever PostgreSQL would show or log it
 /// later: in `pg_stat_activity`, which keeps the last statement of an idle session, in `current_query()`, and in the
 /// STATEMENT line of an error.
-pub fn conceal_statement() {
-    const SHOWN: &CStr = c"SELECT gundb.set_peer_secret(...)";
+pub fn conceal_statement(shown: &'static CStr) {
     // SAFETY: the text lives as long as the process. PostgreSQL resets both pointers for the next statement and frees
     // neither.
     unsafe {
@@ -168,8 +185,8 @@ pub fn conceal_statement() {
         if pg_sys::creating_extension {
             return;
         }
-        pg_sys::debug_query_string = SHOWN.as_ptr();
-        pg_sys::pgstat_report_activity(pg_sys::BackendState::STATE_RUNNING, SHOWN.as_ptr());
+        pg_sys::debug_query_string = shown.as_ptr();
+        pg_sys::pgstat_report_activity(pg_sys::BackendState::STATE_RUNNING, shown.as_ptr());
     }
 }
 

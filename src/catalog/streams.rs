@@ -7,7 +7,9 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::StreamId;
 use pgrx::pg_sys::{self, Oid};
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use uuid::Uuid;
 
 #[derive(Clone)]
@@ -30,6 +32,47 @@ pub fn streams() -> Result<Vec<StreamTable>> {
             })
             .collect()
     })
+}
+
+thread_local! {
+    /// Result of [`current_streams`], with the value of `CHANGES` before it was read.
+    static CURRENT: RefCell<Option<(u64, Rc<[StreamTable]>)>> = const { RefCell::new(None) };
+    /// Number of changes of any table.
+    static CHANGES: Cell<u64> = const { Cell::new(0) };
+}
+
+/// Like [`streams`], but as of now, and cached: the query reads all triggers of the database.
+pub fn current_streams() -> Result<Rc<[StreamTable]>> {
+    if has_all_invalidations()?
+        && let Some((changes, cached)) = CURRENT.with_borrow(Clone::clone)
+        && changes == CHANGES.get()
+    {
+        return Ok(cached);
+    }
+    let changes = CHANGES.get();
+    let all: Rc<[StreamTable]> = spi::with_latest_snapshot(streams)?.into();
+    CURRENT.set(Some((changes, all.clone())));
+    Ok(all)
+}
+
+/// Invalidates the cache of [`current_streams`].
+pub fn forget_streams() {
+    CHANGES.set(CHANGES.get() + 1);
+}
+
+/// Processes cache invalidations. Returns false if that of a new stream may be outstanding: a commit becomes visible
+/// before it sends them, but keeps its lock on the parent table until then.
+fn has_all_invalidations() -> Result<bool> {
+    let (parent, mode) = (extension()?.event, pg_sys::ShareUpdateExclusiveLock as pg_sys::LOCKMODE);
+    // SAFETY: the lock is never waited for, and released at once. A standby cannot take it.
+    unsafe {
+        let is_free = !pg_sys::RecoveryInProgress() && pg_sys::ConditionalLockRelationOid(parent, mode);
+        if is_free {
+            pg_sys::UnlockRelationOid(parent, mode);
+            pg_sys::AcceptInvalidationMessages();
+        }
+        Ok(is_free)
+    }
 }
 
 /// Prevents other sessions from changing the set of streams, until the end of the transaction.
@@ -72,16 +115,19 @@ pub fn while_locked<T>(relation: Oid, mode: u32, f: impl FnOnce() -> Result<T>) 
 pub fn stream_table(name: &str) -> Result<Option<Oid>> {
     const NAMED_LIKE_IT: &str = "SELECT t.relid FROM pg_catalog.pg_class c JOIN gundb.stream_table t ON t.relid = c.oid
           WHERE c.relname = $1::pg_catalog.name AND t.name = $1";
+    // Among thousands of streams this is several times cheaper than the view.
+    const ANY_TRIGGER: &str = "SELECT tgrelid FROM pg_catalog.pg_trigger
+          WHERE tgargs = (SELECT pg_catalog.convert_to($1, 'UTF8') || pg_catalog.decode('00', 'hex'))";
     const AMONG_ALL: &str = "SELECT relid FROM gundb.stream_table WHERE name = $1";
     spi::with_latest_snapshot(|| {
         spi::connect(|spi| {
-            for statement in [NAMED_LIKE_IT, AMONG_ALL] {
-                let rows = spi.run(statement, &[arg::text(name)], Mode::Read, 1)?;
-                if let Some(row) = rows.first() {
-                    return Ok(row.oid(1));
-                }
+            let find = |statement| -> Result<Option<Oid>> {
+                Ok(spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.first().and_then(|row| row.oid(1)))
+            };
+            match find(NAMED_LIKE_IT)? {
+                None if find(ANY_TRIGGER)?.is_some() => find(AMONG_ALL),
+                found => Ok(found),
             }
-            Ok(None)
         })
     })
 }

@@ -1,6 +1,7 @@
 //! Definitions of views, and the objects that depend on them.
 
 use crate::catalog::table_label;
+use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -20,6 +21,8 @@ pub struct ViewRecord {
     pub deletes: Vec<String>,
     /// Event types that begin a row, from `gundb.view_begin`.
     pub begins: Vec<String>,
+    /// Upcasts that the view was built with, from `gundb.view_upcast`.
+    pub upcasts: Vec<String>,
     pub strict: bool,
     /// Reducer that produces the rows, instead of columns.
     pub reducer: Option<ReducerRecord>,
@@ -49,7 +52,12 @@ pub(super) fn begins_expression() -> Result<&'static str> {
 
 /// Returns a query for the records of views, which ends with `clauses`.
 fn select_records(clauses: &str) -> Result<String> {
-    Ok(format!("SELECT {VIEW_COLUMNS}, {} FROM gundb.view_definition d {clauses}", begins_expression()?))
+    let upcasts = if has_view_upcasts()? {
+        "(SELECT u.upcasts FROM gundb.view_upcast u WHERE u.view = d.number)"
+    } else {
+        "NULL::text[]"
+    };
+    Ok(format!("SELECT {VIEW_COLUMNS}, {}, {upcasts} FROM gundb.view_definition d {clauses}", begins_expression()?))
 }
 
 fn record(row: Row) -> Result<ViewRecord> {
@@ -71,6 +79,7 @@ fn record(row: Row) -> Result<ViewRecord> {
         filter: row.text(7),
         deletes: texts(8).ok_or_else(damaged)?,
         begins: texts(12).unwrap_or_default(),
+        upcasts: texts(13).unwrap_or_default(),
         strict: row.bool(9).ok_or_else(damaged)?,
         reducer: row.text(11).map(|initial| ReducerRecord { function: row.oid(10).unwrap_or(Oid::INVALID), initial }),
     })
@@ -186,11 +195,13 @@ pub fn insert_view(record: &ViewRecord) -> Result<()> {
             )
             .map(drop)
         })
-    })
+    })?;
+    set_view_upcasts(record.relation, &record.upcasts)
 }
 
-/// Gives a view a new number, under which its states are stored, and replaces its columns and its begin.
+/// Gives a view a new number, under which its states are stored, and replaces its columns, begin and upcasts.
 pub fn replace_view(record: &ViewRecord) -> Result<()> {
+    set_view_upcasts(record.relation, &[])?;
     as_owner(|| {
         spi::connect(|spi| {
             let args = [
@@ -206,12 +217,14 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
             let statement = "UPDATE gundb.view_definition SET number = $2, columns = $3::json WHERE relation = $1";
             spi.run(statement, &args, Mode::Latest, 0).map(drop)
         })
-    })
+    })?;
+    set_view_upcasts(record.relation, &record.upcasts)
 }
 
 /// Deletes the definition of a view and everything stored under its number.
 pub fn delete_view(record: &ViewRecord) -> Result<()> {
     clear_view(record.number)?;
+    set_view_upcasts(record.relation, &[])?;
     as_owner(|| {
         spi::connect(|spi| {
             let args = [arg::oid(record.relation)];
@@ -220,12 +233,21 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
     })
 }
 
-/// Deletes everything stored under a view's number: states, pending events, counts, its begin.
+/// Deletes everything that is stored under a view's number.
 pub fn clear_view(number: i32) -> Result<()> {
+    clear_view_states(number)?;
+    if has_begins()? { delete_rows_of_view(number, &["view_begin"]) } else { Ok(()) }
+}
+
+/// Deletes what a view has made of events.
+pub fn clear_view_states(number: i32) -> Result<()> {
+    delete_rows_of_view(number, &["view_state", "view_pending", "view_late", "view_skipped"])
+}
+
+fn delete_rows_of_view(number: i32, tables: &[&str]) -> Result<()> {
     as_owner(|| {
         spi::connect(|spi| {
-            let begin = has_begins()?.then_some("view_begin");
-            for table in ["view_state", "view_pending", "view_late", "view_skipped"].into_iter().chain(begin) {
+            for table in tables {
                 let args = [arg::of(pg_sys::INT4OID, Some(number.into()))];
                 spi.run(&format!("DELETE FROM gundb.{table} WHERE view = $1"), &args, Mode::Latest, 0)?;
             }

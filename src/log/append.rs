@@ -6,7 +6,7 @@
 
 use crate::admin::{self, settings};
 use crate::error::{Error, Failure, Result, state};
-use crate::log::{run, stamp};
+use crate::log::{duplicate, run, stamp};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
@@ -166,6 +166,10 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
         }
         (None, Some(id)) => {
             let first = first_of_id(name, table, event, &id)?;
+            if first.is_none() && duplicate::is_forgotten(&stream, &id)? {
+                let message = format!("the event with id {} was forgotten", uuid::Uuid::from_bytes(id));
+                return Err(Error::new(state::ID_CONFLICT, message).hint("Do not append it again.").into());
+            }
             let first = first.ok_or_else(|| if stamped.is_some() { not_inserted(name, &id) } else { dropped(name) })?;
             flush()?;
             Ok(first)
@@ -237,11 +241,12 @@ fn first_of_id(name: &str, table: Oid, event: &New, id: &[u8; 16]) -> Result<Opt
     as_table_owner(table, || {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                // The actor that gundb puts into meta is not part of what the caller passed.
+                // The actor that gundb puts into meta is not part of what the caller passed. A forgotten event, which
+                // has no salt, cannot be compared.
                 let rows = spi.run(
                     &format!(
                         "SELECT site, lane, seq, hlc, type = $2 AND key IS NOT DISTINCT FROM $3 AND data::text = $4
-                                AND meta - 'actor' = $5::jsonb - 'actor'
+                                AND meta - 'actor' = $5::jsonb - 'actor' OR salt = '00000000-0000-0000-0000-000000000000'
                            FROM ONLY {label} WHERE id = $1 ORDER BY hlc, site, lane, seq"
                     ),
                     &[

@@ -5,7 +5,9 @@
 //!
 //! Unsafe: one index lookup.
 
-use crate::error::{Error, Failure, state};
+use crate::catalog;
+use crate::error::{Error, Failure, Result, state};
+use crate::pg::{scan, spi};
 use crate::state::stream::Stream;
 use pgrx::pg_sys;
 
@@ -30,13 +32,18 @@ pub unsafe fn exists(relation: pg_sys::Relation, stream: &Stream, id: &[u8; 16])
         let scan = pg_sys::index_beginscan(relation, index, &mut own, 1, 0);
         #[cfg(feature = "pg18")]
         let scan = pg_sys::index_beginscan(relation, index, &mut own, core::ptr::null_mut(), 1, 0);
-        pg_sys::index_rescan(scan, &mut key, 1, core::ptr::null_mut(), 0);
-        let found = pg_sys::index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot);
+        let found = scan::first_row(scan, &mut [key], pg_sys::ScanDirection::ForwardScanDirection, slot);
         pg_sys::index_endscan(scan);
         pg_sys::ExecDropSingleTupleTableSlot(slot);
         pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
         found
     }
+}
+
+/// Returns true if an order names an id. Its event may be at a site whose events do not come here.
+pub fn is_forgotten(stream: &Stream, id: &[u8; 16]) -> Result<bool> {
+    let names = || catalog::forgotten_names(stream.id, &[uuid::Uuid::from_bytes(*id)].into());
+    Ok(stream.has_orders && !spi::with_latest_snapshot(names)?.is_empty())
 }
 
 /// The error for a plain INSERT of an existing id: the one that drivers and ORMs know.

@@ -55,6 +55,7 @@ pub fn each_now(at: Visibility, mut found: impl FnMut(&StreamTable, SiteId, Lane
 fn streams(only: Option<&StreamTable>, visit: impl FnMut(&StreamTable) -> Result<()>) -> Result<()> {
     match only {
         Some(table) => core::slice::from_ref(table).iter().try_for_each(visit),
+        None if settings::is_exchanging() => catalog::current_streams()?.iter().try_for_each(visit),
         None => catalog::streams()?.iter().try_for_each(visit),
     }
 }

@@ -7,7 +7,7 @@
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
 //! | `heads`, `index` | the events held; the indexes that find them |
 //! | `append`, `direct`, `revert`, `restore` | writing |
-//! | `read`, `consumer`, `skip` | reading |
+//! | `read`, `consumer`, `skip`, `upcast` | reading |
 //! | `causality`, `clock_at`, `verify` | what authors had seen; clocks of earlier times; checks of the chains |
 
 pub mod append;
@@ -28,4 +28,5 @@ pub mod revert;
 pub mod run;
 pub mod skip;
 pub mod stamp;
+pub mod upcast;
 pub mod verify;

@@ -5,8 +5,8 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, internal, state};
-use crate::log::heads;
 use crate::log::skip::{Fate, Outcome, Reached, Skipping};
+use crate::log::{heads, upcast};
 use crate::monitoring::locks::Deadline;
 use crate::pg::call::ret;
 use crate::pg::datum::{self, stored_hlc, uuid_bytes};
@@ -16,9 +16,11 @@ use crate::state::stream;
 use crate::{admin, sql_function};
 use gundb_core::page::{LaneKey, Merge, Row as Coordinates, Step};
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::upcast::Upcasts;
 use gundb_core::{Clock, Dot, SiteId};
 use pgrx::pg_sys::Datum;
 use std::collections::VecDeque;
+use std::rc::Rc;
 use uuid::Uuid;
 
 /// Rows to fetch from a lane at a time: its share of the page, within limits.
@@ -113,7 +115,8 @@ pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clo
     let chunk = chunk(query.rows_max, cursors.len());
     let mut clock = query.after.clone();
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect::<Vec<_>>();
-    let mut page = Page { query, names: &names, outcome: Outcome::default(), emit };
+    let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
+    let mut page = Page { query, names: &names, upcasts, outcome: Outcome::default(), emit };
     spi::connect_as_caller(|spi| {
         loop {
             match merge.step() {
@@ -246,6 +249,8 @@ struct Page<'a, F> {
     query: &'a Query,
     /// The streams' names as datums.
     names: &'a [Datum],
+    /// The upcasts of each stream.
+    upcasts: Vec<Rc<Upcasts>>,
     outcome: Outcome,
     emit: F,
 }
@@ -283,6 +288,11 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         next: Datum,
     ) -> Result<()> {
         let dot = dot.to_bytes();
+        let new_data = match null[at::TYPE] || null[at::DATA] {
+            true => None,
+            // SAFETY: columns of types text and jsonb.
+            false => unsafe { upcast::new_form(&self.upcasts[table], from[at::TYPE], from[at::DATA])? },
+        };
         (self.emit)(&Found {
             values: &[
                 self.names[table],
@@ -292,7 +302,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
                 from[at::ID],
                 from[at::TYPE],
                 from[at::KEY],
-                from[at::DATA],
+                new_data.unwrap_or(from[at::DATA]),
                 from[at::META],
                 next,
             ],
@@ -308,7 +318,9 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
                 null[at::META],
                 false,
             ],
-        })
+        })?;
+        new_data.into_iter().for_each(datum::free);
+        Ok(())
     }
 
     /// Emits an event that was skipped earlier, if the caller may read it. If several have its id, it is the first.

@@ -125,13 +125,18 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
 /// Returns the keys of the events with these ids that the caller may read. If several have one id, the first counts.
 fn keys_of(stream: &Stream, ids: &[Uuid]) -> Result<HashMap<Uuid, Option<String>>> {
     let statement = format!(
-        "SELECT id, key FROM ONLY {} WHERE id OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[]::pg_catalog.uuid[])
+        "SELECT id, key, type FROM ONLY {} WHERE id OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[]::pg_catalog.uuid[])
           ORDER BY hlc DESC, site DESC, lane DESC, seq DESC",
         stream.label
     );
     let ids = ids.iter().map(Uuid::to_string).collect::<Vec<_>>();
     spi::connect_as_caller(|spi| {
         let rows = spi.run(&statement, &[catalog::text_array_arg(Some(&ids))], Mode::Read, 0)?;
+        if rows.iter().any(|row| row.text(3).as_deref() == Some(gundb_core::forget::FORGOTTEN)) {
+            return Err(Error::new(state::WRONG_STATE, "cannot revert an order to forget")
+                .hint("Until the content is destroyed, gundb.restore_forgotten() appends it anew.")
+                .into());
+        }
         Ok(rows.iter().filter_map(|row| Some((Uuid::from_bytes(row.uuid(1)?), row.text(2)))).collect())
     })
 }

@@ -19,12 +19,14 @@ use crate::pg::executor::{self, OnConflict};
 use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::pg::scan::{Stored, column};
+use crate::state::appending::is_appending;
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, Held, Stamped};
 use crate::{apply, catalog};
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::fold::EventPosition;
+use gundb_core::forget::FORGOTTEN;
 use gundb_core::json::Printer;
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::schema::{CheckError, STEPS_MAX, Stop};
@@ -72,6 +74,10 @@ crate::sql_function! {
         // SAFETY: as above.
         unsafe {
             let trigger = &*trigger_data(call.fcinfo())?;
+            // An order to forget is being carried out.
+            if !trigger.tg_newtuple.is_null() && apply::is_replicated_write((*trigger.tg_relation).rd_id) {
+                return Ok(Datum::from(trigger.tg_newtuple));
+            }
             if object_access::is_allowed() {
                 // A statement trigger returns nothing; a row trigger returns the row to be deleted.
                 let is_of_row = trigger.tg_event & pg_sys::TRIGGER_EVENT_ROW != 0;
@@ -177,7 +183,7 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
         let on_conflict = executor::on_conflict(stream.table);
         let given_id = (!nulls[column::ID]).then(|| uuid_bytes(values[column::ID]));
         if let Some(id) = given_id
-            && duplicate::exists(relation, &stream, &id)
+            && (duplicate::exists(relation, &stream, &id) || duplicate::is_forgotten(&stream, &id)?)
         {
             if on_conflict == OnConflict::Skips {
                 return Ok(Datum::null());
@@ -403,6 +409,10 @@ unsafe fn actor<'a>(meta: Option<&'a [u8]>, datum: &mut Datum) -> Result<Option<
 }
 
 fn check_type(stream: &Stream, kind: &str, data: &str) -> Result<()> {
+    if kind == FORGOTTEN {
+        let error = || Error::new(state::WRONG_OBJECT, format!("cannot append an event of type \"{kind}\""));
+        return if is_appending(stream.table) { Ok(()) } else { Err(error().hint("Use gundb.forget().").into()) };
+    }
     let Some(definition) = stream.types.get(kind) else {
         // Reverts are allowed wherever events are.
         if !stream.closed || kind == gundb_core::fold::REVERTED {

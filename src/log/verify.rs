@@ -2,6 +2,7 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::{Result, internal};
+use crate::forget::log::Database;
 use crate::log::{heads, read, stamp};
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
@@ -11,6 +12,7 @@ use crate::sql_function;
 use crate::state::stream;
 use crate::view::reading::may_read;
 use gundb_core::chain::{Header, content_hash};
+use gundb_core::forget::{Log, NO_SALT, UNEXPLAINED, unexplained};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Chain, Lane, SiteId, StreamId};
 use std::collections::BTreeSet;
@@ -86,6 +88,7 @@ fn lane_problem(spi: &Spi, table: &StreamTable, site: &SiteId, lane: Lane, head:
         if rows.is_empty() {
             return Ok(Some((done + 1, format!("missing: the lane's head is {head}"))));
         }
+        let mut shortened = BTreeSet::new();
         for row in rows.iter() {
             let damaged = || internal("an event has a NULL coordinate");
             let seq = row.int8(1).ok_or_else(damaged)? as u64;
@@ -115,7 +118,17 @@ fn lane_problem(spi: &Spi, table: &StreamTable, site: &SiteId, lane: Lane, head:
                     format!("the stored hash {stored} does not match the content, whose hash is {chain}"),
                 )));
             }
+            shortened.extend((row.uuid(10) == Some(NO_SALT)).then_some(header.id));
             done = seq;
+        }
+        // The chain says nothing about the part that is left; the orders do.
+        if !shortened.is_empty() && catalog::forgets()? {
+            let log = Database::for_reading()?;
+            let wrong = unexplained(&log, table.stream, log.events_of_ids(table.stream, &shortened)?)?;
+            let here = wrong.iter().map(|event| event.dot).filter(|dot| (dot.site, dot.lane) == (*site, lane));
+            if let Some(dot) = here.min() {
+                return Ok(Some((dot.seq, UNEXPLAINED.to_owned())));
+            }
         }
     }
     Ok(None)

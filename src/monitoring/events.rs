@@ -38,7 +38,7 @@ sql_function! {
     /// `author_of(dot)`
     fn gundb_author_of(call) {
         let dot = call.required(call.dot(0)?, "dot")?;
-        if why_unreadable(&["definition"])?.is_some() {
+        if why_unreadable(catalog::SITE_NAME_TABLES)?.is_some() {
             return Ok(call.null());
         }
         Ok(ret::text(&admin::name_of_site(&dot.site)?))

@@ -10,4 +10,4 @@ mod streams;
 mod tables;
 mod views;
 
-pub use tables::{ensure_exchangeable, ensure_readable, why_unreadable};
+pub use tables::{ensure_exchangeable, ensure_readable, sees_all, why_unreadable};

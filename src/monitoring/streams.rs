@@ -172,7 +172,7 @@ sql_function! {
     /// `name_if_known(site)`
     fn gundb_name_if_known(call) {
         let Some(site) = call.uuid(0) else { return Ok(call.null()) };
-        if why_unreadable(&["definition"])?.is_some() {
+        if why_unreadable(catalog::SITE_NAME_TABLES)?.is_some() {
             return Ok(call.null());
         }
         let site = gundb_core::SiteId(uuid::Uuid::from_bytes(site));

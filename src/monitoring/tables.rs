@@ -47,18 +47,22 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 11] = [
+const SESSION_TABLES: [&str; 15] = [
     "definition",
+    "definer",
     "own_run",
     "epoch",
     "span",
     "view_definition",
     "view_begin",
+    "view_upcast",
     "view_state",
     "view_late",
     "staged",
     "inbox",
     "peer_state",
+    "trust_note",
+    "invitation",
 ];
 
 /// Raises an error if a session with a peer would wait long for one of gundb's tables. The error tells the peer who
@@ -163,6 +167,9 @@ sql_function! {
             match lock(with_states.tables)? {
                 Ok(_readable) => {
                     push(&rows, with_states.statement, &[])?;
+                    if catalog::keeps_keys()? {
+                        push(&rows, catalog::INVITED_PEERS.statement, &[])?;
+                    }
                     return Ok(rows.done());
                 }
                 Err(locked) => Some(locked.told()?),
@@ -206,8 +213,8 @@ fn pending(call: Call, with_ids: bool) -> Result<Datum> {
     let columns = &catalog::PENDING_COLUMNS[..catalog::PENDING_COLUMNS.len() - usize::from(!with_ids)];
     // SAFETY: reads the current user.
     let args = [arg::oid(unsafe { pg_sys::GetUserId() }), arg::bool(sees_all)];
-    for query in
-        catalog::pending()?.filter(|query| sees_all || matches!(query.tables, ["view_definition" | "table_late", ..]))
+    for query in catalog::pending()?
+        .filter(|query| sees_all || matches!(query.tables, ["view_definition" | "table_late" | "forget_due", ..]))
     {
         match lock(query.tables)? {
             Ok(_readable) => push(&rows, &query.first_columns(columns), &args)?,

@@ -16,6 +16,7 @@ const ORIGIN_TAG: u16 = 9;
 const DATABASE_TAG: u16 = 10;
 const NAME_TAG: u16 = 11;
 const ROWS_TAG: u16 = 12;
+const CONTENTS_TAG: u16 = 13;
 const LOCKTAG_ADVISORY: u8 = 10;
 const USER_LOCKMETHOD: u8 = 2;
 
@@ -80,6 +81,12 @@ pub fn lock_rows(table: Oid, mode: u32) -> Result<()> {
     lock_in(tag(table.to_u32(), 0, ROWS_TAG), mode)
 }
 
+/// Waits for every other transaction that changes the contents of a stream's events. With `ShareLock` it only keeps
+/// them away.
+pub fn lock_contents(stream: Oid, mode: u32) -> Result<()> {
+    lock_in(tag(stream.to_u32(), 0, CONTENTS_TAG), mode)
+}
+
 /// Takes the exclusive lock of [`lock_rows`] if it is free.
 pub fn try_lock_rows(table: Oid) -> bool {
     try_lock(tag(table.to_u32(), 0, ROWS_TAG))
@@ -122,6 +129,11 @@ pub fn lock_name(schema: &str, table: &str) -> Result<()> {
     // Name lookups from now on find the table that another transaction has created.
     // SAFETY: in a transaction.
     try_pg(|| unsafe { pg_sys::AcceptInvalidationMessages() })
+}
+
+/// Takes the lock of [`lock_name`] if it is free.
+pub fn try_lock_name(schema: &str, table: &str) -> bool {
+    try_lock(tag(hash(schema.as_bytes()), hash(table.as_bytes()), NAME_TAG))
 }
 
 /// Marks this transaction as one with changes to announce after COMMIT PREPARED. PostgreSQL keeps the locks of a

@@ -10,12 +10,15 @@
 //!
 //! Nothing that is reported carries a Rust backtrace, whatever RUST_BACKTRACE says ([`register`]).
 //!
+//! Each call through `pg_sys` expands to kilobytes of pgrx's guard. Generic functions that are used often therefore
+//! leave such calls to functions that are not generic, here and in the other modules of `pg`.
+//!
 //! May touch: PostgreSQL's exception stack. Nothing else in the crate does.
 
 use crate::error::{Error, Failure, state};
 use cee_scape::{SigJmpBufFields, call_with_sigsetjmp};
 use core::ffi::{c_char, c_int};
-use core::mem::MaybeUninit;
+use core::mem::{ManuallyDrop, MaybeUninit};
 use gundb_core::schema::Stop;
 use pgrx::pg_sys;
 use std::any::Any;
@@ -127,8 +130,7 @@ unsafe extern "C-unwind" {
 /// The caller must pass the error on (or roll back to a savepoint): PostgreSQL's state is that of a failed statement.
 /// `f` must hold nothing that needs dropping and must call only raw C functions, so that the jump skips nothing.
 pub fn try_pg<T: Copy>(f: impl FnOnce() -> T) -> Result<T, Failure> {
-    // SAFETY: this is PG_TRY / PG_CATCH. The saved values are restored on both ways out, and the error is copied
-    // out of ErrorContext, into memory that outlives whatever it passes, before the error state is flushed.
+    // SAFETY: this is PG_TRY / PG_CATCH. The saved values are restored on both ways out.
     unsafe {
         let context = pg_sys::CurrentMemoryContext;
         let exception_stack = pg_sys::PG_exception_stack;
@@ -141,15 +143,25 @@ pub fn try_pg<T: Copy>(f: impl FnOnce() -> T) -> Result<T, Failure> {
         });
         pg_sys::PG_exception_stack = exception_stack;
         pg_sys::error_context_stack = context_stack;
-        if jumped == 0 {
-            return Ok(result.assume_init());
-        }
+        if jumped == 0 { Ok(result.assume_init()) } else { Err(Failure::Postgres(catch(context))) }
+    }
+}
+
+/// Copies the error that was just raised into memory that outlives whatever it passes, and returns to `context`.
+///
+/// # Safety
+/// Only right after the jump.
+#[cold]
+#[inline(never)]
+unsafe fn catch(context: pg_sys::MemoryContext) -> PgError {
+    // SAFETY: the error is copied out of ErrorContext before the error state is flushed.
+    unsafe {
         let lasting = pg_sys::TopTransactionContext;
         pg_sys::CurrentMemoryContext = if lasting.is_null() { context } else { lasting };
         let error = pg_sys::CopyErrorData();
         pg_sys::FlushErrorState();
         pg_sys::CurrentMemoryContext = context;
-        Err(Failure::Postgres(PgError(error)))
+        PgError(error)
     }
 }
 
@@ -277,6 +289,19 @@ unsafe fn throw_again(error: *mut pg_sys::ErrorData) -> ! {
 /// Only as the whole body of an `extern "C-unwind"` function called by PostgreSQL on its main thread.
 #[inline]
 pub unsafe fn entry<T: Copy>(body: impl FnOnce() -> Result<T, Failure>) -> T {
+    let (mut body, mut value) = (ManuallyDrop::new(body), MaybeUninit::uninit());
+    // SAFETY: `run` calls the closure once, and returns only if that succeeds. Nothing in this frame needs dropping.
+    unsafe {
+        run(&mut || {
+            value.write(ManuallyDrop::take(&mut body)()?);
+            Ok(())
+        });
+        value.assume_init()
+    }
+}
+
+/// The part of [`entry`] that all functions share.
+unsafe fn run(body: &mut dyn FnMut() -> Result<(), Failure>) {
     let outcome = unsafe {
         pg_sys::panic::pgrx_extern_c_guard(|| {
             let outcome = catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|payload| match defect(&*payload) {
@@ -289,13 +314,10 @@ pub unsafe fn entry<T: Copy>(body: impl FnOnce() -> Result<T, Failure>) -> T {
             })
         })
     };
-    match outcome {
-        Ok(value) => value,
-        Err(raise) => {
-            // SAFETY: `raise` is plain data and nothing else is alive in this frame.
-            unsafe { raise.throw() };
-            unreachable!("an error of level ERROR returned")
-        }
+    if let Err(raise) = outcome {
+        // SAFETY: `raise` is plain data and nothing else is alive in this frame.
+        unsafe { raise.throw() };
+        unreachable!("an error of level ERROR returned")
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds out whether the running statement silently drops conflicting rows after they were stamped.
+//! Finds out whether a running statement writes, and whether it silently drops conflicting rows that were stamped.
 //!
 //! A trigger is not told that its statement says ON CONFLICT DO NOTHING. Executor hooks keep the stack of running
 //! plans, and the trigger looks at the innermost one, which is the one that fired it.
@@ -9,13 +9,18 @@
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 
-/// A running plan. It lives in the stack frame of its hook, which remembers the outer one.
+/// A running plan. It lives in the stack frame of its hook.
 struct Running {
     query: *const pg_sys::QueryDesc,
+    outer: *const Running,
+    /// True if only its AFTER triggers are left to run.
+    has_changed_all: bool,
 }
 
 thread_local! {
     static INNERMOST: Cell<*const Running> = const { Cell::new(core::ptr::null()) };
+    /// True if any of the running plans changes rows.
+    static IS_WRITING: Cell<bool> = const { Cell::new(false) };
 }
 
 // Unguarded bindings: pgrx's guard would strip fields from the errors that pass.
@@ -49,30 +54,50 @@ pub fn register() {
 /// Clears the stack of plans after the end of a transaction. (An error that jumped over a hook leaves its entry
 /// behind.)
 pub fn forget() {
-    INNERMOST.set(core::ptr::null());
+    reset(Mark(core::ptr::null(), false));
 }
 
 /// A position in the stack of plans.
 #[derive(Clone, Copy)]
-pub struct Mark(*const Running);
+pub struct Mark(*const Running, bool);
 
 /// Returns the current position, when a subtransaction begins.
 pub fn mark() -> Mark {
-    Mark(INNERMOST.get())
+    Mark(INNERMOST.get(), IS_WRITING.get())
 }
 
 /// Goes back to a position, when the subtransaction is rolled back: the plans that ran inside it are gone.
 pub fn reset(mark: Mark) {
     INNERMOST.set(mark.0);
+    IS_WRITING.set(mark.1);
+}
+
+/// Returns true if the caller runs in the middle of a statement that changes rows, or of its triggers.
+pub fn is_within_write() -> bool {
+    IS_WRITING.get() || trigger_depth() > 0
+}
+
+/// Returns true if a running plan may yet change rows of a table.
+pub fn is_changing(table: Oid) -> bool {
+    // SAFETY: the entries live in the frames of hooks that are still running, and so do their plans.
+    unsafe {
+        core::iter::successors(INNERMOST.get().as_ref(), |running| running.outer.as_ref())
+            .filter(|running| !running.has_changed_all)
+            .flat_map(|running| elements((*(*running.query).estate).es_opened_result_relations))
+            .any(|result| (*(*result.cast::<pg_sys::ResultRelInfo>()).ri_RelationDesc).rd_id == table)
+    }
 }
 
 macro_rules! within {
-    ($query:ident, $call:expr) => {{
-        let outer = INNERMOST.get();
-        let running = Running { query: $query };
-        INNERMOST.set(&running);
+    ($query:ident, is_finishing: $is_finishing:literal, $call:expr) => {{
+        let outer = mark();
+        // SAFETY: the executor's own plan.
+        let plan = unsafe { &*(*$query).plannedstmt };
+        let has_changed_all = $is_finishing && !plan.hasModifyingCTE;
+        let running = Running { query: $query, outer: outer.0, has_changed_all };
+        reset(Mark(&running, outer.1 || plan.commandType != pg_sys::CmdType::CMD_SELECT || plan.hasModifyingCTE));
         $call;
-        INNERMOST.set(outer);
+        reset(outer);
     }};
 }
 
@@ -83,7 +108,7 @@ unsafe extern "C-unwind" fn executor_run(
     count: u64,
     execute_once: bool,
 ) {
-    within!(query, unsafe {
+    within!(query, is_finishing: false, unsafe {
         match PREVIOUS_RUN {
             Some(previous) => previous(query, direction, count, execute_once),
             None => standard_ExecutorRun(query, direction, count, execute_once),
@@ -97,7 +122,7 @@ unsafe extern "C-unwind" fn executor_run(
     direction: pg_sys::ScanDirection::Type,
     count: u64,
 ) {
-    within!(query, unsafe {
+    within!(query, is_finishing: false, unsafe {
         match PREVIOUS_RUN {
             Some(previous) => previous(query, direction, count),
             None => standard_ExecutorRun(query, direction, count),
@@ -106,7 +131,7 @@ unsafe extern "C-unwind" fn executor_run(
 }
 
 unsafe extern "C-unwind" fn executor_finish(query: *mut pg_sys::QueryDesc) {
-    within!(query, unsafe {
+    within!(query, is_finishing: true, unsafe {
         match PREVIOUS_FINISH {
             Some(previous) => previous(query),
             None => standard_ExecutorFinish(query),

@@ -10,13 +10,22 @@ pub struct GucGuard(i32);
 
 impl GucGuard {
     pub fn new(name: &CStr, value: &CStr) -> GucGuard {
+        GucGuard::set(name, value, pg_sys::GucContext::PGC_USERSET)
+    }
+
+    /// Sets a parameter that only superusers may set.
+    pub fn privileged(name: &CStr, value: &CStr) -> GucGuard {
+        GucGuard::set(name, value, pg_sys::GucContext::PGC_SUSET)
+    }
+
+    fn set(name: &CStr, value: &CStr, context: pg_sys::GucContext::Type) -> GucGuard {
         // SAFETY: NUL-terminated strings, copied; the nest level is closed when the value drops.
         unsafe {
             let guard = GucGuard(pg_sys::NewGUCNestLevel());
             pg_sys::set_config_option(
                 name.as_ptr(),
                 value.as_ptr(),
-                pg_sys::GucContext::PGC_USERSET,
+                context,
                 pg_sys::GucSource::PGC_S_SESSION,
                 pg_sys::GucAction::GUC_ACTION_SAVE,
                 true,

@@ -75,6 +75,10 @@ impl Document for Binary<'_> {
         }
         leaf(kind, value).map(Cow::Owned)
     }
+
+    fn is_object(&self) -> bool {
+        is_object(self.0)
+    }
 }
 
 /// The value of a key of an object. Keys ascend by length, then by bytes.
@@ -100,15 +104,23 @@ fn member<'a>(bytes: &'a [u8], name: &str) -> Option<(u32, &'a [u8])> {
 
 /// Returns the members of an object, or None for any other value.
 pub fn members(bytes: &[u8]) -> Option<Vec<(String, Json)>> {
+    members_where(bytes, |_| true)
+}
+
+/// Like [`members`], but decodes only the members with wanted names.
+pub fn members_where(bytes: &[u8], is_wanted: impl Fn(&str) -> bool) -> Option<Vec<(String, Json)>> {
     let count = (word(bytes, 0).ok().filter(|header| header & OBJECT != 0)? & COUNT) as usize;
-    let mut entries = Entries { bytes, data: 4 + 8 * count, index: 0, start: 0 };
-    let mut members = Vec::with_capacity(count.min(bytes.len()));
+    let entries = || Entries { bytes, data: 4 + 8 * count, index: 0, start: 0 };
+    let (mut names, mut values) = (entries(), entries());
     for _ in 0..count {
-        members.push((utf8(entries.next().ok()?.1).ok()?.to_owned(), Json::Null));
+        values.next().ok()?;
     }
-    for (_, json) in &mut members {
-        let (kind, value) = entries.next().ok()?;
-        *json = leaf(kind, value)?;
+    let mut members = Vec::with_capacity(count);
+    for _ in 0..count {
+        let (name, (kind, value)) = (utf8(names.next().ok()?.1).ok()?, values.next().ok()?);
+        if is_wanted(name) {
+            members.push((name.to_owned(), leaf(kind, value)?));
+        }
     }
     Some(members)
 }

@@ -4,13 +4,14 @@
 //! READ the snapshot is older than the lane's lock, and a head read through it would be issued twice. So these
 //! scans use `SnapshotSelf`, which also takes no predicate locks: SERIALIZABLE pays nothing for them.
 //!
-//! Unsafe: PostgreSQL's access methods. Must hold: what is opened is closed before a function returns; an error
-//! in between is cleaned up by transaction abort, as everywhere in PostgreSQL.
+//! Unsafe: PostgreSQL's access methods. Must hold: whoever opens a scan closes it; an error in between is cleaned up
+//! by transaction abort, as everywhere in PostgreSQL.
 
 use crate::error::{Result, internal};
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
 use gundb_core::fold::EventPosition;
 use gundb_core::{Chain, Hlc, Lane, SiteId};
+use pgrx::itemptr::item_pointer_get_both;
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, RangeInclusive};
@@ -85,6 +86,8 @@ pub enum EventScan<'a> {
     From { index: pg_sys::Oid, from: Hlc },
     /// Events with an id, by the index that begins with it.
     Id { index: pg_sys::Oid, id: Uuid },
+    /// Events with any of these ids, by the same index, id by id.
+    Ids { index: pg_sys::Oid, ids: &'a BTreeSet<Uuid> },
 }
 
 /// Calls `found` for events of a stream, without checking privileges, until it breaks off. What `found` allocates
@@ -98,41 +101,15 @@ pub unsafe fn walk(
     at: Visibility,
     mut found: impl FnMut(&Stored) -> Result<ControlFlow<()>>,
 ) -> Result<()> {
+    unsafe { walk_dyn(relation, which, at, &mut found) }
+}
+
+type Found<'a> = &'a mut dyn FnMut(&Stored) -> Result<ControlFlow<()>>;
+
+unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility, found: Found) -> Result<()> {
     unsafe {
-        let mut own = pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_SELF, ..Default::default() };
-        let snapshot = match at {
-            Visibility::Latest => &raw mut own,
-            Visibility::Snapshot => pg_sys::GetActiveSnapshot(),
-        };
-        let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
-        let mut row_memory = PgMemoryContexts::new("gundb events");
-        let mut each = |slot: *mut pg_sys::TupleTableSlot| {
-            let outcome = row_memory.switch_to(|_| found(&stored(slot)));
-            if !(*row_memory.value()).isReset {
-                row_memory.reset();
-            }
-            pg_sys::check_for_interrupts!();
-            outcome
-        };
         let (index, mut keys, made) = match which {
-            EventScan::All => {
-                let options = pg_sys::ScanOptions::SO_TYPE_SEQSCAN
-                    | pg_sys::ScanOptions::SO_ALLOW_STRAT
-                    | pg_sys::ScanOptions::SO_ALLOW_SYNC
-                    | pg_sys::ScanOptions::SO_ALLOW_PAGEMODE;
-                let methods = &*(*relation).rd_tableam;
-                let (Some(begin), Some(next), Some(end)) =
-                    (methods.scan_begin, methods.scan_getnextslot, methods.scan_end)
-                else {
-                    return Err(internal("the table's access method cannot scan"));
-                };
-                let none = core::ptr::null_mut();
-                let scan = begin(relation, snapshot, 0, core::ptr::null_mut(), none, options);
-                while next(scan, pg_sys::ScanDirection::ForwardScanDirection, slot) && each(slot)?.is_continue() {}
-                end(scan);
-                pg_sys::ExecDropSingleTupleTableSlot(slot);
-                return Ok(());
-            }
+            EventScan::All => return walk_table(relation, at, found),
             EventScan::Lane { index, site, lane, after } => {
                 let site = fixed(site.0.as_bytes());
                 let lane = compares(column::LANE, Strategy::Equal, to_stored(lane.to_bits()));
@@ -152,28 +129,150 @@ pub unsafe fn walk(
             EventScan::From { index, from } => {
                 (index, vec![compares(0, Strategy::AtLeast, to_stored(from.to_bits()))], None)
             }
-            EventScan::Id { index, id } => {
-                let id = fixed(id.as_bytes());
-                (index, vec![key(0, Strategy::Equal.number(), pg_sys::F_UUID_EQ, id)], Some(id))
+            EventScan::Id { index, ref id } => (index, vec![equals_id(id)], None),
+            EventScan::Ids { index, ids } => {
+                let mut scan = IndexWalk::begin(relation, index, at, 1);
+                for id in ids {
+                    if scan.walk(&mut [equals_id(id)], found)?.is_break() {
+                        break;
+                    }
+                }
+                scan.end();
+                return Ok(());
             }
         };
-        let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
-        let count = keys.len() as i32;
-        #[cfg(not(feature = "pg18"))]
-        let scan = pg_sys::index_beginscan(relation, index, snapshot, count, 0);
-        #[cfg(feature = "pg18")]
-        let scan = pg_sys::index_beginscan(relation, index, snapshot, core::ptr::null_mut(), count, 0);
-        pg_sys::index_rescan(scan, keys.as_mut_ptr(), count, core::ptr::null_mut(), 0);
-        while pg_sys::index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot)
-            && each(slot)?.is_continue()
-        {}
-        pg_sys::index_endscan(scan);
-        pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
-        pg_sys::ExecDropSingleTupleTableSlot(slot);
+        let mut scan = IndexWalk::begin(relation, index, at, keys.len());
+        scan.walk(&mut keys, found).map(drop)?;
+        scan.end();
         if let Some(made) = made {
             free(made);
         }
         Ok(())
+    }
+}
+
+unsafe fn walk_table(relation: pg_sys::Relation, at: Visibility, found: Found) -> Result<()> {
+    let options = pg_sys::ScanOptions::SO_TYPE_SEQSCAN
+        | pg_sys::ScanOptions::SO_ALLOW_STRAT
+        | pg_sys::ScanOptions::SO_ALLOW_SYNC
+        | pg_sys::ScanOptions::SO_ALLOW_PAGEMODE;
+    unsafe {
+        let methods = &*(*relation).rd_tableam;
+        let (Some(begin), Some(next), Some(end)) = (methods.scan_begin, methods.scan_getnextslot, methods.scan_end)
+        else {
+            return Err(internal("the table's access method cannot scan"));
+        };
+        let mut rows = RowReader::new(relation, at);
+        let scan = begin(relation, rows.snapshot, 0, core::ptr::null_mut(), core::ptr::null_mut(), options);
+        while next(scan, pg_sys::ScanDirection::ForwardScanDirection, rows.slot) && rows.pass(found)?.is_continue() {}
+        end(scan);
+        pg_sys::ExecDropSingleTupleTableSlot(rows.slot);
+    }
+    Ok(())
+}
+
+/// The snapshot, slot and memory with which a walk reads rows.
+struct RowReader {
+    snapshot: pg_sys::Snapshot,
+    // For [`Visibility::Latest`], `snapshot` points here.
+    _own: Box<pg_sys::SnapshotData>,
+    slot: *mut pg_sys::TupleTableSlot,
+    memory: PgMemoryContexts,
+}
+
+impl RowReader {
+    unsafe fn new(relation: pg_sys::Relation, at: Visibility) -> RowReader {
+        unsafe {
+            let (snapshot, _own) = snapshot(at);
+            let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
+            RowReader { snapshot, _own, slot, memory: PgMemoryContexts::new("gundb events") }
+        }
+    }
+
+    /// Passes the event in the slot to `found`.
+    unsafe fn pass(&mut self, found: Found) -> Result<ControlFlow<()>> {
+        let slot = self.slot;
+        unsafe {
+            let outcome = self.memory.switch_to(|_| found(&stored(slot)));
+            if !(*self.memory.value()).isReset {
+                self.memory.reset();
+            }
+            pg_sys::check_for_interrupts!();
+            outcome
+        }
+    }
+}
+
+/// Returns the snapshot for a visibility, and a value that must live as long as the snapshot is used.
+unsafe fn snapshot(at: Visibility) -> (pg_sys::Snapshot, Box<pg_sys::SnapshotData>) {
+    let mut own =
+        Box::new(pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_SELF, ..Default::default() });
+    match at {
+        Visibility::Latest => (&raw mut *own, own),
+        Visibility::Snapshot => (unsafe { pg_sys::GetActiveSnapshot() }, own),
+    }
+}
+
+/// An index scan that serves one lookup after the other, since starting a scan costs about as much as a lookup.
+pub struct IndexWalk {
+    scan: pg_sys::IndexScanDesc,
+    rows: RowReader,
+    /// Memory in which the scan began. The scan allocates more while it runs.
+    memory: pg_sys::MemoryContext,
+}
+
+impl IndexWalk {
+    /// Starts a scan whose lookups have this many conditions.
+    ///
+    /// # Safety
+    /// `relation` is a stream table, and `index` one of its indexes. The table, the current memory context, the active
+    /// snapshot and the subtransaction last until [`IndexWalk::end`] or an error.
+    pub unsafe fn begin(relation: pg_sys::Relation, index: pg_sys::Oid, at: Visibility, keys: usize) -> IndexWalk {
+        unsafe {
+            let rows = RowReader::new(relation, at);
+            let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
+            #[cfg(not(feature = "pg18"))]
+            let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, keys as i32, 0);
+            #[cfg(feature = "pg18")]
+            let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, core::ptr::null_mut(), keys as i32, 0);
+            IndexWalk { scan, rows, memory: pg_sys::CurrentMemoryContext }
+        }
+    }
+
+    /// Like [`walk`] with [`EventScan::Key`].
+    ///
+    /// # Safety
+    /// The scan has one condition, and its index begins with the key.
+    pub unsafe fn walk_key(&mut self, key: &str, found: Found) -> Result<()> {
+        let text = varlena(key.as_bytes());
+        unsafe {
+            PgMemoryContexts::For(self.memory).switch_to(|_| self.walk(&mut [equals_text(text)], found)).map(drop)?
+        };
+        free(text);
+        Ok(())
+    }
+
+    unsafe fn walk(&mut self, keys: &mut [pg_sys::ScanKeyData], found: Found) -> Result<ControlFlow<()>> {
+        unsafe {
+            pg_sys::index_rescan(self.scan, keys.as_mut_ptr(), keys.len() as i32, core::ptr::null_mut(), 0);
+            while pg_sys::index_getnext_slot(self.scan, pg_sys::ScanDirection::ForwardScanDirection, self.rows.slot) {
+                if self.rows.pass(found)?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// Closes the scan. After an error, the rollback does that.
+    pub fn end(self) {
+        // SAFETY: each was opened in `begin`, and is closed once.
+        unsafe {
+            let index = (*self.scan).indexRelation;
+            pg_sys::index_endscan(self.scan);
+            pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
+            pg_sys::ExecDropSingleTupleTableSlot(self.rows.slot);
+        }
     }
 }
 
@@ -202,6 +301,40 @@ unsafe fn stored<'a>(slot: *mut pg_sys::TupleTableSlot) -> Stored<'a> {
     }
 }
 
+/// Loads the first visible row that meets the conditions into the slot. Returns whether there is one.
+///
+/// An order to forget updates rows. If it commits during a scan as of now, the scan may see neither version. So a scan
+/// that has passed over a row is repeated until two agree.
+///
+/// # Safety
+/// The scan is open, and the conditions and the slot fit it.
+pub unsafe fn first_row(
+    scan: pg_sys::IndexScanDesc,
+    keys: &mut [pg_sys::ScanKeyData],
+    direction: pg_sys::ScanDirection::Type,
+    slot: *mut pg_sys::TupleTableSlot,
+) -> bool {
+    let mut before = None;
+    // SAFETY: the caller's promise.
+    unsafe {
+        loop {
+            pg_sys::index_rescan(scan, keys.as_mut_ptr(), keys.len() as i32, core::ptr::null_mut(), 0);
+            let (mut found, mut has_passed) = (None, false);
+            while found.is_none() && !pg_sys::index_getnext_tid(scan, direction).is_null() {
+                found = pg_sys::index_fetch_heap(scan, slot).then(|| item_pointer_get_both((*slot).tts_tid));
+                has_passed |= found.is_none();
+            }
+            if !has_passed || !is_of_now((*scan).xs_snapshot) || before.replace(found) == Some(found) {
+                return found.is_some();
+            }
+        }
+    }
+}
+
+unsafe fn is_of_now(snapshot: pg_sys::Snapshot) -> bool {
+    unsafe { (*snapshot).snapshot_type == pg_sys::SnapshotType::SNAPSHOT_SELF }
+}
+
 /// Lookups by a stream's index over (site, lane, seq).
 pub struct Scan {
     relation: pg_sys::Relation,
@@ -217,14 +350,7 @@ impl Scan {
     /// `relation` is a stream table, open for as long as the value lives, and `index` its primary key.
     pub unsafe fn begin(relation: pg_sys::Relation, index: pg_sys::Oid, at: Visibility) -> Scan {
         unsafe {
-            let mut own = Box::new(pg_sys::SnapshotData {
-                snapshot_type: pg_sys::SnapshotType::SNAPSHOT_SELF,
-                ..Default::default()
-            });
-            let snapshot = match at {
-                Visibility::Latest => &raw mut *own,
-                Visibility::Snapshot => pg_sys::GetActiveSnapshot(),
-            };
+            let (snapshot, own) = snapshot(at);
             let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
             let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
             Scan { relation, index, slot, snapshot, _own: own }
@@ -242,8 +368,7 @@ impl Scan {
         unsafe {
             let count = keys.len() as i32;
             let scan = self.scan(count);
-            pg_sys::index_rescan(scan, keys.as_mut_ptr(), count, core::ptr::null_mut(), 0);
-            let found = pg_sys::index_getnext_slot(scan, direction, self.slot);
+            let found = first_row(scan, keys, direction, self.slot);
             pg_sys::index_endscan(scan);
             found
         }
@@ -277,9 +402,16 @@ impl Scan {
     /// # Safety
     /// The table is open, as for `head`.
     pub unsafe fn heads(&mut self, mut found: impl FnMut(SiteId, Lane, Head)) {
+        for (site, lane, head) in unsafe { self.heads_backwards() }.into_iter().rev() {
+            found(site, lane, head);
+        }
+    }
+
+    unsafe fn heads_backwards(&mut self) -> Vec<(SiteId, Lane, Head)> {
         /// Maximum events of a lane to step over. To skip more, the index is descended again.
         const WALKED: u64 = 100;
         let mut heads: Vec<(SiteId, Lane, Head)> = Vec::new();
+        let mut empty = None;
         unsafe {
             // Scan backwards, because a lane's head is its last event. A lane has no gaps, so the head tells how many
             // events precede it.
@@ -291,10 +423,18 @@ impl Scan {
             while !pg_sys::index_getnext_tid(scan, pg_sys::ScanDirection::BackwardScanDirection).is_null() {
                 let (site, lane) = place((*scan).xs_itup, (*scan).xs_itupdesc);
                 let is_walked_over = heads.last().is_some_and(|last| (last.0, last.1) == (site, lane));
-                if is_walked_over || !pg_sys::index_fetch_heap(scan, self.slot) {
+                if is_walked_over || empty == Some((site, lane)) {
                     continue;
                 }
-                let head = self.row();
+                let head = match pg_sys::index_fetch_heap(scan, self.slot) {
+                    true => Some(self.row()),
+                    false if is_of_now(self.snapshot) => self.head(&site, lane),
+                    false => continue,
+                };
+                let Some(head) = head else {
+                    empty = Some((site, lane));
+                    continue;
+                };
                 heads.push((site, lane, head));
                 if head.seq > WALKED {
                     last = *site.0.as_bytes();
@@ -306,9 +446,7 @@ impl Scan {
             pg_sys::index_endscan(scan);
             pg_sys::ExecClearTuple(self.slot);
         }
-        for (site, lane, head) in heads.into_iter().rev() {
-            found(site, lane, head);
-        }
+        heads
     }
 
     /// Returns the last event of a lane with a stamp smaller than `before`, found by halving: stamps grow along a lane.
@@ -514,6 +652,10 @@ pub unsafe fn key(attribute: usize, strategy: u16, function: u32, value: pg_sys:
 
 unsafe fn equals_site(site: &[u8; 16]) -> pg_sys::ScanKeyData {
     unsafe { key(0, Strategy::Equal.number(), pg_sys::F_UUID_EQ, site.as_ptr().into()) }
+}
+
+unsafe fn equals_id(id: &Uuid) -> pg_sys::ScanKeyData {
+    unsafe { key(0, Strategy::Equal.number(), pg_sys::F_UUID_EQ, id.as_bytes().as_ptr().into()) }
 }
 
 unsafe fn equals_text(text: pg_sys::Datum) -> pg_sys::ScanKeyData {

@@ -87,10 +87,13 @@ pub mod arg {
     }
     /// An array of elements of a type.
     pub fn array(element_type: Oid, elements: impl Iterator<Item = Option<Datum>>) -> Arg {
-        let elements = elements.collect::<Vec<_>>();
+        array_of(element_type, &elements.collect::<Vec<_>>())
+    }
+    #[inline(never)]
+    fn array_of(element_type: Oid, elements: &[Option<Datum>]) -> Arg {
         // SAFETY: asks a cache.
         let oid = unsafe { pg_sys::get_array_type(element_type) };
-        Arg { oid, value: Some(super::array(&elements, element_type)) }
+        Arg { oid, value: Some(super::array(elements, element_type)) }
     }
 }
 
@@ -409,37 +412,51 @@ pub fn as_owner<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
 
 /// Runs `f` as the owner of a stream's table, whose indexes and constraints may call functions of the owner's.
 pub fn as_table_owner<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
+    as_role(owner_of(table)?, f)
+}
+
+fn owner_of(table: Oid) -> Result<Oid> {
     // SAFETY: a tuple of pg_class, released once it has been read.
-    let owner = unsafe {
+    unsafe {
         let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, Datum::from(table));
         if tuple.is_null() {
             return Err(internal(format!("table {} is gone", table.to_u32())));
         }
         let owner = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_class>()).relowner;
         pg_sys::ReleaseSysCache(tuple);
-        owner
-    };
-    as_role(owner, f)
+        Ok(owner)
+    }
 }
 
 fn as_role<T>(role: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
-    struct Restore(Oid, i32);
-    impl Drop for Restore {
-        fn drop(&mut self) {
-            // SAFETY: gives back what was saved; does not raise.
-            unsafe { pg_sys::SetUserIdAndSecContext(self.0, self.1) };
-        }
-    }
     let _pinned = pinned_path();
-    let (mut user, mut context) = (Oid::INVALID, 0);
-    // SAFETY: the saved values are restored when `_restore` drops, also while an error unwinds.
-    let _restore = unsafe {
-        pg_sys::GetUserIdAndSecContext(&mut user, &mut context);
-        let changed = pg_sys::SECURITY_LOCAL_USERID_CHANGE | pg_sys::SECURITY_RESTRICTED_OPERATION;
-        pg_sys::SetUserIdAndSecContext(role, context | changed as i32);
-        Restore(user, context)
-    };
+    let _role = RoleGuard::new(role);
     f()
+}
+
+/// Restores the previous role and security context when it drops, also while an error unwinds.
+struct RoleGuard(Oid, i32);
+
+impl RoleGuard {
+    #[inline(never)]
+    fn new(role: Oid) -> RoleGuard {
+        let (mut user, mut context) = (Oid::INVALID, 0);
+        // SAFETY: the saved values are restored when the guard drops.
+        unsafe {
+            pg_sys::GetUserIdAndSecContext(&mut user, &mut context);
+            let changed = pg_sys::SECURITY_LOCAL_USERID_CHANGE | pg_sys::SECURITY_RESTRICTED_OPERATION;
+            pg_sys::SetUserIdAndSecContext(role, context | changed as i32);
+        }
+        RoleGuard(user, context)
+    }
+}
+
+impl Drop for RoleGuard {
+    #[inline(never)]
+    fn drop(&mut self) {
+        // SAFETY: gives back what was saved; does not raise.
+        unsafe { pg_sys::SetUserIdAndSecContext(self.0, self.1) };
+    }
 }
 
 /// Sleeps on a condition variable for at most `ms` milliseconds. A cancel is returned as an error.
@@ -453,13 +470,18 @@ pub fn sleep(on: *mut pg_sys::ConditionVariable, ms: i64) -> Result<()> {
 
 /// Runs `f` with a snapshot that shows everything committed by now, even under REPEATABLE READ.
 pub fn with_latest_snapshot<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
-    // SAFETY: pushed and popped in pairs; after an error, abort pops it.
-    unsafe {
-        pg_sys::PushActiveSnapshot(pg_sys::GetLatestSnapshot());
-        let value = f()?;
-        pg_sys::PopActiveSnapshot();
-        Ok(value)
+    #[inline(never)]
+    fn push() {
+        // SAFETY: pushed and popped in pairs; after an error, abort pops it.
+        unsafe { pg_sys::PushActiveSnapshot(pg_sys::GetLatestSnapshot()) }
     }
+    #[inline(never)]
+    fn pop() {
+        // SAFETY: as above.
+        unsafe { pg_sys::PopActiveSnapshot() }
+    }
+    push();
+    f().inspect(|_| pop())
 }
 
 impl From<core::convert::Infallible> for Failure {

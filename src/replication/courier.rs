@@ -3,18 +3,22 @@
 //! [`gundb_replication::courier::bundles`] decides what a bundle depends on and when it may be imported.
 
 use crate::catalog;
-use crate::error::{Error, Result, internal, state};
-use crate::pg::call::{RowSet, ret};
+use crate::error::{Error, Result, state};
+use crate::pg::call::{Call, RowSet, ret};
 use crate::pg::{advisory, boundary, datum};
-use crate::replication::session::malformed;
+use crate::replication::session::{failure, malformed};
 use crate::replication::store::Database;
 use crate::replication::{buffer, incoming};
+use crate::trust::keyring;
 use crate::{admin, sql_function};
-use gundb_core::bundle::{From, WireError, decode_bundle, encode_bundle};
+use gundb_core::bundle::{Frame, From, WireError, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Dot, StreamId};
+use gundb_replication::courier::envelope::open_imported;
 use gundb_replication::{Counts, Export, Origin, SessionError, import_bundle, open_buffered};
+use gundb_trust::{Expected, revocation};
+use pgrx::pg_sys::Datum;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Compression level; high, because transport may be expensive.
@@ -27,15 +31,16 @@ const LEVEL: i32 = 6;
 sql_function! {
     /// `export_bundle(streams, since)`
     fn gundb_export_bundle(call) {
-        let filter = match call.text_array(0)? {
-            None => Filter::all(),
-            Some(patterns) => exported(&patterns)?,
-        };
-        let since = call.clock(1)?.unwrap_or_default();
         let rows = call.values();
-        put(&mut Export::begin(&Database::default(), filter, &since)?, &rows, u64::MAX)?;
+        put(&mut export(call, 0)?, &rows, u64::MAX, Ok)?;
         Ok(rows.done())
     }
+}
+
+/// Begins the export for the arguments `streams` and `since`, of which the first is at this place.
+pub fn export(call: Call, first: usize) -> Result<Export> {
+    let filter = call.text_array(first)?.map_or_else(|| Ok(Filter::all()), |patterns| exported(&patterns))?;
+    Export::begin(&Database::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
 }
 
 /// Returns a filter for the streams in these patterns. A plain name must be that of an existing stream.
@@ -55,10 +60,10 @@ fn exported(patterns: &[String]) -> Result<Filter> {
 pub const BATCH_BYTES: u64 = 16 << 20;
 
 /// Adds the next bundles of an export as rows, until they have `enough` bytes and no transaction is incomplete.
-pub fn put(export: &mut Export, rows: &RowSet, enough: u64) -> Result<()> {
+pub fn put(export: &mut Export, rows: &RowSet, enough: u64, seal: impl Fn(Vec<u8>) -> Result<Vec<u8>>) -> Result<()> {
     let (database, mut bytes) = (Database::default(), 0);
     while let Some(bundle) = export.next(&database)? {
-        let encoded = encode_bundle(&bundle, LEVEL);
+        let encoded = seal(encode_bundle(&bundle, LEVEL))?;
         let datum = datum::varlena(&encoded);
         rows.push(&[Some(datum)]);
         datum::free(datum);
@@ -76,15 +81,28 @@ pub fn put(export: &mut Export, rows: &RowSet, enough: u64) -> Result<()> {
 
 sql_function! {
     /// `import_bundle(bundle)`
-    fn gundb_import_bundle(call) {
-        let counts = import(call.required(call.bytes(0), "bundle")?, Accept::Any)?;
-        if let Some(reason) = counts.refused.first() {
-            let count = counts.refused.len();
-            boundary::notice(format!("some transactions of the bundle were refused ({count}, see gundb.pending); the \
-                                      first: {reason}"))?;
+    fn gundb_import_bundle(call) { import_by_hand(call, call.required(call.bytes(0), "bundle")?, None) }
+}
+
+/// Imports a bundle for the site's owner, and returns the counts. It must be sealed if `sender` is given.
+pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Result<Datum> {
+    let (limits, is_sealed) = (incoming::limits(), Frame::read(bytes).is_ok_and(|frame| frame.kind.sealed().is_some()));
+    let counts = if is_sealed || sender.is_some() {
+        let opened = open_imported(&Database::default(), bytes, sender, &limits);
+        import(&opened.map_err(|why| failure("bundle", why))?, Accept::Any)?
+    } else {
+        if catalog::keeps_keys()? {
+            keyring::read(|keys| revocation::check_bundle(keys, bytes, &limits))?;
         }
-        call.row(&[counts.new, counts.known, counts.pending].map(|count| Some(ret::int8(count as i64))))
+        import(bytes, Accept::Any)?
+    };
+    if let Some(reason) = counts.refused.first() {
+        let count = counts.refused.len();
+        boundary::notice(format!(
+            "some transactions of the bundle were refused ({count}, see gundb.pending); the first: {reason}"
+        ))?;
     }
+    call.row(&[counts.new, counts.known, counts.pending].map(|count| Some(ret::int8(count as i64))))
 }
 
 /// Imports a bundle and all buffered ones that this makes possible. A bundle that arrives too early is buffered.
@@ -93,15 +111,13 @@ pub fn import(bytes: &[u8], accept: Accept) -> Result<Counts> {
     // The worker may be trying buffered bundles.
     advisory::lock_imported()?;
     import_bundle(&Database::default(), &importer(accept), bytes, &incoming::limits()).map_err(|why| match why {
-        SessionError::Store(failure) => failure,
         SessionError::Malformed(WireError::Malformed { field: "from", .. }) => {
             Error::new(state::INVALID_BINARY, "cannot import a bundle of a session")
                 .detail("Such a bundle can only be read in the session between two sites for which it was made.")
                 .hint("Use a bundle from gundb.export_bundle().")
                 .into()
         }
-        SessionError::Malformed(why) => malformed("bundle", &why).into(),
-        SessionError::Mismatch(_) | SessionError::NoSession => internal("an import is not a session"),
+        other => failure("bundle", other),
     })
 }
 

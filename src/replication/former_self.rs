@@ -3,78 +3,20 @@
 //! Must hold: after a restart in place no peer is asked. A database in a new place neither sends nor accepts events
 //! before the worker has asked its peers ([`gundb_core::former_self`]). Only an administrator can end a hold.
 //!
-//! Unsafe: reads PostgreSQL's system identifier, timeline and data directory.
+//! Unsafe: reads the database's oid.
 
 use crate::catalog::{self, PeerStatusUpdate};
 use crate::error::{Error, Result, state};
 use crate::log::run;
+use crate::pg::attempt::LockTimeout;
 use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::replication::session;
 use crate::sql_function;
+use crate::state::place::{Standing, has_past, here, standing};
 use crate::state::{shared, transaction};
-use gundb_core::former_self::{Change, Place, decode_question, encode_answer, encode_question};
+use gundb_core::former_self::{Place, decode_question, encode_answer, encode_question};
 use pgrx::pg_sys;
-use std::ffi::{CStr, OsStr};
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
-use std::time::UNIX_EPOCH;
-
-/// Permission to exchange events.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Standing {
-    /// Events are exchanged.
-    Settled,
-    /// The worker has to ask the peers first.
-    Unsettled(Change),
-    /// No events are exchanged. The name is that of a peer with an open session with another copy of the site, or of
-    /// the database on this server that is the other copy.
-    Held(String),
-}
-
-/// Returns the place where this database runs now.
-fn here() -> Place {
-    // SAFETY: reads values that are constant while the server runs as a primary. The directory's name is
-    // NUL-terminated.
-    let (system, timeline, database, data) = unsafe {
-        let data = CStr::from_ptr(pg_sys::DataDir);
-        (pg_sys::GetSystemIdentifier(), pg_sys::GetWALInsertionTimeLine(), pg_sys::MyDatabaseId.to_u32(), data)
-    };
-    // PostgreSQL overwrites this file in place, so its inode stays the same.
-    let control = Path::new(OsStr::from_bytes(data.to_bytes())).join("global/pg_control");
-    let directory = control.metadata().ok().map(|metadata| {
-        let created = metadata.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-        format!("{}-{}", metadata.ino(), created.map_or(0, |created| created.as_nanos()))
-    });
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().map(|name| name.trim().to_owned());
-    Place { system, timeline, database, directory, host }
-}
-
-/// Returns whether this database may exchange events now.
-pub fn standing() -> Result<Standing> {
-    // SAFETY: reads a flag. A standby exchanges nothing.
-    if unsafe { pg_sys::RecoveryInProgress() } || !catalog::has_place()? {
-        return Ok(Standing::Settled);
-    }
-    let recorded = catalog::recorded_place()?;
-    if recorded.is_none() && !has_past()? {
-        return Ok(Standing::Settled);
-    }
-    let change = Place::change_to(recorded.as_ref().map(|recorded| &recorded.place), &here());
-    Ok(match (change, recorded.and_then(|recorded| recorded.held_by)) {
-        (Change::None, None) => Standing::Settled,
-        (Change::None, Some(peer)) => Standing::Held(peer),
-        (change, _) => Standing::Unsettled(change),
-    })
-}
-
-/// Returns whether this database had a run before the current one. If it had, but no place is recorded, it was loaded
-/// from a dump.
-fn has_past() -> Result<bool> {
-    let present = shared::database()?.running().run;
-    Ok(catalog::own_runs()?.iter().any(|(_, run)| run.number() != present))
-}
 
 /// Returns false if the database continued without any peer confirming that no other copy was running.
 fn is_verified() -> Result<bool> {
@@ -84,7 +26,7 @@ fn is_verified() -> Result<bool> {
 /// Records the current place as the site's own, which permits the exchange of events.
 pub fn settle(is_verified: bool) -> Result<()> {
     if standing()? != Standing::Settled {
-        crate::tracking::keys::skip_ahead(&mut Vec::new())?;
+        crate::tracking::restored::skip_keys(&mut Vec::new(), LockTimeout::Short)?;
     }
     if catalog::has_place()? { catalog::record_place(&here(), is_verified, None) } else { Ok(()) }
 }
@@ -177,7 +119,9 @@ sql_function! {
 sql_function! {
     /// `session_other_run(question)`
     fn gundb_session_other_run(call) {
-        session::refuse_strangers()?;
+        if !session::has_grant()? {
+            return Ok(call.null());
+        }
         let Some((site, run)) = decode_question(call.required(call.bytes(0), "question")?) else {
             return Err(Error::new(state::INVALID_BINARY, "invalid question about a site's sessions").into());
         };

@@ -19,8 +19,11 @@ use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;
 use gundb_core::sync::message::Accept;
 use gundb_replication::Export;
+use gundb_replication::Store;
 use gundb_replication::scope::ReplicationSet;
 use gundb_replication::session::sender::BUNDLE_BYTES;
+use gundb_trust::Recipient;
+use std::cell::Cell;
 use uuid::Uuid;
 
 /// Limits of a courier bundle's size, in bytes before compression.
@@ -32,6 +35,35 @@ pub struct ReportedStatus {
     pub state: Option<&'static str>,
     pub is_synced: bool,
     pub round_trip_ms: Option<f64>,
+}
+
+/// Raises an error unless the caller may serve peers. Functions that check this need no grant of their own, so roles
+/// that an earlier release has granted that can call them.
+pub fn refuse_others() -> Result<()> {
+    if catalog::may_serve_peers()? {
+        return Ok(());
+    }
+    let hint = "The extension's owner can allow it: SELECT gundb.grant_daemon('role');";
+    Err(Error::new(state::PRIVILEGE, "permission denied to serve peers").hint(hint).into())
+}
+
+thread_local! {
+    /// True once the caller has shown that it seals and opens parcels.
+    pub static KNOWS_KEYS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Like [`peer`], but refuses a `gundb run` of an earlier release that would exchange parcels in clear with a peer
+/// that has a key.
+fn courier_peer(name: &str) -> Result<Peer> {
+    let peer = peer(name)?;
+    if KNOWS_KEYS.get() || !catalog::keeps_keys()? {
+        return Ok(peer);
+    }
+    if Database::default().recipient(name, peers::Options::parse(&peer.options)?.key)?? != Recipient::Unknown {
+        let error = Error::new(state::WRONG_STATE, format!("parcels of peer \"{name}\" must be sealed"));
+        return Err(error.hint("Update the program gundb.").into());
+    }
+    Ok(peer)
 }
 
 /// Returns a peer that may be served now.
@@ -113,7 +145,7 @@ sql_function! {
 sql_function! {
     /// `courier_export(peer, hello, since, bundle_bytes)`
     fn gundb_courier_export(call) {
-        let peer = peer(call.required(call.text(0), "peer")?)?;
+        let peer = courier_peer(call.required(call.text(0), "peer")?)?;
         let theirs = call.bytes(1).map(|bytes| decode_hello(bytes, &incoming::limits()));
         let theirs = theirs.transpose().map_err(|why| malformed("hello", &why))?;
         let since = call.clock(2)?.unwrap_or_default();
@@ -127,7 +159,7 @@ sql_function! {
         let scope = ReplicationSet { receiver: (SiteId(Uuid::nil()), mine.run), ..scope };
         let rows = call.values();
         let mut export = Export::within(&Database::default(), scope, &since)?.with_bytes_max(bytes_max);
-        courier::put(&mut export, &rows, courier::BATCH_BYTES)?;
+        courier::put(&mut export, &rows, courier::BATCH_BYTES, Ok)?;
         Ok(rows.done())
     }
 }
@@ -135,7 +167,7 @@ sql_function! {
 sql_function! {
     /// `courier_import(peer, bundle)`
     fn gundb_courier_import(call) {
-        let peer = peer(call.required(call.text(0), "peer")?)?;
+        let peer = courier_peer(call.required(call.text(0), "peer")?)?;
         let accept = if peer.accepts_any { Accept::Any } else { Accept::Own };
         let counts = courier::import(call.required(call.bytes(1), "bundle")?, accept)?;
         let numbers = [counts.new, counts.known, counts.pending, counts.refused.len() as u64];

@@ -8,6 +8,7 @@ use crate::pg::spi::as_owner;
 use crate::replication::former_self;
 use crate::state::shared::Running;
 use crate::state::transaction;
+use crate::trust::keyring;
 use crate::{admin, sql_function};
 use gundb_core::SiteId;
 use uuid::Uuid;
@@ -36,6 +37,9 @@ fn become_another(name: &str) -> Result<SiteId> {
     let site = run::random_site()?;
     // Recorded under the old identity, since the new one does not append yet.
     catalog::name_site(&SiteId(Uuid::from_bytes(site)), name)?;
+    if catalog::keeps_keys()? {
+        keyring::decide(|keys| gundb_trust::new_identity(keys, SiteId(Uuid::from_bytes(site))))?;
+    }
     let mut record = Running::default();
     record.site = site;
     record.run = run::random_run()?;

@@ -26,7 +26,7 @@ pub fn apply(peer: &str, accept: Accept, mut delivery: receiver::Delivery) -> Re
     let transactions =
         delivery.transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false }).collect();
     let receiver::Delivery { epochs, refused, comes_again, .. } = delivery;
-    let delivery = Delivery { transactions, chunked, epochs, leaves_out: true, refused, comes_again };
+    let delivery = Delivery { transactions, chunked, epochs, leaves_out: true, refused, comes_again, is_trusted: None };
     Ok(apply_trusting(accept, delivery)?.into_iter().map(|outcome| outcome.verdict).collect())
 }
 
@@ -34,7 +34,7 @@ pub fn apply(peer: &str, accept: Accept, mut delivery: receiver::Delivery) -> Re
 pub fn apply_trusting(accept: Accept, delivery: Delivery) -> Result<Vec<Outcome>> {
     let transactions = delivery.transactions.iter().map(|incoming| &incoming.transaction);
     let system = system_stream();
-    let defines = |event: &&Event| event.dot.stream == system;
+    let defines = |event: &&Event| event.dot.stream == system || gundb_core::forget::is_order(event);
     let definitions = transactions.flat_map(|transaction| &transaction.events).filter(defines);
     match accept {
         Accept::Any => {
@@ -45,6 +45,7 @@ pub fn apply_trusting(accept: Accept, delivery: Delivery) -> Result<Vec<Outcome>
         }
         Accept::Own => leave_strange(definitions)?,
     }
+    let delivery = Delivery { is_trusted: Some(accept == Accept::Any), ..delivery };
     let outcomes = spi::as_owner(|| apply::apply(delivery, &BTreeSet::new()))?;
     if outcomes.iter().any(|outcome| matches!(outcome.verdict, Verdict::Wait(_))) {
         // They may wait for a table that can be created now.

@@ -9,8 +9,9 @@ use crate::error::Result;
 use crate::log::stamp;
 use crate::pg::relation;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
+use gundb_core::forget::for_sending;
 use gundb_core::page::LaneKey;
-use gundb_core::{Dot, Event, Seq};
+use gundb_core::{Event, Seq, StreamId};
 use gundb_replication::Coordinates;
 use gundb_replication::session::sender::bytes_of;
 use pgrx::pg_sys;
@@ -19,7 +20,7 @@ use std::ops::{ControlFlow, RangeInclusive};
 /// Maximum rows per read of coordinates.
 const COORDINATES: usize = 50_000;
 
-/// Reads events of a lane, until there are `rows_max` or about `bytes_max`.
+/// Reads events of a lane as they are sent, until there are `rows_max` or about `bytes_max`.
 pub fn events(
     table: &StreamTable,
     lane: &LaneKey,
@@ -30,7 +31,8 @@ pub fn events(
     let expected = (seqs.end() + 1).saturating_sub(*seqs.start());
     let (mut events, mut bytes) = (Vec::with_capacity(rows_max.min(expected as usize)), 0);
     each(table, lane, seqs, |stored| {
-        let event = event(lane, stored)?;
+        let mut event = event(lane.stream, stored)?;
+        for_sending(std::slice::from_mut(&mut event), crate::catalog::originals)?;
         bytes += bytes_of(&event);
         events.push(event);
         Ok(events.len() < rows_max && bytes < bytes_max)
@@ -83,9 +85,10 @@ fn each(
     Ok(())
 }
 
-fn event(key: &LaneKey, stored: &Stored) -> Result<Event> {
+/// Returns a stored event as readers see it.
+pub fn event(stream: StreamId, stored: &Stored) -> Result<Event> {
     Ok(Event {
-        dot: Dot { site: key.site, stream: key.stream, lane: key.lane, seq: stored.mark.seq },
+        dot: stored.mark.dot(stream),
         hlc: stored.mark.hlc,
         xact: stored.xact,
         epoch: stored.mark.epoch,

@@ -30,7 +30,7 @@ pub fn of_grant(grant: &Grant, role: Oid) -> Result<LinkConfiguration> {
 
 fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options) -> Result<LinkConfiguration> {
     let accept = if accepts_any { Accept::Any } else { Accept::Own };
-    let Options { bundle_bytes, compression } = options;
+    let Options { bundle_bytes, compression, .. } = options;
     Ok(LinkConfiguration { push, pull, accept, bundle_bytes_max: bundle_bytes, compression })
 }
 
@@ -49,8 +49,8 @@ fn excluded(names: &[String]) -> Vec<String> {
 
 /// Returns the streams whose row security applies to a role.
 pub fn bound_streams(role: Oid) -> Result<Vec<String>> {
-    let streams = catalog::streams()?.into_iter();
-    Ok(streams.filter(|stream| is_bound(stream.table, role)).map(|stream| stream.name).collect())
+    let streams = catalog::current_streams()?;
+    Ok(streams.iter().filter(|stream| is_bound(stream.table, role)).map(|stream| stream.name.clone()).collect())
 }
 
 fn is_bound(table: Oid, role: Oid) -> bool {

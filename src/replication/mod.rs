@@ -30,21 +30,21 @@
 
 mod buffer;
 pub mod compare;
-mod courier;
+pub mod courier;
 pub mod former_self;
-mod gateway;
+pub mod gateway;
 mod identity;
 mod incoming;
-mod lanes;
+pub mod lanes;
 pub mod link_configuration;
-mod peer;
+pub mod peer;
 mod restamp;
 pub mod session;
 pub mod settings;
 mod status;
 pub mod store;
 mod stream_tables;
-mod url;
+pub mod url;
 
 pub use courier::open_kept;
 pub use incoming::limits;

@@ -7,8 +7,10 @@ use crate::pg::call::Call;
 use crate::replication::url;
 use crate::sql_function;
 use crate::state::transaction;
+use crate::trust::keyring;
 use gundb_core::limits::is_name;
 use gundb_core::sync::filter::Filter;
+use gundb_trust::Expected;
 
 /// Maximum bytes of a peer's options as text.
 const OPTIONS_BYTES_MAX: usize = 64 * 1024;
@@ -29,18 +31,22 @@ const OPTIONS: [(&str, i64, i64); 5] = [
     ("resend", 1, SECONDS),
 ];
 
-/// Bundle options of a peer.
+/// The option with the key that a peer must have.
+const KEY: &str = "key";
+
+/// Options of a peer that the server uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Options {
     /// Maximum bytes of events in a bundle, before compression.
     pub bundle_bytes: u64,
     /// Compression level of zstd; 0 disables compression.
     pub compression: i32,
+    pub key: Option<Expected>,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { bundle_bytes: BUNDLE_BYTES, compression: 1 }
+        Options { bundle_bytes: BUNDLE_BYTES, compression: 1, key: None }
     }
 }
 
@@ -55,11 +61,15 @@ impl Options {
         };
         let mut options = Options::default();
         for (name, value) in object {
+            if name == KEY {
+                options.key = (!value.is_null()).then(|| value.as_str().unwrap_or_default().parse()).transpose()?;
+                continue;
+            }
             let Some((_, least, greatest)) = OPTIONS.iter().find(|(known, ..)| known == name) else {
                 let shown: String = name.chars().take(60).collect();
                 let error = malformed(format!("unknown peer option \"{shown}\""));
-                let names = OPTIONS.map(|(name, ..)| name);
-                return Err(match gundb_core::suggest::similar(name, names) {
+                let names = [&OPTIONS.map(|(name, ..)| name)[..], &[KEY]].concat();
+                return Err(match gundb_core::suggest::similar(name, names.iter().copied()) {
                     Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
                     None => error.hint(format!("Valid options are {}.", names.join(", "))),
                 }
@@ -78,7 +88,7 @@ impl Options {
     }
 }
 
-fn check_name(name: &str) -> Result<()> {
+pub fn check_name(name: &str) -> Result<()> {
     if is_name(name) {
         return Ok(());
     }
@@ -89,7 +99,7 @@ fn check_name(name: &str) -> Result<()> {
 }
 
 /// Reads an argument with stream patterns.
-fn patterns(call: Call, i: usize, name: &str) -> Result<Option<Vec<String>>> {
+pub fn patterns(call: Call, i: usize, name: &str) -> Result<Option<Vec<String>>> {
     let Some(patterns) = call.text_array(i)? else { return Ok(None) };
     Filter::parse(&patterns).map_err(|why| {
         Error::new(state::INVALID_PARAMETER, format!("invalid stream patterns in \"{name}\"")).because(why).hint(
@@ -100,7 +110,7 @@ fn patterns(call: Call, i: usize, name: &str) -> Result<Option<Vec<String>>> {
     Ok(Some(patterns))
 }
 
-fn accepts_any(call: Call, i: usize) -> Result<Option<bool>> {
+pub fn accepts_any(call: Call, i: usize) -> Result<Option<bool>> {
     match call.text(i) {
         None => Ok(None),
         Some("any") => Ok(Some(true)),
@@ -122,6 +132,44 @@ fn options(call: Call, i: usize) -> Result<Option<String>> {
     let text = stamp::canonical(bytes, OPTIONS_BYTES_MAX)?;
     Options::parse(&text)?;
     Ok(Some(text))
+}
+
+/// Returns a peer's options, or none, with this key.
+pub fn with_key(peer: Option<&Peer>, key: Expected) -> String {
+    let mut options = object(peer.map_or("{}", |peer| &peer.options));
+    options.insert(KEY.to_owned(), key.to_string().into());
+    serde_json::Value::from(options).to_string()
+}
+
+/// Returns new options with the key of the old ones, unless they have a key, or null for it. Without its key, the
+/// parcels of a peer might go in clear.
+fn keeping_key(new: &str, old: &str) -> String {
+    let mut options = object(new);
+    if let Some(key) = object(old).remove(KEY) {
+        options.entry(KEY).or_insert(key);
+    }
+    options.retain(|_, value| !value.is_null());
+    serde_json::Value::from(options).to_string()
+}
+
+fn object(options: &str) -> serde_json::Map<String, serde_json::Value> {
+    serde_json::from_str(options).unwrap_or_default()
+}
+
+/// Adds a peer, or replaces its configuration.
+pub fn put(peer: &Peer) -> Result<()> {
+    if !catalog::insert_peer(peer)? {
+        catalog::update_peer(peer)?;
+    }
+    Ok(())
+}
+
+/// Prepares for other sites. The first events are definitions, which need their table.
+pub fn begin_peering() -> Result<()> {
+    catalog::begin_peering()?;
+    catalog::ensure_system_table()?;
+    transaction::with(|t| (t.peers_changed, t.needs_key) = (true, true));
+    Ok(())
 }
 
 /// Returns the peer of this name, or an error with a hint at the probable mistake.
@@ -193,10 +241,7 @@ sql_function! {
         }
         // A row that was deleted from gundb.peer by hand leaves its password behind.
         catalog::set_peer_secret(name, None)?;
-        catalog::begin_peering()?;
-        // The first events are definitions, which need their table.
-        catalog::ensure_system_table()?;
-        changed();
+        begin_peering()?;
         Ok(call.void())
     }
 }
@@ -213,7 +258,7 @@ sql_function! {
             push: patterns(call, 2, "push")?.unwrap_or(before.push),
             pull: patterns(call, 3, "pull")?.unwrap_or(before.pull),
             accepts_any: accepts_any(call, 4)?.unwrap_or(before.accepts_any),
-            options: options(call, 5)?.unwrap_or(before.options),
+            options: options(call, 5)?.map(|new| keeping_key(&new, &before.options)).unwrap_or(before.options),
             ..before
         };
         catalog::update_peer(&peer)?;
@@ -238,6 +283,9 @@ sql_function! {
         }
         let peer = named(name)?;
         catalog::delete_peer(&peer.name)?;
+        if catalog::keeps_keys()? {
+            keyring::apply(vec![gundb_trust::forget_peer(&peer.name)])?;
+        }
         changed();
         Ok(call.void())
     }
@@ -275,7 +323,7 @@ sql_function! {
 sql_function! {
     /// `set_peer_secret(name, secret)`
     fn gundb_set_peer_secret(call) {
-        catalog::conceal_statement();
+        catalog::conceal_statement(c"SELECT gundb.set_peer_secret(...)");
         let peer = named(call.required(call.text(0), "name")?)?;
         let secret = call.text(1);
         if secret == Some("") {
@@ -300,9 +348,7 @@ sql_function! {
             accepts_any: call.required(accepts_any(call, 3)?, "accept")?,
         };
         catalog::set_grant(role, &grant)?;
-        catalog::begin_peering()?;
-        catalog::ensure_system_table()?;
-        changed();
+        begin_peering()?;
         Ok(call.void())
     }
 }

@@ -94,6 +94,9 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     if deleted != events.len() {
         return Err(internal(format!("read {} events of a lane, but deleted {deleted}", events.len())));
     }
+    let dots = events.iter().map(|event| event.dot).collect::<Vec<_>>();
+    catalog::discard_originals(&dots)?;
+    catalog::delete_due(&dots)?;
     crate::tracking::merge::mark_late(&ahead.table.name, &events)?;
     Ok(events)
 }

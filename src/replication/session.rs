@@ -2,8 +2,8 @@
 //! run` calls the same functions for a peer that it serves, after a greeting.
 //!
 //! Must hold: each call first checks the session user's role, or that there was a greeting, which only privileged roles
-//! may call. The session lasts only as long as all its answers are valid: an error or a rollback ends it, and the other
-//! end starts again with a hello.
+//! may call; a role without a grant gets in only with the key of an invited site. The session lasts only as long as all
+//! its answers are valid: an error or a rollback ends it, and the other end starts again with a hello.
 //!
 //! Unsafe: reads the session user.
 
@@ -14,15 +14,18 @@ use crate::pg::call::Call;
 use crate::pg::spi::as_owner;
 use crate::pg::{boundary, datum};
 use crate::replication::gateway::{self, ReportedStatus};
+use crate::replication::peer::Options;
 use crate::replication::store::Database;
 use crate::replication::{compare, former_self, incoming, link_configuration, settings};
 use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::apply::Problem;
-use gundb_core::bundle::{WireError, decode_hello, decode_question, encode_answer, encode_hello};
+use gundb_core::bundle::{WireError, decode_question, encode_answer, encode_hello};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Run, SiteId};
+use gundb_replication::session::handshake::{Arrival, Dialled, Guard};
 use gundb_replication::{LinkConfiguration, ServerSession, SessionError};
+use gundb_trust::{Expected, Terms, Way};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::RefCell;
 
@@ -31,8 +34,8 @@ const NOTE_EVERY_MS: u64 = 1_000;
 
 /// The other end of a session.
 enum PeerKind {
-    /// A site that connected as this role.
-    Inbound(String),
+    /// A site that connected as this role; with the terms of its invitation if these count instead of the role's grant.
+    Inbound(String, Option<Grant>),
     /// A peer that `gundb run` serves.
     Gateway(String),
 }
@@ -46,6 +49,8 @@ struct Greeting {
     peer: String,
     configuration: LinkConfiguration,
     mine: Hello,
+    /// What the signed hello has offered, and the key that the peer must have. None for an unsigned hello.
+    keys: Option<(Dialled, Option<Expected>)>,
 }
 
 struct PeerSession {
@@ -75,9 +80,13 @@ pub fn forget() {
     GREETING.take();
 }
 
-/// Raises an error unless the session user may connect as a peer.
-pub fn refuse_strangers() -> Result<()> {
-    granted().map(drop)
+/// Returns whether the session user has a grant. Raises an error if it has none, and no invited site could need none.
+pub fn has_grant() -> Result<bool> {
+    // SAFETY: reads who has connected.
+    if catalog::grant_of(unsafe { pg_sys::GetSessionUserId() })?.is_none() && catalog::has_invited()? {
+        return Ok(false);
+    }
+    granted().map(|_| true)
 }
 
 /// Returns the session user's role and its grant as a peer.
@@ -102,10 +111,11 @@ pub fn malformed(what: &str, why: &WireError) -> Error {
 }
 
 /// Converts an error of a session call; `what` names the message that was received.
-fn failure(what: &str, error: SessionError<Failure>) -> Failure {
+pub fn failure(what: &str, error: SessionError<Failure>) -> Failure {
     match error {
         SessionError::Store(failure) => failure,
         SessionError::Malformed(why) => malformed(what, &why).into(),
+        SessionError::Denied(why) => why.into(),
         SessionError::Mismatch(why) => internal(why.to_string()),
         SessionError::NoSession => anew("no session has been started").into(),
     }
@@ -117,14 +127,23 @@ fn anew(why: &str) -> Error {
 }
 
 impl PeerSession {
-    /// Begins a session with a site that connected.
-    fn inbound(theirs: &Hello) -> Result<(PeerSession, Hello)> {
-        let (role, role_name, grant) = granted()?;
+    /// Begins a session with a site that connected, by the role's grant or by its key alone. Returns the answer.
+    fn inbound(hello: &[u8], has_grant: bool) -> Result<(PeerSession, Vec<u8>)> {
+        // SAFETY: reads who has connected.
+        let role = unsafe { pg_sys::GetSessionUserId() };
+        let (role_name, grant) = (catalog::role_name(role)?, has_grant.then(granted).transpose()?.map(|found| found.2));
         former_self::refuse_held()?;
         let generation = shared::database()?.peers_generation();
+        as_owner(catalog::ensure_system_table)?;
+        let way = if has_grant { Way::Grant(role_name.clone()) } else { Way::Key };
+        let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
+        let arrival = Arrival::new(&Database::default(), hello, way, accept, &incoming::limits());
+        let arrival = arrival.map_err(|why| failure("hello", why))?;
+        let of_terms = |Terms { push, pull, accepts_any, .. }| Grant { push, pull, accepts_any };
+        let (theirs, invited) = (&arrival.hello, arrival.terms().cloned().map(of_terms));
+        let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
-        as_owner(catalog::ensure_system_table)?;
         let mine = configuration.hello(&Database::default(), run::now_ms())?;
         let name = theirs.site.0.to_string();
         if let Some(why) = catalog::begin_session_of(&name, &role_name)? {
@@ -137,28 +156,36 @@ impl PeerSession {
                 .into());
         }
         catalog::supersede(&name, &role_name, &theirs.name)?;
-        let kind = PeerKind::Inbound(role_name);
-        let session = PeerSession::begin(
-            Greeting { said_at: asked_at(), role, generation, peer: name, configuration, mine: mine.clone() },
-            kind,
-            bound,
-            theirs,
-        )?;
-        Ok((session, mine))
+        let said_at = asked_at();
+        let greeting =
+            Greeting { said_at, role, generation, peer: name, configuration, mine: mine.clone(), keys: None };
+        let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, theirs)?;
+        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::default(), mine)?)?;
+        session.secure(guard).map(|()| (session, answer))
     }
 
     /// Begins a session with a peer that has answered a greeting.
-    fn of_peer(greeting: Greeting, theirs: &Hello) -> Result<(PeerSession, Hello)> {
+    fn of_peer(mut greeting: Greeting, hello: &[u8]) -> Result<PeerSession> {
+        let (dialled, expected) = greeting.keys.take().ok_or_else(|| internal("a greeting has no keys"))?;
+        let peer = (greeting.peer.as_str(), greeting.configuration.accept, expected);
+        let answered = dialled.answered(&Database::default(), hello, peer, &incoming::limits());
+        let (theirs, guard) = answered.map_err(|why| failure("hello", why))?;
         catalog::begin_session_of(&greeting.peer, "")?;
-        let (mine, kind) = (greeting.mine.clone(), PeerKind::Gateway(greeting.peer.clone()));
-        Ok((PeerSession::begin(greeting, kind, Vec::new(), theirs)?, mine))
+        let kind = PeerKind::Gateway(greeting.peer.clone());
+        let mut session = PeerSession::begin(greeting, kind, Vec::new(), &theirs)?;
+        session.secure(guard).map(|()| session)
+    }
+
+    fn secure(&mut self, guard: Guard) -> Result<()> {
+        *self.server.guard() = guard;
+        if self.server.withheld().is_some() { self.note(true) } else { Ok(()) }
     }
 
     fn begin(greeting: Greeting, kind: PeerKind, bound: Vec<String>, theirs: &Hello) -> Result<PeerSession> {
-        let Greeting { said_at, role, generation, peer, configuration, mine } = greeting;
+        let Greeting { said_at, role, generation, peer, configuration, mine, .. } = greeting;
         let buffer_owner = match &kind {
             // Two sites may connect as the same role.
-            PeerKind::Inbound(role) => format!("{role}/{}", theirs.site.0),
+            PeerKind::Inbound(role, _) => format!("{role}/{}", theirs.site.0),
             PeerKind::Gateway(name) => name.clone(),
         };
         let accept = configuration.accept;
@@ -213,7 +240,8 @@ impl PeerSession {
         let generation = database.peers_generation();
         if self.generation != generation {
             let configuration = match &self.kind {
-                PeerKind::Inbound(_) => {
+                PeerKind::Inbound(_, Some(invited)) => as_owner(|| link_configuration::of_grant(invited, self.role))?,
+                PeerKind::Inbound(_, None) => {
                     let (role, _, grant) = granted()?;
                     as_owner(|| link_configuration::of_grant(&grant, role))?
                 }
@@ -224,7 +252,7 @@ impl PeerSession {
             }
             self.generation = generation;
         }
-        if matches!(self.kind, PeerKind::Inbound(_))
+        if matches!(self.kind, PeerKind::Inbound(..))
             && self.bound != as_owner(|| link_configuration::bound_streams(self.role))?
         {
             return Err(anew("the settings of the session have changed").into());
@@ -255,7 +283,7 @@ impl PeerSession {
     /// Reports a protocol violation of the peer. The worker records it, since this transaction may be rolled back.
     fn offended(&self, why: &str) -> Result<()> {
         let role = match self.kind {
-            PeerKind::Inbound(_) => self.role,
+            PeerKind::Inbound(..) => self.role,
             PeerKind::Gateway(_) => Oid::INVALID,
         };
         shared::database()?.report_violation(role, self.theirs, why);
@@ -265,10 +293,15 @@ impl PeerSession {
     /// Returns the next bundle, if there is one, and processes a receipt of earlier ones.
     fn pull(&mut self, receipt: Option<&[u8]>) -> Result<Option<Vec<u8>>> {
         self.pulled_at = asked_at();
+        let was_withheld = self.server.withheld().is_some();
         let pulled = self.server.pull(&Database::default(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
         self.note.bytes_sent += bundle.as_ref().map_or(0, Vec::len) as u64;
         self.note.events_sent += self.server.take_exchanged().sent;
+        // The peer may not call again soon.
+        if !was_withheld && self.server.withheld().is_some() {
+            self.note(true)?;
+        }
         Ok(bundle)
     }
 
@@ -281,6 +314,9 @@ impl PeerSession {
         // Right after the hello, `holds` is already set from it.
         self.note.holds = self.note.holds.take().or_else(|| self.server.peer_has());
         self.note.is_contact = true;
+        if let Some(why) = self.server.withheld() {
+            (self.note.error, self.note.is_synced) = (Some(why), false);
+        }
         catalog::update_peer_status(&self.note)?;
         self.noted_ms = now_ms;
         self.note = PeerStatusUpdate {
@@ -296,7 +332,7 @@ impl PeerKind {
     /// Returns the role in the peer's row of `gundb.peer_state`.
     fn role(&self) -> &str {
         match self {
-            PeerKind::Inbound(role) => role,
+            PeerKind::Inbound(role, _) => role,
             PeerKind::Gateway(_) => "",
         }
     }
@@ -337,7 +373,7 @@ pub fn update_served_peer(peer: &str, status: &ReportedStatus) -> Result<bool> {
 fn with_session<T>(f: impl FnOnce(&mut PeerSession) -> Result<T>) -> Result<T> {
     boundary::end_if_orphaned()?;
     let Some(mut session) = SESSION.take() else {
-        granted()?;
+        has_grant()?;
         return Err(anew("no session has been started").into());
     };
     session.check()?;
@@ -357,26 +393,47 @@ fn given<'a>(call: Call, name: &str) -> Result<&'a [u8]> {
     call.required(call.bytes(0), name)
 }
 
+/// Returns this site's hello for a peer that `gundb run` serves.
+fn greet(call: Call, is_signed: bool) -> Result<Datum> {
+    forget();
+    let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
+    settings::pin();
+    let generation = shared::database()?.peers_generation();
+    let configuration = as_owner(|| {
+        catalog::ensure_system_table()?;
+        link_configuration::of_peer(&peer)
+    })?;
+    let mine = configuration.hello(&Database::default(), run::now_ms())?;
+    let (bytes, dialled) = match is_signed {
+        true => Dialled::offer(&Database::default(), encode_hello(&mine)).map_err(|why| failure("hello", why))?,
+        false => (encode_hello(&mine), Dialled::unsigned()),
+    };
+    // SAFETY: reads who has connected.
+    let role = unsafe { pg_sys::GetSessionUserId() };
+    transaction::with(|t| t.in_session = true);
+    let (said_at, keys) = (asked_at(), Some((dialled, Options::parse(&peer.options)?.key)));
+    GREETING.set(Some(Greeting { said_at, role, generation, peer: peer.name, configuration, mine, keys }));
+    Ok(bytea(&bytes))
+}
+
+/// Begins the session that `begin` makes of the hello in the first argument, and returns what `begin` returns with it.
+fn start<T>(call: Call, begin: impl FnOnce(&[u8]) -> Result<(PeerSession, T)>) -> Result<T> {
+    settings::pin();
+    monitoring::ensure_exchangeable()?;
+    let (session, value) = begin(given(call, "hello")?)?;
+    transaction::with(|t| t.in_session = true);
+    SESSION.set(Some(session));
+    Ok(value)
+}
+
 sql_function! {
     /// `session_greet(peer)`
-    fn gundb_session_greet(call) {
-        forget();
-        let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
-        settings::pin();
-        let generation = shared::database()?.peers_generation();
-        let configuration = as_owner(|| {
-            catalog::ensure_system_table()?;
-            link_configuration::of_peer(&peer)
-        })?;
-        let mine = configuration.hello(&Database::default(), run::now_ms())?;
-        let bytes = encode_hello(&mine);
-        // SAFETY: reads who has connected.
-        let role = unsafe { pg_sys::GetSessionUserId() };
-        transaction::with(|t| t.in_session = true);
-        let said_at = asked_at();
-        GREETING.set(Some(Greeting { said_at, role, generation, peer: peer.name, configuration, mine }));
-        Ok(bytea(&bytes))
-    }
+    fn gundb_session_greet(call) { greet(call, false) }
+}
+
+sql_function! {
+    /// `session_offer(peer)`
+    fn gundb_session_offer(call) { gateway::refuse_others().and_then(|()| greet(call, true)) }
 }
 
 sql_function! {
@@ -384,19 +441,51 @@ sql_function! {
     fn gundb_session_hello(call) {
         let greeting = GREETING.take();
         forget();
-        if greeting.is_none() {
-            granted()?;
+        let has_grant = greeting.is_some() || has_grant()?;
+        let answer = start(call, |hello| match greeting {
+            Some(greeting) => {
+                let mine = greeting.mine.clone();
+                let session = PeerSession::of_peer(greeting, hello)?;
+                session.server.answer_hello(&Database::default(), mine).map(|answer| (session, answer))
+            }
+            None => PeerSession::inbound(hello, has_grant).map_err(|failure| match failure {
+                Failure::Own(error) if !has_grant && is_denial(&error) => {
+                    error.detail("The role has no grant from gundb.grant_peer, so only invited sites can use it.").into()
+                }
+                other => other,
+            }),
+        })?;
+        Ok(bytea(&answer))
+    }
+}
+
+fn is_denial(error: &Error) -> bool {
+    error.sqlerrcode() == pgrx::PgSqlErrorCode::ERRCODE_INSUFFICIENT_PRIVILEGE as i32
+}
+
+sql_function! {
+    /// `session_accept(hello)`
+    fn gundb_session_accept(call) {
+        let greeting = GREETING.take();
+        forget();
+        let greeting = greeting.ok_or_else(|| anew("no hello was offered in this connection"))?;
+        let secret = start(call, |hello| {
+            let mut session = PeerSession::of_peer(greeting, hello)?;
+            let secret = session.server.guard().hand_over();
+            Ok((session, secret))
+        })?;
+        Ok(secret.map_or_else(|| call.null(), |secret| bytea(&secret.reveal())))
+    }
+}
+
+sql_function! {
+    /// `session_admit(hello)`
+    fn gundb_session_admit(call) {
+        forget();
+        if !catalog::has_invited()? {
+            return Err(Error::new(state::PRIVILEGE, "this is not the site that made the code: it has invited nobody").into());
         }
-        settings::pin();
-        let theirs = decode_hello(given(call, "hello")?, &incoming::limits()).map_err(|why| malformed("hello", &why))?;
-        monitoring::ensure_exchangeable()?;
-        let (session, mine) = match greeting {
-            Some(greeting) => PeerSession::of_peer(greeting, &theirs)?,
-            None => PeerSession::inbound(&theirs)?,
-        };
-        transaction::with(|t| t.in_session = true);
-        SESSION.set(Some(session));
-        Ok(bytea(&encode_hello(&mine)))
+        Ok(bytea(&start(call, |hello| PeerSession::inbound(hello, false))?))
     }
 }
 
@@ -423,10 +512,13 @@ sql_function! {
     fn gundb_session_compare(call) {
         let bytes = given(call, "question")?;
         let answer = with_session(|session| {
-            let question =
-                decode_question(bytes, &incoming::limits()).map_err(|why| malformed("question", &why))?;
-            compare::answer(session.server.configuration(), &question)
+            let question = session.server.guard().open(bytes.to_vec());
+            let question = question.and_then(|bytes| decode_question(&bytes, &incoming::limits()));
+            let question = question.map_err(|why| malformed("question", &why))?;
+            session.server.guard().check(&Database::default()).map_err(|why| failure("question", why))?;
+            let answer = encode_answer(&compare::answer(session.server.configuration(), &question)?);
+            Ok(session.server.guard().seal(answer))
         })?;
-        Ok(bytea(&encode_answer(&answer)))
+        Ok(bytea(&answer))
     }
 }

@@ -41,7 +41,7 @@ struct PeerLags {
 }
 
 /// Tables in the schema `gundb` that lags are computed from.
-const LAG_TABLES: [&str; 5] = ["peer", "peer_grant", "peer_state", "definition", "own_run"];
+const LAG_TABLES: [&str; 6] = ["peer", "peer_grant", "peer_state", "trust_note", "definition", "own_run"];
 
 /// Returns the lags of all peers, without waiting long for a lock.
 fn lags_of_peers() -> Result<Vec<PeerLags>> {

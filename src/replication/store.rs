@@ -10,12 +10,15 @@ use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Spi, as_owner};
 use crate::replication::{incoming, lanes};
+use crate::state::shared;
+use crate::trust::keyring;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::{Clock, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, Recipient, Visitor};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -91,6 +94,39 @@ impl Store for Database {
     fn next_bundle_number(&self) -> Result<u64> {
         Ok(run::next_stamp()?.to_bits())
     }
+
+    fn own_keys(&self) -> Result<Option<OwnKeys>> {
+        if !catalog::keeps_keys()? {
+            return Ok(None);
+        }
+        let own = keyring::decide(gundb_trust::own_keys)?;
+        // The first name of a copy counts only where its former identity is trusted.
+        if let Some(named) =
+            keyring::read(|keys| catalog::site_names(Some(&keys.site())))?.pop().filter(|one| !one.is_own)
+        {
+            catalog::name_site(&named.site, &named.name)?;
+        }
+        Ok(Some(own))
+    }
+
+    fn admit(&self, visitor: &Visitor) -> Result<core::result::Result<Admitted, Denial>> {
+        if !catalog::keeps_keys()? {
+            return Ok(Ok(Admitted::default()));
+        }
+        let admitted = keyring::decide(|keys| gundb_trust::admit(keys, visitor))?;
+        if let Err(Denial { kind: DenialKind::OtherKey(site, key), .. }) = admitted {
+            shared::database()?.report_refused_key(site, key);
+        }
+        Ok(admitted)
+    }
+
+    fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<core::result::Result<Recipient, Denial>> {
+        keyring::read(|keys| gundb_trust::recipient(keys, peer, expected))
+    }
+
+    fn trust_generation(&self) -> Result<u64> {
+        Ok(shared::database()?.peers_generation().into())
+    }
 }
 
 /// The streams in the active snapshot.
@@ -103,7 +139,7 @@ struct ReadSnapshot<'a> {
 
 impl<'a> ReadSnapshot<'a> {
     fn open(spi: &'a Spi) -> Result<ReadSnapshot<'a>> {
-        let tables = catalog::streams()?.into_iter().map(|table| (table.stream, table)).collect();
+        let tables = catalog::current_streams()?.iter().map(|table| (table.stream, table.clone())).collect();
         Ok(ReadSnapshot { spi, tables, has_spans: OnceCell::new() })
     }
 

@@ -9,16 +9,16 @@ pub fn is_dialled(url: &str) -> bool {
     url.starts_with("postgres:") || url.starts_with("postgresql:")
 }
 
-/// Refuses an invalid URL. The message never repeats a URL that contains a password.
+/// Parses a URL. The message of an error never repeats a URL that contains a password.
+pub fn parse(url: &str) -> Result<PeerUrl> {
+    PeerUrl::parse(url).map_err(|why| {
+        why.hint().into_iter().fold(Error::new(state::INVALID_PARAMETER, why.to_string()), Error::hint).into()
+    })
+}
+
+/// Refuses an invalid URL, and says if the server does not dial it.
 pub fn check(url: &str) -> Result<()> {
-    let parsed = PeerUrl::parse(url).map_err(|why| {
-        let error = Error::new(state::INVALID_PARAMETER, why.to_string());
-        match why.hint() {
-            Some(hint) => error.hint(hint),
-            None => error,
-        }
-    })?;
-    if matches!(parsed, PeerUrl::Postgres(_)) {
+    if matches!(parse(url)?, PeerUrl::Postgres(_)) {
         return Ok(());
     }
     let scheme = url.split(':').next().unwrap_or_default();

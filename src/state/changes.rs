@@ -52,32 +52,49 @@ type Tables = BTreeMap<u32, Rc<TableChanges>>;
 #[derive(Default)]
 pub struct Changes {
     tables: Tables,
-    /// Rows that this transaction has written before this command are in events already.
-    written_before: Option<CommandId>,
+    written_before: WrittenBefore,
     /// Changes that became events within a subtransaction, whose rollback would undo these events.
     written: Vec<Written>,
     /// True if the transaction was rolled back to a savepoint.
     pub is_partly_undone: bool,
 }
 
+/// The command before which this transaction's rows are in events already.
+#[derive(Default, Clone)]
+struct WrittenBefore {
+    command: Option<CommandId>,
+    /// Earlier commands for tables that a statement was still changing.
+    exceptions: Vec<(pg_sys::Oid, Option<CommandId>)>,
+}
+
 /// State before changes became events within a subtransaction.
 struct Written {
     nest_level: i32,
     tables: Tables,
-    written_before: Option<CommandId>,
+    written_before: WrittenBefore,
 }
 
 impl Changes {
-    pub const NONE: Changes =
-        Changes { tables: BTreeMap::new(), written_before: None, written: Vec::new(), is_partly_undone: false };
+    pub const NONE: Changes = Changes {
+        tables: BTreeMap::new(),
+        written_before: WrittenBefore { command: None, exceptions: Vec::new() },
+        written: Vec::new(),
+        is_partly_undone: false,
+    };
 
     pub fn is_empty(&self) -> bool {
         self.tables.is_empty()
     }
 
-    /// Returns the command before which this transaction's rows are in events already.
-    pub fn written_before(&self) -> Option<CommandId> {
-        self.written_before
+    /// Returns true if no other tables than these have changes.
+    pub fn are_only_of(&self, tables: &[pg_sys::Oid]) -> bool {
+        self.tables.keys().all(|table| tables.contains(&pg_sys::Oid::from(*table)))
+    }
+
+    /// Returns the command before which this transaction's rows of a table are in events already.
+    pub fn written_before(&self, table: pg_sys::Oid) -> Option<CommandId> {
+        let WrittenBefore { command, exceptions } = &self.written_before;
+        exceptions.iter().find(|(other, _)| *other == table).map_or(*command, |(_, command)| *command)
     }
 
     /// Adds a changed row.
@@ -90,18 +107,20 @@ impl Changes {
     }
 
     /// Takes the changes out, to write them as events.
-    pub fn take(&mut self, nest_level: i32) -> Vec<(pg_sys::Oid, Rc<TableChanges>)> {
-        let tables = core::mem::take(&mut self.tables);
+    pub fn take(&mut self, nest_level: i32, except: &[pg_sys::Oid]) -> Vec<(pg_sys::Oid, Rc<TableChanges>)> {
+        let mut tables = core::mem::take(&mut self.tables);
+        self.tables.extend(except.iter().filter_map(|table| tables.remove_entry(&table.to_u32())));
         let taken = tables.iter().map(|(table, changes)| (pg_sys::Oid::from(*table), Rc::clone(changes))).collect();
         if nest_level > 1 {
-            self.written.push(Written { nest_level, tables, written_before: self.written_before });
+            self.written.push(Written { nest_level, tables, written_before: self.written_before.clone() });
         }
         taken
     }
 
     /// Records that whatever this transaction has written before a command is in events.
-    pub fn are_written_before(&mut self, command: CommandId) {
-        self.written_before = Some(command);
+    pub fn are_written_before(&mut self, command: CommandId, except: &[pg_sys::Oid]) {
+        let exceptions = except.iter().map(|table| (*table, self.written_before(*table))).collect();
+        self.written_before = WrittenBefore { command: Some(command), exceptions };
     }
 
     /// Hands what a subtransaction has written to its parent, when it commits.

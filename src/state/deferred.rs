@@ -13,15 +13,17 @@ pub enum DeferredWork {
     ViewUpdates,
     /// Waiting transactions of other sites.
     StagedTransactions,
-    /// Streams that other sites have declared and that may lack a table here.
+    /// Work that follows from definitions: streams that may lack a table here, and views that may lack upcasts.
     MissingTables,
     /// Late rows of tracked tables.
     TableRows,
+    /// Orders to forget that the worker has not looked at.
+    Orders,
 }
 
 impl DeferredWork {
-    pub const ALL: [DeferredWork; 4] =
-        [Self::ViewUpdates, Self::StagedTransactions, Self::MissingTables, Self::TableRows];
+    pub const ALL: [DeferredWork; 5] =
+        [Self::ViewUpdates, Self::StagedTransactions, Self::MissingTables, Self::TableRows, Self::Orders];
 }
 
 /// The flag for one kind of deferred work, in shared memory.

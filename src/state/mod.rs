@@ -4,12 +4,16 @@
 //! |---|---|
 //! | `shared`, `mailbox`, `preload` | from start to stop of the server, in shared memory |
 //! | `transaction`, `changes` | a transaction |
+//! | `appending` | a statement |
 //! | `stream` | until a stream's table changes |
+//! | `place` | until the database is restored, copied or promoted |
 //! | `deferred` | flags that say whether deferred work may exist |
 
+pub mod appending;
 pub mod changes;
 pub mod deferred;
 pub mod mailbox;
+pub mod place;
 pub mod preload;
 pub mod shared;
 pub mod stream;

@@ -14,6 +14,7 @@ use crate::state::preload;
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
+use gundb_trust::Key;
 use pgrx::pg_sys;
 use pgrx::prelude::*;
 use pgrx::spinlock::PgSpinLock;
@@ -49,12 +50,15 @@ pub struct Database {
     held_off: AtomicU32,
     /// True while rows may be inserted with their coordinates; ends with the first append.
     restoring: AtomicBool,
+    /// A run, and the time since which its shared sequences give only unused keys; 0 if they always did.
+    keys_fresh: PgSpinLock<(u64, pg_sys::TimestampTz)>,
     /// Incremented when peers or their permissions change.
     peers_generation: AtomicU32,
     /// Incremented when somebody requests an immediate exchange with all peers.
     syncs_asked: AtomicU32,
     comparisons: PgSpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
     offences: PgSpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
+    refused_keys: PgSpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
     refusals: PgSpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
@@ -64,6 +68,8 @@ pub struct Database {
     staged: DeferredFlag,
     /// Flag for streams that may lack a table here.
     declared: DeferredFlag,
+    /// Flag for orders to forget.
+    orders: DeferredFlag,
     /// Consumers that wait for events.
     waiters: core::cell::UnsafeCell<pg_sys::ConditionVariable>,
 }
@@ -271,15 +277,18 @@ unsafe extern "C-unwind" fn startup() {
                     wanted: AtomicBool::new(false),
                     held_off: AtomicU32::new(0),
                     restoring: AtomicBool::new(false),
+                    keys_fresh: PgSpinLock::new((0, 0)),
                     peers_generation: AtomicU32::new(0),
                     syncs_asked: AtomicU32::new(0),
                     comparisons: PgSpinLock::new(Mailbox::EMPTY),
                     offences: PgSpinLock::new(Mailbox::EMPTY),
+                    refused_keys: PgSpinLock::new(Mailbox::EMPTY),
                     refusals: PgSpinLock::new(Mailbox::EMPTY),
                     late: DeferredFlag::unknown(),
                     late_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
                     declared: DeferredFlag::unknown(),
+                    orders: DeferredFlag::unknown(),
                     waiters: core::mem::zeroed(),
                 });
                 pg_sys::ConditionVariableInit((*slot).waiters.get());
@@ -422,12 +431,14 @@ pub fn forget_database(oid: pg_sys::Oid) {
         *slot.news.lock() = News::NONE;
         slot.comparisons.lock().take();
         slot.offences.lock().take();
+        slot.refused_keys.lock().take();
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
         slot.late.forget();
         slot.late_rows.forget();
         slot.staged.forget();
         slot.declared.forget();
+        slot.orders.forget();
         slot.wanted.store(false, Ordering::Release);
         slot.held_off.store(0, Ordering::Release);
         slot.oid.store(0, Ordering::Relaxed);
@@ -526,6 +537,7 @@ impl Database {
             DeferredWork::TableRows => &self.late_rows,
             DeferredWork::StagedTransactions => &self.staged,
             DeferredWork::MissingTables => &self.declared,
+            DeferredWork::Orders => &self.orders,
         }
     }
 
@@ -627,6 +639,20 @@ impl Database {
         self.peers_generation.load(Ordering::Acquire)
     }
 
+    /// Returns the time since which a run's shared sequences give only unused keys, if that is known.
+    pub fn keys_fresh_since(&self, run: u64) -> Option<pg_sys::TimestampTz> {
+        let (of_run, since) = *self.keys_fresh.lock();
+        (of_run == run && run != 0).then_some(since)
+    }
+
+    /// Records that time, unless the run has one.
+    pub fn set_keys_fresh(&self, run: u64, since: pg_sys::TimestampTz) {
+        let mut fresh = self.keys_fresh.lock();
+        if fresh.0 != run {
+            *fresh = (run, since);
+        }
+    }
+
     /// Requests an immediate exchange with all peers.
     pub fn ask_sync(&self) {
         self.syncs_asked.fetch_add(1, Ordering::AcqRel);
@@ -671,6 +697,17 @@ impl Database {
     /// Takes the protocol violations reported since the last call.
     pub fn take_violations(&self) -> Mailbox<ReportedViolation, VIOLATIONS_MAX> {
         self.offences.lock().take()
+    }
+
+    /// Reports to the worker that a site has shown another key than its own, since the transaction will be rolled back.
+    pub fn report_refused_key(&self, site: SiteId, key: Key) {
+        self.refused_keys.lock().put((site, key));
+        self.call_worker();
+    }
+
+    /// Takes the keys reported since the last call.
+    pub fn take_refused_keys(&self) -> Mailbox<(SiteId, Key), VIOLATIONS_MAX> {
+        self.refused_keys.lock().take()
     }
 
     /// Returns whether the worker was woken and has not looked yet.

@@ -9,6 +9,7 @@ use crate::pg::spi;
 use crate::view::table::ViewTable;
 use gundb_core::StreamId;
 use gundb_core::schema::Schema;
+use gundb_core::upcast::Upcasts;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};
@@ -38,6 +39,8 @@ pub struct Stream {
     pub own_indexes: Vec<Oid>,
     /// Views of the stream.
     pub views: Vec<ViewTable>,
+    /// True if orders to forget name events of the stream.
+    pub has_orders: bool,
     /// True if only defined event types may be appended.
     pub closed: bool,
     /// Newest schema of each defined type; None accepts any data.
@@ -57,6 +60,8 @@ type Bearers = HashMap<String, Vec<Oid>>;
 thread_local! {
     /// Cached streams by table. A BTreeMap is faster than hashing for a few entries.
     static KNOWN: RefCell<BTreeMap<u32, Rc<Stream>>> = const { RefCell::new(BTreeMap::new()) };
+    /// Cached upcasts by table. They are apart from `KNOWN`, since readers need nothing else of a stream.
+    static UPCASTS: RefCell<BTreeMap<u32, Rc<Upcasts>>> = const { RefCell::new(BTreeMap::new()) };
     /// Last known table of each name; valid only while the cached stream has that name.
     static NAMES: RefCell<HashMap<String, Oid>> = RefCell::new(HashMap::new());
     /// Tables of all streams, with the value of `CHANGES` before they were read.
@@ -93,7 +98,11 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
             known.retain(|_, stream| stream.views.iter().all(|view| view.relation != relation));
         }
     });
+    UPCASTS.with_borrow_mut(
+        |all| if relation == Oid::INVALID { all.clear() } else { drop(all.remove(&relation.to_u32())) },
+    );
     crate::view::table_changed(relation);
+    catalog::forget_streams();
     if catalog::depends_on(relation) {
         catalog::forget();
     }
@@ -137,6 +146,19 @@ pub fn of_table(table: Oid) -> Result<Option<Rc<Stream>>> {
         pg_sys::relation_close(relation, pg_sys::AccessShareLock as i32);
         stream.map(Some)
     }
+}
+
+/// Returns the upcasts of the stream with this table and name.
+pub fn upcasts(table: Oid, name: &str) -> Result<Rc<Upcasts>> {
+    if let Some(known) = UPCASTS.with_borrow(|all| all.get(&table.to_u32()).cloned()) {
+        return Ok(known);
+    }
+    let changes = CHANGES.get();
+    let upcasts = Rc::new(catalog::upcasts(name)?);
+    if CHANGES.get() == changes {
+        UPCASTS.with_borrow_mut(|all| all.insert(table.to_u32(), upcasts.clone()));
+    }
+    Ok(upcasts)
 }
 
 /// Returns the table of a stream by name, from the cache if possible.
@@ -264,6 +286,7 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
             own_indexes,
             by_hlc,
             views,
+            has_orders: spi::with_latest_snapshot(|| catalog::has_orders(id))?,
             closed,
             types,
         })

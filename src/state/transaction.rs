@@ -59,6 +59,8 @@ pub struct Transaction {
     pub in_session: bool,
     /// True if it changes peers or their permissions.
     pub peers_changed: bool,
+    /// True if the site must have a key when it commits, so that all later backups have the key.
+    pub needs_key: bool,
     /// True if the run ends with this transaction; later appends belong to another site.
     pub ends_run: bool,
     /// Databases whose workers are held off until the transaction ends.
@@ -125,6 +127,7 @@ thread_local! {
             extension_changed: None,
             in_session: false,
             peers_changed: false,
+            needs_key: false,
             ends_run: false,
             held_off: Vec::new(),
             changes: Changes::NONE,

@@ -18,8 +18,9 @@ use crate::state::changes::{First, TableChanges};
 use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::versions::{self, are_written, place_of};
-use crate::tracking::{merge, refusal, rows};
+use crate::tracking::unfinished::{are_written, unfinished_tables};
+use crate::tracking::versions::{self, place_of};
+use crate::tracking::{merge, refusal, restored, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -43,6 +44,9 @@ sql_function! {
                 pg_sys::TRIGGER_EVENT_TRUNCATE => truncate(trigger.tg_relation)?,
                 event => {
                     refusal::refuse_unfit_row(trigger, event)?;
+                    if event == pg_sys::TRIGGER_EVENT_INSERT {
+                        restored::refuse_used_key(&*table::of_relation(trigger.tg_relation)?)?;
+                    }
                     note(trigger, event);
                 }
             }
@@ -57,7 +61,7 @@ unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) {
     unsafe {
         let (relation, tuple) = (trigger.tg_relation, &*trigger.tg_trigtuple);
         let existed = event != pg_sys::TRIGGER_EVENT_INSERT;
-        let written_before = transaction::with(|t| t.changes.written_before());
+        let written_before = transaction::with(|t| t.changes.written_before((*relation).rd_id));
         if existed && !versions::existed(relation, tuple.t_data, written_before) {
             return;
         }
@@ -71,8 +75,7 @@ unsafe fn truncate(relation: pg_sys::Relation) -> Result<()> {
     write_all()?;
     // SAFETY: an open relation.
     unsafe { rows::delete_all(relation, &*table::of_relation(relation)?)? };
-    are_written();
-    Ok(())
+    are_written()
 }
 
 /// Maximum rounds of triggers that change tracked tables because of the events of such changes.
@@ -95,7 +98,7 @@ pub fn before_commit() -> Result<()> {
     Ok(())
 }
 
-/// Writes all noted changes as events.
+/// Writes all noted changes as events, except those of tables that a running statement is still changing.
 pub fn write_all() -> Result<()> {
     write_expecting(None)
 }
@@ -104,7 +107,8 @@ pub fn write_all() -> Result<()> {
 pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
     // SAFETY: reads a counter.
     let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
-    let changes = transaction::with(|t| t.changes.take(nest_level));
+    let unfinished = if transaction::with(|t| t.changes.is_empty()) { Vec::new() } else { unfinished_tables()? };
+    let changes = transaction::with(|t| t.changes.take(nest_level, &unfinished));
     if changes.is_empty() {
         return Ok(());
     }
@@ -125,8 +129,7 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         }
         Ok(())
     })?;
-    are_written();
-    Ok(())
+    are_written()
 }
 
 /// A table with its changes.

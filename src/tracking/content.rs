@@ -31,6 +31,7 @@ unsafe extern "C-unwind" {
     fn OutputFunctionCall(function: *mut pg_sys::FmgrInfo, value: Datum) -> *mut core::ffi::c_char;
     fn datum_image_eq(a: Datum, b: Datum, by_value: bool, length: core::ffi::c_int) -> bool;
     static mut bytea_output: core::ffi::c_int;
+    static mut xmloption: core::ffi::c_int;
 }
 
 /// Settings on which the text of values depends, set as pg_dump sets them while the value lives.
@@ -41,6 +42,7 @@ pub struct Settings {
     bytea: core::ffi::c_int,
     timezone: *mut pg_sys::pg_tz,
     array_nulls: bool,
+    xml: core::ffi::c_int,
 }
 
 thread_local! {
@@ -59,6 +61,7 @@ impl Settings {
                 bytea: bytea_output,
                 timezone: pg_sys::session_timezone,
                 array_nulls: pg_sys::Array_nulls,
+                xml: xmloption,
             };
             pg_sys::DateStyle = pg_sys::USE_ISO_DATES as i32;
             pg_sys::IntervalStyle = pg_sys::INTSTYLE_POSTGRES as i32;
@@ -67,6 +70,7 @@ impl Settings {
             bytea_output = 1;
             pg_sys::session_timezone = UTC.with(|zone| *zone);
             pg_sys::Array_nulls = true;
+            xmloption = pg_sys::XmlOptionType::XMLOPTION_CONTENT as _;
             pinned
         }
     }
@@ -82,6 +86,7 @@ impl Drop for Settings {
             bytea_output = self.bytea;
             pg_sys::session_timezone = self.timezone;
             pg_sys::Array_nulls = self.array_nulls;
+            xmloption = self.xml;
         }
     }
 }

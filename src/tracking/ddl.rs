@@ -9,6 +9,7 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
+use crate::pg::boundary::warning_with_hint;
 use crate::pg::spi::as_table_owner;
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
@@ -16,7 +17,7 @@ use crate::tracking::column::Column;
 use crate::tracking::declarations::{declare_layout, declare_name, own_sites};
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::versions::are_written;
+use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::{merge, refusal};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
@@ -59,7 +60,6 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     let Some(statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
     let function = catalog::find_extension()?.map(|extension| extension.track_function);
     let Some(function) = function.filter(|function| *function != Oid::INVALID) else { return Ok(None) };
-    // Triggers alter and drop tables of their own in the middle of statements whose rows are not all noted yet.
     let mut matters = statement.tables.is_none();
     for table in statement.tables.iter().flatten() {
         matters |= catalog::is_tracked(*table)? || catalog::is_history(*table)?;
@@ -80,8 +80,9 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
 
 /// Runs after a utility statement.
 pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Result<()> {
-    if rewrites && transaction::with(|t| t.changes.is_empty()) {
-        are_written();
+    let unfinished = rewrites.then(unfinished_tables).transpose()?;
+    if unfinished.is_some_and(|tables| transaction::with(|t| t.changes.are_only_of(&tables))) {
+        are_written()?;
     }
     if let Some(table) = guards_keys.map(catalog::tracked_without_key).transpose()?.flatten() {
         return Err(key_is_fixed(table)?.into());
@@ -112,6 +113,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
     }
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;
+        warn_of_own_values(&before, &now)?;
     }
     if let Some(stream_table) = stream::table_by_name(&now.stream)?.filter(|_| statement.changes_owner) {
         catalog::adopt_history(stream_table, now.table)?;
@@ -146,6 +148,26 @@ fn refuse_new_values(before: &Tracked, now: &Tracked, statement: &Statement) -> 
         .detail("That makes no events, and other sites go on writing values of the old kind.")
         .hint("Add a column, fill it by gundb.once('name', 'UPDATE ...'), then drop the old one.")
         .into())
+}
+
+/// Warns if the default of a new column, such as `now()`, has given the existing rows other values than at other sites.
+fn warn_of_own_values(before: &Tracked, now: &Tracked) -> Result<()> {
+    let is_new =
+        |column: &&Column| !before.properties.contains_key(&column.place) && !now.declarations.knows(&column.property);
+    // SAFETY: the statement has locked the table, which is open while it is read.
+    let varies = |column: &&Column| unsafe {
+        let relation = pg_sys::relation_open(now.table, pg_sys::NoLock as i32);
+        let default = pg_sys::build_column_default(relation, column.place as i32 + 1);
+        let has_rows = pg_sys::RelationGetNumberOfBlocksInFork(relation, pg_sys::ForkNumber::MAIN_FORKNUM) > 0;
+        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        has_rows && pg_sys::contain_mutable_functions(default)
+    };
+    let Some(Column { name, .. }) = now.value_columns().filter(is_new).find(varies) else { return Ok(()) };
+    let label = catalog::quoted_table(now.table)?;
+    warning_with_hint(
+        format!("the existing rows of shared table {label} get other values in column \"{name}\" at each site"),
+        "To give this site's values to all, run gundb.track_table() for the table again, at this site only.",
+    )
 }
 
 /// Tells other sites of a table's changed columns, and fills new ones with what other sites have written to them.

@@ -17,7 +17,7 @@ use crate::tracking::declarations::{Choices, Declarations, declare_choices, decl
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_sum_without_base, refuse_unfit};
 use crate::tracking::rows::with_relation;
 use crate::tracking::table::Tracked;
-use crate::tracking::versions::are_written;
+use crate::tracking::unfinished::{are_written, refuse_unfinished};
 use crate::tracking::{begin, capture, join, keys, merge, sync, table};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
@@ -52,6 +52,7 @@ sql_function! {
 fn track(call: Call, options: &Options) -> Result<Datum> {
     let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
     refuse_unfit(table)?;
+    refuse_unfinished(table)?;
     // Two sessions that track one table wait for each other, but those who write to it do not.
     as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
     capture::write_all()?;
@@ -69,7 +70,7 @@ fn track(call: Call, options: &Options) -> Result<Datum> {
             }
         }
     };
-    are_written();
+    are_written()?;
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, false)?;
         for sequence in catalog::sequences_of(table)? {
@@ -314,6 +315,7 @@ sql_function! {
         let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
         let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
         refuse_stranger(table)?;
+        refuse_unfinished(table)?;
         // What this transaction has changed still belongs to the history.
         capture::write_all()?;
         keys::release(&tracked)?;
@@ -335,7 +337,7 @@ sql_function! {
             }
             let relation = (*context.cast::<pg_sys::TriggerData>()).tg_relation;
             let stream_table = (*relation).rd_id;
-            if crate::tracking::events::is_appending(stream_table) || crate::log::restore::is_open() {
+            if crate::state::appending::is_appending(stream_table) || crate::log::restore::is_open() {
                 return Ok(Datum::null());
             }
             let name = stream::name_of_table(stream_table)?.unwrap_or_default();

@@ -6,7 +6,7 @@ use crate::admin::settings;
 use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::log::direct;
-use crate::pg::executor;
+use crate::state::appending::appending;
 use crate::state::deferred::DeferredWork;
 use crate::state::stream::{self, Stream};
 use crate::state::{shared, transaction};
@@ -17,31 +17,7 @@ use gundb_core::tracked::{LATE, SEEN};
 use gundb_core::{Json, Limits, canonical_text};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
-use std::cell::Cell;
 use std::rc::Rc;
-
-thread_local! {
-    /// The stream's table to which events are being appended, and the trigger depth of the writer.
-    static APPENDING: Cell<Option<(Oid, i32)>> = const { Cell::new(None) };
-}
-
-/// Returns whether a trigger of a stream's table fires for events that are appended here. Those that a user's trigger
-/// appends meanwhile are nested deeper.
-pub fn is_appending(table: Oid) -> bool {
-    APPENDING.get() == Some((table, executor::trigger_depth() - 1))
-}
-
-/// Runs `f`, which may append to the stream of a tracked table.
-pub fn appending<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
-    struct Reset(Option<(Oid, i32)>);
-    impl Drop for Reset {
-        fn drop(&mut self) {
-            APPENDING.set(self.0);
-        }
-    }
-    let _reset = Reset(APPENDING.replace(Some((table, executor::trigger_depth()))));
-    f()
-}
 
 /// Events on their way into a stream.
 pub struct Appender {

@@ -6,19 +6,23 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::jsonb::{self, Binary};
-use crate::pg::scan::{self, EventScan, Stored, Visibility};
+use crate::pg::scan::{self, EventScan, IndexWalk, Stored, Visibility};
 use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::table::Tracked;
 use crate::view::contexts::{Contexts, contexts};
 use crate::view::duplicate_ids::{Occurrence, Probe};
 use crate::view::online_build::with_stream;
-use gundb_core::tracked::{self, Change};
+use gundb_core::fold::EventPosition;
+use gundb_core::forget::{FORGOTTEN, NO_SALT};
+use gundb_core::tracked::{self, ADD, Change, INSERTED, UPDATED};
 use gundb_core::view::Document;
-use gundb_core::{Hlc, SiteId};
+use gundb_core::{Hlc, Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
+use uuid::Uuid;
 
 /// The changes of one key. Whatever is computed from them is valid only after [`Histories::check`].
 pub type History<'a> = tracked::History<'a, Contexts>;
@@ -33,6 +37,8 @@ pub struct Histories<'a> {
     contexts: Contexts,
     /// The only sites whose events count, if the table has no origin.
     only_of: Option<BTreeSet<SiteId>>,
+    /// The scan of `by_key` during [`Histories::with_open_scan`].
+    open_scan: Cell<Option<IndexWalk>>,
 }
 
 /// Runs `f` with the stream of a table.
@@ -45,13 +51,31 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
                 .into());
         };
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
-        let histories = Histories { tracked, stream, relation, by_key, at, contexts: contexts(stream.id), only_of };
+        let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
+        let histories = Histories { tracked, stream, relation, by_key, at, contexts, only_of, open_scan };
         let value = f(&histories)?;
         histories.check().map(|()| value)
     })
 }
 
 impl Histories<'_> {
+    /// Runs `f`, whose lookups of keys share one scan.
+    ///
+    /// # Safety
+    /// `f` looks up no key in a subtransaction of its own.
+    pub unsafe fn with_open_scan<T>(&self, f: impl FnOnce() -> Result<T>) -> Result<T> {
+        struct Reset<'a>(&'a Cell<Option<IndexWalk>>);
+        impl Drop for Reset<'_> {
+            fn drop(&mut self) {
+                self.0.set(None);
+            }
+        }
+        let _reset = Reset(&self.open_scan);
+        // SAFETY: the relation is open, and the scan does not outlive this call.
+        self.open_scan.set(Some(unsafe { IndexWalk::begin(self.relation, self.by_key, self.at, 1) }));
+        f().inspect(|_| self.open_scan.take().into_iter().for_each(IndexWalk::end))
+    }
+
     /// Returns true if a site's events do not count here.
     pub fn is_apart(&self, site: &SiteId) -> bool {
         self.only_of.as_ref().map_or_else(|| self.tracked.declarations.is_apart(site), |own| !own.contains(site))
@@ -74,25 +98,46 @@ impl Histories<'_> {
 
     /// Returns the history of a key.
     pub fn of(&self, key: &str) -> Result<History<'_>> {
-        Ok(self.history(self.changes(key, usize::MAX)?))
+        Ok(self.history(self.changes(key)?))
     }
 
-    /// Returns the first changes of a key, of all sites.
-    pub fn changes(&self, key: &str, count_max: usize) -> Result<Vec<Change>> {
-        self.read(EventScan::Key { index: self.by_key, key }, count_max)
+    /// Returns the changes of a key, of all sites.
+    pub fn changes(&self, key: &str) -> Result<Vec<Change>> {
+        self.first_of_key(key, usize::MAX, change)
+    }
+
+    /// Returns the first events of a key, of all sites, without decoding them.
+    pub fn first_events(&self, key: &str, count_max: usize) -> Result<Vec<RawChange>> {
+        self.first_of_key(key, count_max, RawChange::of)
+    }
+
+    fn first_of_key<T>(&self, key: &str, count_max: usize, read: fn(&Stored) -> T) -> Result<Vec<T>> {
+        let mut events = Vec::new();
+        let mut found = |event: &Stored| {
+            events.push(read(event));
+            Ok(if events.len() < count_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        };
+        // SAFETY: the relation is open, and the index is the one over keys.
+        unsafe {
+            match self.open_scan.take() {
+                Some(mut scan) => scan.walk_key(key, &mut found).map(|()| self.open_scan.set(Some(scan)))?,
+                None => scan::walk(self.relation, EventScan::Key { index: self.by_key, key }, self.at, found)?,
+            }
+        }
+        Ok(events)
     }
 
     /// Returns the changes of a key without the updates before a stamp. None if they cannot be found quickly, or if one
     /// of them may share its id with such an update.
     pub fn recent_changes(&self, key: &str, from: Hlc) -> Result<Option<Vec<Change>>> {
         let Some(index) = self.stream.by_key_but_updates else { return Ok(None) };
-        let mut changes = self.read(EventScan::KeyFrom { index: self.by_key, key, from }, usize::MAX)?;
+        let mut changes = self.read(EventScan::KeyFrom { index: self.by_key, key, from })?;
         // SAFETY: the relation is open.
         let mut probe = unsafe { Probe::begin(self.relation, self.stream) };
         if changes.iter().any(|change| probe.occurrence(&change.id) != Occurrence::Once) {
             return Ok(None);
         }
-        let earlier = self.read(EventScan::Key { index, key }, usize::MAX)?;
+        let earlier = self.read(EventScan::Key { index, key })?;
         changes.extend(earlier.into_iter().filter(|change| change.mark.hlc < from));
         Ok(Some(changes))
     }
@@ -100,7 +145,7 @@ impl Histories<'_> {
     /// Passes one key, or each, to `found` with its changes of all sites.
     pub fn each(&self, key: Option<&str>, mut found: impl FnMut(&str, Vec<Change>) -> Result<()>) -> Result<()> {
         if let Some(key) = key {
-            return found(key, self.changes(key, usize::MAX)?);
+            return found(key, self.changes(key)?);
         }
         let (mut last, mut changes) = (String::new(), Vec::new());
         self.walk(EventScan::Keys { index: self.by_key }, |event| {
@@ -115,11 +160,12 @@ impl Histories<'_> {
         if changes.is_empty() { Ok(()) } else { found(&last, changes) }
     }
 
-    /// Returns the events without a key, which belong to no row.
+    /// Returns the events without a key, which belong to no row, except forgotten ones.
     pub fn keyless(&self) -> Result<History<'_>> {
         let mut changes = Vec::new();
         self.walk(EventScan::All, |event| {
-            changes.extend(event.key.is_none().then(|| change(event)));
+            let is_forgotten = event.salt == NO_SALT || event.kind == FORGOTTEN;
+            changes.extend((event.key.is_none() && !is_forgotten).then(|| change(event)));
             Ok(())
         })?;
         Ok(self.history(changes))
@@ -130,21 +176,57 @@ impl Histories<'_> {
         unsafe { scan::walk(self.relation, which, self.at, |event| found(event).map(ControlFlow::Continue)) }
     }
 
-    fn read(&self, which: EventScan, count_max: usize) -> Result<Vec<Change>> {
+    fn read(&self, which: EventScan) -> Result<Vec<Change>> {
         let mut changes = Vec::new();
-        // SAFETY: the relation is open.
-        unsafe {
-            scan::walk(self.relation, which, self.at, |event| {
-                changes.push(change(event));
-                Ok(if changes.len() < count_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
-            })?;
-        }
+        self.walk(which, |event| {
+            changes.push(change(event));
+            Ok(())
+        })?;
         Ok(changes)
     }
 }
 
+/// An event whose data and meta are still jsonb.
+pub struct RawChange {
+    id: Uuid,
+    mark: EventPosition,
+    kind: String,
+    data: Vec<u8>,
+    meta: Vec<u8>,
+}
+
+impl RawChange {
+    fn of(&Stored { id, mark, kind, data, meta, .. }: &Stored) -> RawChange {
+        RawChange { id, mark, kind: kind.to_owned(), data: data.to_vec(), meta: meta.to_vec() }
+    }
+
+    pub fn decode(&self) -> Change {
+        decode(self.id, self.mark, &self.kind, jsonb::members(&self.data), &self.meta)
+    }
+
+    /// Like [`Histories::recent_changes`], from all events of a key. Inserts before the stamp lose their values too.
+    pub fn decode_recent(all: &[RawChange], from: Hlc) -> Option<Vec<Change>> {
+        let is_left_out = |event: &&RawChange| event.mark.hlc < from && event.kind == UPDATED;
+        let decode = |event: &RawChange| {
+            if all.iter().filter(is_left_out).any(|update| update.id == event.id) {
+                return None;
+            }
+            if event.mark.hlc >= from || event.kind != INSERTED {
+                return Some(event.decode());
+            }
+            // The amounts decide whether the insert is valid.
+            let amounts = jsonb::members_where(&event.data, |name| name == ADD);
+            Some(decode(event.id, event.mark, INSERTED, amounts, &event.meta))
+        };
+        all.iter().filter(|event| !is_left_out(event)).map(decode).collect()
+    }
+}
+
 fn change(event: &Stored) -> Change {
-    let meta = Binary(event.meta);
-    let meta = (!jsonb::is_empty_object(event.meta)).then_some(&meta as &dyn Document);
-    Change::read(event.id, event.mark, event.kind, jsonb::members(event.data), meta)
+    decode(event.id, event.mark, event.kind, jsonb::members(event.data), event.meta)
+}
+
+fn decode(id: Uuid, mark: EventPosition, kind: &str, data: Option<Vec<(String, Json)>>, meta: &[u8]) -> Change {
+    let document = Binary(meta);
+    Change::read(id, mark, kind, data, (!jsonb::is_empty_object(meta)).then_some(&document as &dyn Document))
 }

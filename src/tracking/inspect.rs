@@ -216,7 +216,7 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
                     "A foreign key of {label} is broken in {}, so a dump cannot restore it.",
                     quantity(count, "row")
                 ),
-                format!("Revert the delete of the parent, or change the rows that this lists: {list}"),
+                format!("Revert the delete of the parent, or change or forget the rows that this lists: {list}"),
             ),
             None => report("OK", format!("Table {label} is too large to look for orphans here."), list),
         }

@@ -7,12 +7,10 @@
 use crate::catalog::{self, Sequence, TableDefinition};
 use crate::error::Result;
 use crate::log::run;
-use crate::pg::attempt::{LockTimeout, attempt};
-use crate::pg::{advisory, spi};
+use crate::pg::{advisory, random, spi};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
 use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger, Situation};
-use pgrx::pg_sys;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -21,6 +19,9 @@ const CLAIMED: &str = "KeysClaimed";
 const REQUESTED: &str = "KeysRequested";
 const GIVEN: &str = "KeysGiven";
 const SPENT: &str = "KeysSpent";
+
+/// Namespace of the locks on ledgers.
+const LEDGERS: &str = "gundb keys";
 
 /// Maximum requests of a site that may not define here, so that it cannot take all keys.
 const UNTRUSTED_REQUESTS_MAX: usize = 16;
@@ -79,6 +80,15 @@ pub fn maintain(tracked: &Tracked, may_give: bool) -> Result<bool> {
     Ok(is_waiting)
 }
 
+/// Locks the ledgers of a table's sequences if they are free. A transaction that has one may go on to lock the table,
+/// so the worker, which has the table, must not wait for it.
+pub fn try_lock(tracked: &Tracked) -> Result<bool> {
+    spi::as_table_owner(tracked.table, || {
+        let names = catalog::sequences_of(tracked.table)?.iter().map(ledger_of).collect::<Result<Vec<_>>>()?;
+        Ok(names.iter().all(|(name, _)| advisory::try_lock_name(LEDGERS, name)))
+    })
+}
+
 /// Lifts the bounds of a table's sequences.
 pub fn release(tracked: &Tracked) -> Result<()> {
     let site = run::site()?;
@@ -90,26 +100,25 @@ pub fn release(tracked: &Tracked) -> Result<()> {
     )
 }
 
-/// Skips the keys that this site may have given out after the backup from which it was restored. Leaves out the
-/// tables that are `done`, and adds to them.
-pub fn skip_ahead(done: &mut Vec<pg_sys::Oid>) -> Result<()> {
-    for (table, _) in catalog::tracked_tables()? {
-        if done.contains(&table) {
-            continue;
-        }
-        let skip = |Keys { sequence, ledger, .. }: &mut Keys| {
-            let position = sequence.position()?;
-            let distance = (ledger.block_keys() / 100).min(sequence.bounds.last.saturating_sub(position) / 2);
-            if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
-        };
-        // A table that is locked must not keep the site from its peers.
-        let skipped = attempt(LockTimeout::Short, || {
-            catalog::lock(table, pg_sys::AccessShareLock)?;
-            table::find(table)?.map_or(Ok(()), |tracked| for_each(&tracked, skip))
-        })?;
-        done.extend(skipped.is_ok().then_some(table));
+/// Returns whether a table has a sequence whose keys other sites may have got from this one.
+pub fn are_shared(tracked: &Tracked) -> Result<bool> {
+    let (site, mut are_shared) = (run::site()?, false);
+    for sequence in catalog::sequences_of(tracked.table)? {
+        let (name, origin) = ledger_of(&sequence)?;
+        are_shared |= read(&name, origin)?.is_shared(site);
     }
-    Ok(())
+    Ok(are_shared)
+}
+
+/// Skips one to two hundredths of a block in each shared sequence. The distance is random, because the same backup may
+/// be restored twice.
+pub fn skip_ahead(tracked: &Tracked) -> Result<()> {
+    for_each(tracked, |Keys { sequence, ledger, .. }| {
+        let (position, least) = (sequence.position()?, ledger.block_keys() / 100);
+        let more = i64::from(u32::from_be_bytes(random::bytes()?)) % least.max(1);
+        let distance = (least + more).min(sequence.bounds.last.saturating_sub(position) / 2);
+        if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
+    })
 }
 
 /// Runs `f` for each sequence of a table, as the table's owner.
@@ -123,7 +132,7 @@ fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Re
                 continue;
             }
             let (name, origin) = ledger_of(&sequence)?;
-            advisory::lock_name("gundb keys", &name)?;
+            advisory::lock_name(LEDGERS, &name)?;
             f(&mut Keys { ledger: read(&name, origin)?, sequence, name, origin })?;
         }
         Ok(())

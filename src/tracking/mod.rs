@@ -8,6 +8,7 @@
 //! | `table`, `column`, `constraints` | a tracked table as a backend knows it |
 //! | `declarations` | statements of all sites about it |
 //! | `capture` | the trigger that notes changed rows; writing of events just before commit |
+//! | `unfinished` | tables that a running statement is still changing |
 //! | `changes` | changed rows, turned into events |
 //! | `versions`, `rows` | versions of rows; all rows of a table |
 //! | `content`, `told` | the text of values and keys, from rows and from events |
@@ -16,9 +17,9 @@
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
 //! | `begin`, `join` | events for the rows of the first site, and of later ones |
 //! | `sync` | differences between a table and its history |
-//! | `keys` | blocks of keys for sequences |
+//! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
 //! | `ddl`, `once` | migrations of the schema, and of data |
-//! | `undo` | reverts, applied to the table |
+//! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `past`, `inspect` | earlier states; checks, conflicts and health |
 
 mod begin;
@@ -31,6 +32,7 @@ pub mod ddl;
 mod declarations;
 mod declare;
 mod events;
+pub mod forget;
 mod histories;
 pub mod inspect;
 mod join;
@@ -39,10 +41,12 @@ pub mod merge;
 mod once;
 pub mod past;
 pub mod refusal;
+pub mod restored;
 mod rows;
 mod statement;
 mod sync;
 pub mod table;
 mod told;
 pub mod undo;
+mod unfinished;
 mod versions;

@@ -7,14 +7,15 @@ use crate::catalog::{self, Cell, RowAccess};
 use crate::error::{ErrorClass, Result, internal};
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi, subtransaction};
+use crate::state::appending::appending;
 use crate::state::stream::Stream;
 use crate::tracking::capture::{write_all, write_expecting};
 use crate::tracking::changes::Expected;
 use crate::tracking::content::Content;
-use crate::tracking::events::appending;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table;
 use crate::tracking::told::{Told, key_texts, own_text, told};
+use crate::tracking::unfinished::refuse_unfinished;
 use gundb_core::tracked::Patch;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
@@ -30,6 +31,7 @@ pub fn reverting<T>(stream: &Stream, f: impl FnOnce() -> Result<T>) -> Result<T>
 pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     let Some(table) = catalog::table_tracked_by(&stream.name)? else { return Ok(()) };
     let tracked = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    refuse_unfinished(table)?;
     catalog::note_reverts(&stream.name)?;
     let access = catalog::row_access(table)?;
     // Otherwise events could arrive unseen for a row that is about to come back.

@@ -8,7 +8,6 @@
 //! Unsafe: the heap.
 
 use crate::state::changes::Place;
-use crate::state::transaction;
 use crate::tracking::content::Row;
 use pgrx::itemptr::{item_pointer_get_both, item_pointer_set_all};
 use pgrx::pg_sys::{self, CommandId, Datum, HeapTupleHeader};
@@ -99,11 +98,14 @@ impl Versions {
         self.shows(now, version)
     }
 
-    /// Returns the versions on a page that may have been written or removed since a snapshot.
+    /// Returns the versions on a page that others may have written or removed since a snapshot.
     pub fn changed_since(&self, snapshot: pg_sys::Snapshot, block: u32) -> Vec<Place> {
         // SAFETY: the block exists; its buffer is locked while it is read, and released here.
         unsafe {
-            let oldest = (*snapshot).xmin.into_inner();
+            // The snapshot's xmin is this transaction's own id, which is much older than those of the writers.
+            let next = (*snapshot).xmax.into_inner();
+            let running = (0..(*snapshot).xcnt as usize).map(|at| (*(*snapshot).xip.add(at)).into_inner());
+            let oldest = running.max_by_key(|id| next.wrapping_sub(*id)).unwrap_or(next);
             let is_recent = |id: pg_sys::TransactionId| id.into_inner().wrapping_sub(oldest) as i32 >= 0;
             let buffer = pg_sys::ReadBuffer(self.relation, block);
             pg_sys::LockBuffer(buffer, SHARE);
@@ -222,11 +224,4 @@ unsafe fn new_file(relation: pg_sys::Relation) -> pg_sys::SubTransactionId {
     unsafe {
         (*relation).rd_firstRelfilelocatorSubid
     }
-}
-
-/// Records that whatever the transaction has written up to now is in events.
-pub fn are_written() {
-    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
-    let command = unsafe { pg_sys::GetCurrentCommandId(true) };
-    transaction::with(|t| t.changes.are_written_before(command + 1));
 }

@@ -43,7 +43,7 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
         data: &Binary(event.data),
         meta: &Binary(event.meta),
     };
-    ReadEvent { id: event.id, mark: event.mark, reading: view.view.read(&seen) }
+    ReadEvent { id: event.id, mark: event.mark, reading: view.upcasts.read(&view.view, &seen) }
 }
 
 /// Adds an event to a batch, unless its key is one that `fits` does not accept.

@@ -9,7 +9,7 @@ use crate::pg::{advisory, boundary, jsonb};
 use crate::view::applied::apply_deferred;
 use crate::view::maintain::is_at_work;
 use crate::view::merge::Origin;
-use crate::view::online_build::{OnlineBuild, views_changed, with_stream};
+use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, cost, left_out, lock, reducer};
 use crate::{apply, sql_function, tracking};
@@ -37,6 +37,7 @@ sql_function! {
             filter: call.text(5).map(str::to_owned),
             deletes: call.text_array(6)?.unwrap_or_default(),
             begins: Vec::new(),
+            upcasts: Vec::new(),
             strict: call.required(call.bool(7), "strict")?,
             reducer: None,
         };
@@ -63,6 +64,7 @@ sql_function! {
             filter: None,
             deletes: Vec::new(),
             begins: Vec::new(),
+            upcasts: Vec::new(),
             strict: false,
             reducer: Some(ReducerRecord { function, initial: printer.finish() }),
         };
@@ -90,7 +92,7 @@ fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
     if let Some(reducer) = reducer {
         catalog::tie_reducer(made, &reducer)?;
     }
-    let view = wanted.with_table(made, catalog::new_view_number()?);
+    let view = with_current_upcasts(wanted.record)?.with_table(made, catalog::new_view_number()?);
     let record = view.record.clone();
     let mut online = OnlineBuild::new(table, view, true, BTreeSet::new());
     online.fill()?;
@@ -292,7 +294,7 @@ pub fn own_view_alone(call: Call) -> Result<ViewTable> {
 
 /// Raises an error if a trigger on a view's table wants to work on the views of a stream while events are being folded
 /// into them: some of these views have the current events, others do not yet.
-fn refuse_at_work(view: &ViewTable) -> Result<()> {
+pub fn refuse_at_work(view: &ViewTable) -> Result<()> {
     if !is_at_work(admin::table_of(&view.record.stream)?) {
         return Ok(());
     }
@@ -317,7 +319,7 @@ pub fn own_view(call: Call) -> Result<ViewTable> {
 }
 
 /// Returns the table of a stream, which the caller must own: a view makes all appends to it slower.
-fn own_stream(name: &str) -> Result<Oid> {
+pub fn own_stream(name: &str) -> Result<Oid> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(state::WRONG_OBJECT, "cannot create a view of the stream of definitions").into());
     }

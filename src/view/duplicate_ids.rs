@@ -27,9 +27,32 @@ pub unsafe fn events_of_id(
     id: Uuid,
     at: Visibility,
 ) -> Result<Vec<ReadEvent>> {
+    unsafe { in_total_order(relation, view, EventScan::Id { index: stream.by_id, id }, at) }
+}
+
+/// Like [`events_of_id`] for many ids.
+///
+/// # Safety
+/// `relation` is the stream's open table.
+pub unsafe fn events_of_ids(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    view: &ViewTable,
+    ids: &BTreeSet<Uuid>,
+    at: Visibility,
+) -> Result<Vec<ReadEvent>> {
+    unsafe { in_total_order(relation, view, EventScan::Ids { index: stream.by_id, ids }, at) }
+}
+
+unsafe fn in_total_order(
+    relation: pg_sys::Relation,
+    view: &ViewTable,
+    which: EventScan,
+    at: Visibility,
+) -> Result<Vec<ReadEvent>> {
     let mut found = Vec::new();
     unsafe {
-        scan::walk(relation, EventScan::Id { index: stream.by_id, id }, at, |event| {
+        scan::walk(relation, which, at, |event| {
             found.push(read(view, event));
             Ok(ControlFlow::Continue(()))
         })?;

@@ -115,7 +115,7 @@ unsafe fn states_of_reducer(
 ) -> Result<()> {
     as_table_owner(view.relation, || {
         // SAFETY: the caller's promise.
-        let mut reducer = unsafe { Reducer::new(relation, stream, record)? };
+        let mut reducer = unsafe { Reducer::new(relation, stream, view, record)? };
         let (mut state, mut shown) = (Reduction::default(), None);
         let (mut taken, mut reverts) = (Vec::new(), HashSet::new());
         for past in events {

@@ -135,6 +135,8 @@ pub unsafe fn merge(
             let open = states.insert(States::open(view.number)?);
             taken = unsafe { key_locks::lock(source, open, groups, &context)? };
         }
+        let anew = taken.keys.iter().filter(|(_, locked)| locked.again && stream.has_orders);
+        let anew = anew.map(|(bytes, _)| bytes.clone()).collect::<Vec<_>>();
         let mut folded = unsafe { fold_locked(source, taken.keys)? };
         folded
             .in_doubt
@@ -145,6 +147,10 @@ pub unsafe fn merge(
         }
         if let Some(states) = &mut states {
             write::store(view, states, &folded.changed)?;
+        }
+        if !anew.is_empty() {
+            // A key that was forgotten must not stay in its state's row.
+            catalog::delete_empty_states(view.number, &anew)?;
         }
         if !folded.in_doubt.is_empty() {
             key_locks::defer(view, &folded.in_doubt)?;

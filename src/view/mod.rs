@@ -16,6 +16,7 @@
 //! | `write` | writing of states and rows |
 //! | `constraint_errors` | rows that the view's table refuses |
 //! | `reverts` | lookup of reverted events |
+//! | `replaced` | events that an order to forget has shortened |
 //! | `reducer_merge` | a batch, merged into the states of a reducer |
 //! | `reducer` | calls of a user's reducer |
 //! | `key_locks` | locking of the keys that a batch changes |
@@ -32,6 +33,7 @@
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
 //! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns and their `begin` |
+//! | `upcast` | SQL functions for upcasts, and rebuilds of the views that they affect |
 //! | `heap_writer` | rows written without plans, into tables that the user has not extended |
 //! | `as_of` | a view as of an earlier time |
 //! | `history` | the history of a row |
@@ -70,13 +72,16 @@ mod rebuild;
 mod reducer;
 mod reducer_merge;
 mod reduction;
+mod replaced;
 pub mod reverts;
 mod states;
 pub mod table;
+pub mod upcast;
 mod write;
 
 pub use applied::{apply_all_deferred, bring_in};
 pub use build::empty;
 pub use declare::refuse_unfit;
 pub use maintain::fold_appended;
+pub use replaced::{is_behind, replace_events};
 pub use table::changed as table_changed;

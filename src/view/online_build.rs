@@ -7,12 +7,13 @@
 //!
 //! Must hold: the states contain exactly the events that the clock covers, except those that are left out.
 
-use crate::catalog;
+use crate::catalog::{self, ViewRecord};
 use crate::error::{Result, internal};
 use crate::log::run;
 use crate::pg::scan::{self, EventScan, Visibility};
+use crate::state::deferred::DeferredWork;
 use crate::state::stream::{self, Stream};
-use crate::state::transaction;
+use crate::state::{shared, transaction};
 use crate::view::batch::{left_out_records, read};
 use crate::view::build::{self, Events, ROWS_AT_ONCE};
 use crate::view::duplicate_ids::{Occurrence, Probe, events_of_id};
@@ -62,6 +63,7 @@ impl OnlineBuild {
 
     /// Folds everything that the stream holds now.
     pub fn fill(&mut self) -> Result<()> {
+        crate::pg::advisory::lock_contents(self.stream, pg_sys::ShareLock)?;
         let OnlineBuild { view, writes_rows, left_out, .. } = &*self;
         let mut count = 0;
         let clock = with_stream(self.stream, |relation, stream| {
@@ -257,6 +259,16 @@ impl OnlineBuild {
         with_stream(self.stream, |relation, _| unsafe { maintain::fold_appended(relation) })?;
         self.catch_up().map(drop)
     }
+}
+
+/// Returns a view that is about to be built, with the upcasts that its stream has now.
+pub fn with_current_upcasts(mut record: ViewRecord) -> Result<ViewTable> {
+    if catalog::has_view_upcasts()? {
+        // Another upcast may arrive before the view is visible, so the worker checks after the commit.
+        transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
+        record.upcasts = catalog::upcasts(&record.stream)?.texts();
+    }
+    ViewTable::read(record)
 }
 
 /// Runs `f` with a stream's table open, and with the stream's current definition.

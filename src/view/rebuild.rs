@@ -9,10 +9,10 @@ use crate::catalog::{self, ViewRecord};
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::spi;
-use crate::view::compare::{note_differences, write_rows_of};
+use crate::view::compare::{OrphanRows, note_differences, write_rows_of};
 use crate::view::declare::own_view_alone;
 use crate::view::maintain::in_turn;
-use crate::view::online_build::{OnlineBuild, views_changed, with_stream};
+use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, left_out, reducer};
 use crate::{admin, sql_function};
@@ -52,28 +52,47 @@ fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {
 
 /// Builds a view anew from a definition with the same columns. Returns its number of rows.
 fn rebuild(view: &ViewTable, record: ViewRecord) -> Result<i64> {
-    let table = admin::table_of(&view.record.stream)?;
-    let mut online = made_anew(table, record)?;
-    let all = (0..view.view.columns.0.len()).collect::<Vec<_>>();
-    let orphans = note_differences(&mut online, table, view, &all)?;
-    online.lock_out(&[])?;
-    // Events that triggers append while the rows are written are folded in after all rows are written.
-    with_stream(table, |relation, _| {
-        // SAFETY: the relation is open.
-        unsafe {
-            in_turn(relation, || {
-                take_place(table, &mut online, view)?;
-                write_rows_of(&online, view, orphans)
-            })
-        }
-    })?;
-    if !online.left_out.is_empty() {
-        // SAFETY: the relation is open.
-        with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &online.view) })?;
-        online.rows = spi::with_latest_snapshot(|| catalog::count_rows(&online.view.statements()?.count))?;
+    Rebuild::begin(view, record)?.finish(view)
+}
+
+/// A rebuild that has its new states, and has not locked anybody out yet.
+pub struct Rebuild {
+    table: Oid,
+    online: OnlineBuild,
+    orphans: OrphanRows,
+}
+
+impl Rebuild {
+    pub fn begin(view: &ViewTable, record: ViewRecord) -> Result<Rebuild> {
+        let table = admin::table_of(&view.record.stream)?;
+        let mut online = made_anew(table, record)?;
+        let all = (0..view.view.columns.0.len()).collect::<Vec<_>>();
+        let orphans = note_differences(&mut online, table, view, &all)?;
+        Ok(Rebuild { table, online, orphans })
     }
-    left_out::warn_of_built(&online.view, &online.clock)?;
-    Ok(online.rows)
+
+    /// Locks appenders out, and replaces the view's states and rows. Returns its number of rows.
+    pub fn finish(self, view: &ViewTable) -> Result<i64> {
+        let Rebuild { table, mut online, orphans } = self;
+        online.lock_out(&[])?;
+        // Events that triggers append while the rows are written are folded in after all rows are written.
+        with_stream(table, |relation, _| {
+            // SAFETY: the relation is open.
+            unsafe {
+                in_turn(relation, || {
+                    take_place(table, &mut online, view)?;
+                    write_rows_of(&online, view, orphans)
+                })
+            }
+        })?;
+        if !online.left_out.is_empty() {
+            // SAFETY: the relation is open.
+            with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &online.view) })?;
+            online.rows = spi::with_latest_snapshot(|| catalog::count_rows(&online.view.statements()?.count))?;
+        }
+        left_out::warn_of_built(&online.view, &online.clock)?;
+        Ok(online.rows)
+    }
 }
 
 /// Makes new states, under a number of their own, for an existing view whose definition may have changed.
@@ -81,7 +100,7 @@ pub fn made_anew(table: Oid, record: ViewRecord) -> Result<OnlineBuild> {
     let old_number = record.number;
     let record = ViewRecord { number: catalog::new_view_number()?, ..record };
     // Only writing a row tells whether the table takes it, so events that it has refused are left out until then.
-    let mut online = OnlineBuild::new(table, ViewTable::read(record)?, false, catalog::refused_dots(old_number)?);
+    let mut online = OnlineBuild::new(table, with_current_upcasts(record)?, false, catalog::refused_dots(old_number)?);
     online.fill()?;
     online.catch_up_mostly()?;
     Ok(online)

@@ -11,6 +11,7 @@
 
 use crate::catalog::{self, ReducerRecord};
 use crate::error::{Error, ErrorClass, Failure, Result, internal};
+use crate::log::upcast;
 use crate::pg::boundary::{check_interrupts, stop_reason, try_pg};
 use crate::pg::datum::{bytes_of, varlena};
 use crate::pg::jsonb::{self, JsonbError};
@@ -23,10 +24,12 @@ use core::mem::offset_of;
 use gundb_core::Printer;
 use gundb_core::fold::{EventPosition, REDUCED_BYTES_MAX, Reduce};
 use gundb_core::schema::Stop;
+use gundb_core::upcast::Upcasts;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::borrow::Cow;
 use std::ffi::CString;
+use std::rc::Rc;
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
@@ -67,6 +70,7 @@ pub struct Reducer {
     descriptor: pg_sys::TupleDesc,
     subtransaction: Option<Subtransaction>,
     events: Scan,
+    upcasts: Rc<Upcasts>,
     /// The last state: its text, and the jsonb that is passed to the function.
     state: Option<(String, Datum)>,
     /// Holds the function's own memory, the descriptor and the last state.
@@ -78,7 +82,12 @@ pub struct Reducer {
 impl Reducer {
     /// # Safety
     /// `relation` is the stream's table, open for as long as the value lives.
-    pub unsafe fn new(relation: pg_sys::Relation, stream: &Stream, record: &ReducerRecord) -> Result<Reducer> {
+    pub unsafe fn new(
+        relation: pg_sys::Relation,
+        stream: &Stream,
+        view: &ViewTable,
+        record: &ReducerRecord,
+    ) -> Result<Reducer> {
         let event = catalog::extension()?.event;
         let mut memory = PgMemoryContexts::new("gundb reducer");
         let kept = memory.value();
@@ -99,8 +108,8 @@ impl Reducer {
             let frame = Box::new(Frame { info: base, arguments: Default::default() });
             let call_memory = PgMemoryContexts::new("gundb call of a reducer");
             let events = Scan::begin(relation, stream.primary_key, Visibility::Latest);
-            let (subtransaction, state) = (None, None);
-            Ok(Reducer { refusal, frame, descriptor, subtransaction, events, state, memory, call_memory })
+            let (subtransaction, state, upcasts) = (None, None, view.upcasts.clone());
+            Ok(Reducer { refusal, frame, descriptor, subtransaction, events, upcasts, state, memory, call_memory })
         }
     }
 
@@ -152,8 +161,10 @@ impl Reducer {
         // function never change. What it returns lies in the memory of the call.
         unsafe {
             let state = self.given(state)?;
-            let (events, descriptor) = (&mut self.events, self.descriptor);
-            let event = self.call_memory.switch_to(|_| events.composite(mark, descriptor))?;
+            let (events, descriptor, upcasts) = (&mut self.events, self.descriptor, &self.upcasts);
+            let event = self
+                .call_memory
+                .switch_to(|_| in_new_form(events.composite(mark, descriptor)?, descriptor, upcasts))?;
             self.frame.arguments = [state, event].map(|value| pg_sys::NullableDatum { value, isnull: false });
             self.frame.info.isnull = false;
             let (frame, call_memory) = (&raw mut *self.frame, self.call_memory.value());
@@ -167,6 +178,29 @@ impl Reducer {
                 result
             }))
         }
+    }
+}
+
+/// Returns an event with its data in the new form.
+///
+/// # Safety
+/// `event` is a row of `gundb.event` in memory, and `descriptor` its type.
+unsafe fn in_new_form(event: Datum, descriptor: pg_sys::TupleDesc, upcasts: &Upcasts) -> Result<Datum> {
+    if upcasts.is_empty() {
+        return Ok(event);
+    }
+    let (mut values, mut nulls) = ([Datum::null(); column::COUNT], [false; column::COUNT]);
+    // SAFETY: the arrays have an element for each column; type and data are NOT NULL.
+    unsafe {
+        let t_len = pgrx::varsize_any(event.cast_mut_ptr()) as u32;
+        let mut stored = pg_sys::HeapTupleData { t_len, t_data: event.cast_mut_ptr(), ..Default::default() };
+        pg_sys::heap_deform_tuple(&mut stored, descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
+        let Some(data) = upcast::new_form(upcasts, values[column::TYPE], values[column::DATA])? else {
+            return Ok(event);
+        };
+        values[column::DATA] = data;
+        let tuple = pg_sys::heap_form_tuple(descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
+        Ok(pg_sys::HeapTupleHeaderGetDatum((*tuple).t_data))
     }
 }
 

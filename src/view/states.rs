@@ -102,8 +102,8 @@ impl States {
     pub fn lock(&mut self, keys: &[&[u8]], busy: Busy) -> Result<HashMap<Vec<u8>, Vec<u8>>> {
         let mut found = HashMap::with_capacity(keys.len());
         let mut missing = keys.to_vec();
-        // Try twice, as another session may have created some meanwhile. States are deleted only with their view.
-        for _ in 0..2 {
+        // Other sessions may create some meanwhile, and delete those that are empty.
+        for _ in 0..100 {
             let mut still_missing = Vec::new();
             for key in missing {
                 match self.lock_one(key, busy)? {
@@ -184,7 +184,6 @@ impl States {
         };
         match self.table.lock(policy)? {
             pg_sys::TM_Result::TM_Ok => {}
-            // Its view was dropped.
             pg_sys::TM_Result::TM_Deleted => return Ok(Lock::Missing),
             pg_sys::TM_Result::TM_WouldBlock => return Ok(Lock::Busy),
             other => return Err(internal(format!("a view's state could not be locked ({other})"))),

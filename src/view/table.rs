@@ -10,6 +10,7 @@ use crate::view::heap_writer::{self, Layout};
 use crate::view::reduction;
 use gundb_core::Datum;
 use gundb_core::fold::{Causality, FoldValue, RowState, Shape};
+use gundb_core::upcast::Upcasts;
 use gundb_core::view::{Column, Columns, Filter, Folder, Key, View, example};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{OnceCell, RefCell};
@@ -24,6 +25,8 @@ pub struct ViewTable {
     pub strict: bool,
     pub view: View,
     pub shape: Shape,
+    /// The upcasts that the view was built with.
+    pub upcasts: Rc<Upcasts>,
     pub record: ViewRecord,
     statements: OnceCell<RowStatements>,
     found: RefCell<Option<Rc<Found>>>,
@@ -61,6 +64,7 @@ impl ViewTable {
             strict: record.strict,
             view,
             shape,
+            upcasts: Rc::new(Upcasts::from_texts(&record.upcasts)),
             record,
             statements: OnceCell::new(),
             found: RefCell::default(),
@@ -94,7 +98,20 @@ impl ViewTable {
         let (shape, record) = (view.shape(), self.record.clone());
         let (statements, found) = (OnceCell::new(), RefCell::default());
         let ViewTable { relation, number, strict, .. } = *self;
-        (ViewTable { relation, number, strict, view, shape, record, statements, found }, places)
+        (
+            ViewTable {
+                relation,
+                number,
+                strict,
+                view,
+                shape,
+                upcasts: self.upcasts.clone(),
+                record,
+                statements,
+                found,
+            },
+            places,
+        )
     }
 
     /// Returns the statements that read and write the view's rows. If the table is renamed, the view is loaded anew.

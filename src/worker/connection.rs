@@ -8,6 +8,7 @@ use crate::catalog::{self, Peer, PeerFilters, PeerStatusUpdate};
 use crate::error::{Result, internal};
 use crate::log::run::now_ms;
 use crate::replication;
+use crate::replication::peer::Options;
 use crate::worker::compare::Comparisons;
 use crate::worker::event_loop;
 use crate::worker::former_self::Inquiry;
@@ -29,6 +30,9 @@ use std::time::{Duration, Instant};
 pub struct PeerConnection {
     peer: Peer,
     secret: Option<String>,
+    /// While this site joins, the password of its code, and whether the next attempt uses it. Once the peer has
+    /// admitted this site it takes only `secret`, and the answer that says so may have been lost.
+    first_password: Option<(String, bool)>,
     target: core::result::Result<Arc<Target>, String>,
     link: Option<Link>,
     /// Time at which the link was established.
@@ -72,9 +76,11 @@ fn blank(name: &str) -> PeerStatusUpdate {
 impl PeerConnection {
     pub fn new(peer: Peer, secret: Option<String>, configuration: LinkConfiguration) -> PeerConnection {
         let target = Target::parse(&peer.url).map(Arc::new).map_err(|error| error.told());
+        let key = Options::parse(&peer.options).ok().and_then(|options| options.key);
         PeerConnection {
             note: blank(&peer.name),
-            session: ClientSession::new(&peer.name, configuration, replication::limits()),
+            session: ClientSession::new(&peer.name, configuration, replication::limits()).with_keys(key),
+            first_password: None,
             peer,
             secret,
             target,
@@ -94,6 +100,11 @@ impl PeerConnection {
         }
     }
 
+    /// Makes the connection try the password of a code first.
+    pub fn joining(self, password: Option<String>) -> PeerConnection {
+        PeerConnection { first_password: password.map(|password| (password, true)), ..self }
+    }
+
     /// Returns whether the connection has this configuration.
     pub fn is_of(&self, peer: &Peer, secret: Option<&str>) -> bool {
         self.peer == *peer && self.secret.as_deref() == secret
@@ -104,8 +115,9 @@ impl PeerConnection {
         let is_own = self.session.spoke_as().is_none_or(|(site, run)| (site, run.number()) == own);
         if !is_own || *self.session.configuration() != configuration {
             self.session.renew(configuration);
-            self.mark_busy();
         }
+        // Its next step asks whether the peer is still let in.
+        self.mark_busy();
     }
 
     /// Restricts the connection to the question whether another copy of this site is running, until
@@ -143,7 +155,8 @@ impl PeerConnection {
                 return self.failed(network, why, now);
             }
         };
-        match network.connect(target, self.secret.clone(), settings::keep_alive()) {
+        let first = self.first_password.clone().and_then(|(password, is_next)| is_next.then_some(password));
+        match network.connect(target, first.or_else(|| self.secret.clone()), settings::keep_alive()) {
             Ok(link) => {
                 self.link = Some(link);
                 self.noted().state = Some("connecting");
@@ -194,6 +207,13 @@ impl PeerConnection {
 
     /// Records that the link was closed.
     pub fn closed(&mut self, network: &mut Network, fault: &Fault, now: Instant) -> Result<()> {
+        if let (Fault::Password { .. }, Some((_, is_next))) = (fault, &mut self.first_password) {
+            *is_next = !*is_next;
+            if !*is_next {
+                self.close(network);
+                return Ok(());
+            }
+        }
         // The peer's link configuration or its run has changed. This is no error; the next hello carries the new state.
         if fault.begins_anew() && self.session.peer().is_some() {
             let said = self.note.error.take();
@@ -261,7 +281,11 @@ impl PeerConnection {
         let call = match self.asked.pop_front() {
             Some(Asked::Session(call)) => call,
             Some(Asked::Comparison) => {
-                return match self.comparisons.answered(self.session.configuration(), bytes.as_deref()) {
+                let opened = bytes.map(|bytes| self.session.guard().open(bytes)).transpose();
+                let opened = opened.map_err(|why| format!("invalid answer from the peer: {why}"));
+                return match opened
+                    .and_then(|bytes| self.comparisons.answered(self.session.configuration(), bytes.as_deref()))
+                {
                     Ok(()) => Ok(()),
                     Err(why) => self.failed(network, why, now),
                 };
@@ -273,26 +297,27 @@ impl PeerConnection {
             None => return self.failed(network, "the peer sent an unexpected answer".to_owned(), now),
         };
         let size = bytes.as_ref().map_or(0, Vec::len) as u64;
-        let time_ms = now_ms();
+        let (time_ms, mut hello) = (now_ms(), None);
         let response = match (function, bytes) {
             (Function::Hello, Some(bytes)) => {
                 self.violations.begin_session();
-                if let Ok(hello) = decode_hello(&bytes, &replication::limits()) {
-                    self.greeted(&hello, took, time_ms);
-                    if let Err(trouble) = transaction(|| begin(&self.peer, &hello)) {
-                        return self.transaction_failed(network, trouble, now);
-                    }
-                }
+                hello =
+                    decode_hello(&bytes, &replication::limits()).ok().filter(|_| self.session.client().awaits(call));
                 Response::Hello(bytes)
             }
             (Function::Push, Some(bytes)) => Response::Receipt(bytes),
             (Function::Pull, bytes) => Response::Bundle(bytes),
             _ => return self.failed(network, "the peer sent an empty answer".to_owned(), now),
         };
-        if let Err(why) = self.session.answered(call, response, time_ms) {
-            let why = format!("invalid answer from the peer: {why}");
-            self.offended(&why)?;
-            return self.failed(network, why, now);
+        if let Err(why) = self.session.receive(&Transactions::default(), call, response, time_ms) {
+            return self.session_failed(network, why, now);
+        }
+        if let Some(hello) = hello {
+            self.greeted(&hello, took, time_ms);
+            self.first_password = None;
+            if let Err(trouble) = transaction(|| begin(&self.peer, &hello)) {
+                return self.transaction_failed(network, trouble, now);
+            }
         }
         let exchanged = self.session.take_exchanged();
         let note = self.noted();
@@ -314,6 +339,27 @@ impl PeerConnection {
             self.said.clear();
         }
         Ok(())
+    }
+
+    fn session_failed(
+        &mut self,
+        network: &mut Network,
+        why: SessionError<TransactionError>,
+        now: Instant,
+    ) -> Result<()> {
+        match why {
+            SessionError::Store(trouble) => self.transaction_failed(network, trouble, now),
+            SessionError::Malformed(why) => {
+                let why = format!("invalid answer from the peer: {why}");
+                self.offended(&why)?;
+                self.failed(network, why, now)
+            }
+            other => {
+                self.failed(network, other.to_string(), now)?;
+                self.note.is_refused = matches!(other, SessionError::Denied(_));
+                Ok(())
+            }
+        }
     }
 
     /// Records the peer's hello.
@@ -344,6 +390,7 @@ impl PeerConnection {
         if self.session.peer().is_some()
             && let Some(question) = self.comparisons.question()
         {
+            let question = self.session.guard().seal(question);
             return self.ask(network, Asked::Comparison, Function::Compare, Some(question), now).map(|()| true);
         }
         if self.is_quiet && self.settle.take_due(now) {
@@ -360,8 +407,7 @@ impl PeerConnection {
                 return Ok(false);
             }
             Ok(next) => next,
-            Err(SessionError::Store(trouble)) => return self.transaction_failed(network, trouble, now).map(|()| true),
-            Err(why) => return self.failed(network, why.to_string(), now).map(|()| true),
+            Err(why) => return self.session_failed(network, why, now).map(|()| true),
         };
         self.is_quiet = false;
         match next {
@@ -445,12 +491,14 @@ impl PeerConnection {
         self.settle.quiet(now);
         if !holds_back {
             let holds = self.session.peer_has();
-            let is_awaited = self.is_awaited;
+            let (is_awaited, withheld) = (self.is_awaited, self.session.withheld());
             let note = self.noted();
-            note.is_synced = refusal.is_none();
+            note.is_synced = refusal.is_none() && withheld.is_none();
+            // Waiting does not help before the peer is updated.
+            note.is_refused |= withheld.is_some();
             note.holds = holds;
             // Somebody who waits for a complete exchange is told why it is incomplete.
-            note.error = note.error.take().or(refusal.filter(|_| is_awaited));
+            note.error = note.error.take().or(refusal.filter(|_| is_awaited)).or(withheld);
         }
     }
 
@@ -459,6 +507,7 @@ impl PeerConnection {
         self.is_quiet = false;
         self.settle.busy();
         self.note.is_synced = false;
+        self.note.is_refused &= self.session.withheld().is_none();
     }
 
     fn noted(&mut self) -> &mut PeerStatusUpdate {

@@ -8,6 +8,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
+use crate::worker::upcasts::OutdatedViews;
 use crate::{apply, catalog, replication, view};
 use gundb_core::retry::RetrySchedule;
 use std::time::{Duration, Instant};
@@ -24,15 +25,27 @@ pub struct Deferred {
     took: Duration,
     /// Retries of transactions that tables have refused. A changed constraint, index or trigger sends no notification.
     refused: RetrySchedule,
+    views: OutdatedViews,
 }
 
 impl Deferred {
     pub fn new(now: Instant) -> Deferred {
-        Deferred { next: Some(now), took: Duration::ZERO, refused: RetrySchedule::default() }
+        Deferred {
+            next: Some(now),
+            took: Duration::ZERO,
+            refused: RetrySchedule::default(),
+            views: OutdatedViews::default(),
+        }
     }
 
     /// Schedules a check soon after a commit; at once after definitions, since events may be about to need a table.
-    pub fn news(&mut self, now: Instant, has_definitions: bool) {
+    pub fn news(&mut self, mine: &Database, now: Instant, has_definitions: bool) {
+        if has_definitions {
+            // Views can also become outdated by this site's definitions, or by an update of the extension.
+            let flag = mine.deferred(DeferredWork::MissingTables);
+            flag.begin();
+            flag.end();
+        }
         let soon = if has_definitions && self.took < AFTER_NEWS { now } else { now + self.took.max(AFTER_NEWS) };
         self.next = Some(self.next.map_or(soon, |next| next.min(soon)));
     }
@@ -44,7 +57,8 @@ impl Deferred {
             return Ok(());
         }
         let is_table_made = self.look(mine)?;
-        self.took = started.elapsed();
+        // A rebuild is no measure for the cost of the next check.
+        self.took = started.elapsed().saturating_sub(core::mem::take(&mut self.views.took));
         // The next transaction that waited for a table may declare another stream, for which further transactions wait.
         let pause = if is_table_made { Duration::ZERO } else { self.took.max(LOOK_EVERY) };
         self.next = may_be(mine).then(|| Instant::now() + pause);
@@ -63,7 +77,7 @@ impl Deferred {
         mine.deferred(DeferredWork::MissingTables).check(|| {
             let created = transaction(replication::create_missing_tables)?;
             is_table_made = created.made;
-            Ok(created.lacking)
+            Ok(self.views.rebuild()? || created.lacking)
         })?;
         mine.deferred(DeferredWork::ViewUpdates).check(|| Ok(here()? && transaction(view::apply_all_deferred)?))?;
         mine.deferred(DeferredWork::StagedTransactions).check(|| Ok(here()? && self.retry_staged()?))?;

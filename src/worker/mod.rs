@@ -12,7 +12,10 @@
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
 //! | `tables` | late rows and blocks of keys of tracked tables |
-//! | `transaction` | transactions whose failure the worker survives |
+//! | `upcasts` | rebuilds of views for upcasts of other sites |
+//! | `orders` | orders to forget, and acknowledgements |
+//! | `revocations` | revocations, and the reverts that follow from them |
+//! | `transaction`, `chore` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
 //! | `compare` | comparisons with a peer |
@@ -24,6 +27,7 @@
 //!
 //! Unsafe: background workers.
 
+mod chore;
 mod compare;
 mod connection;
 mod deferred;
@@ -32,10 +36,13 @@ pub mod event_loop;
 mod former_self;
 pub mod launcher;
 mod notices;
+mod orders;
 mod peers;
+mod revocations;
 mod store;
 mod tables;
 mod transaction;
+mod upcasts;
 mod violations;
 
 use crate::error::{Error, Result, state};
@@ -59,6 +66,9 @@ use transaction::transaction;
 /// Average interval between two NOTIFY transactions under load; commits in between share one. Slow notifications
 /// lengthen it, so that they take at most a fifth of the time.
 const TELL_EVERY: Duration = Duration::from_millis(2);
+/// Interval to which [`TELL_EVERY`] grows, by [`TELL_STEP`], while commits do not let up.
+const TELL_EVERY_BUSY: Duration = Duration::from_millis(10);
+const TELL_STEP: Duration = Duration::from_micros(250);
 const TELL_EVERY_MAX: Duration = Duration::from_millis(20);
 /// Distance between the clock and the stored mark, in milliseconds, at which the mark is moved.
 const MARK_NEAR_MS: u64 = 2_500;
@@ -146,8 +156,11 @@ fn is_wanted(database: Oid) -> Result<bool> {
 fn work(mine: &Database) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
+    let mut orders = orders::Orders::new(Instant::now());
+    let mut revocations = revocations::Revocations::new(Instant::now());
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
+    let (mut pace, mut has_waited) = (TELL_EVERY, false);
     loop {
         let now = Instant::now();
         if is_first || mine.is_called() && now >= tell_at {
@@ -155,7 +168,8 @@ fn work(mine: &Database) -> Result<bool> {
             is_first = false;
             notices.add_streams(&streams);
             notices.send()?;
-            let interval = now.elapsed() + (now.elapsed() * 4).clamp(TELL_EVERY, TELL_EVERY_MAX);
+            pace = if has_waited { (pace + TELL_STEP).min(TELL_EVERY_BUSY) } else { TELL_EVERY };
+            let interval = now.elapsed() + (now.elapsed() * 4).clamp(pace, TELL_EVERY_MAX);
             // After a quiet time, a few commits in close succession do not wait.
             tell_at = if now > tell_at + TELL_EVERY_MAX { now - TELL_EVERY_MAX } else { tell_at } + interval;
             // SAFETY: a condition variable in shared memory.
@@ -167,18 +181,22 @@ fn work(mine: &Database) -> Result<bool> {
                 peers.news_here(Some(&streams))?;
             }
             key_blocks.news(now, &streams);
-            deferred.news(now, streams.iter().any(|name| name == SYSTEM_STREAM));
+            orders.news(&streams);
+            revocations.news(now, &streams);
+            deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
         deferred.attend(mine)?;
         let keys_in = key_blocks.attend(mine.peers_generation())?;
-        let pack_in = packing.attend()?;
+        let (orders_in, pack_in) = (orders.attend(mine)?, packing.attend()?);
+        let revocations_in = revocations.attend(mine)?;
         let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
+        has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;
-        let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in()];
-        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(pack_in)]);
+        let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
+        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(pack_in)]);
         if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
             return Ok(false);
         }

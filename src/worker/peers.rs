@@ -8,8 +8,11 @@ use crate::catalog::{self, Peer};
 use crate::error::Result;
 use crate::pg::boundary;
 use crate::replication;
-use crate::replication::former_self::{self, Standing};
+use crate::replication::former_self;
+use crate::replication::peer::Options;
+use crate::state::place::{Standing, standing};
 use crate::state::shared::Database;
+use crate::trust::keyring;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
 use crate::worker::event_loop;
@@ -22,6 +25,7 @@ use gundb_core::SiteId;
 use gundb_core::former_self::{Answer, Decision};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_transport::postgres::{Event, Network};
+use gundb_trust::Invite;
 use std::collections::BTreeMap;
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::{Duration, Instant};
@@ -117,7 +121,7 @@ impl Peers {
                 return Ok(Vec::new());
             }
             let peers = catalog::peers()?;
-            match former_self::standing()? {
+            match standing()? {
                 Standing::Settled => former_self::settle_new()?,
                 Standing::Unsettled(change) => match former_self::original_on_this_server()? {
                     Some(original) => return former_self::hold(&original).map(|()| Vec::new()),
@@ -127,7 +131,8 @@ impl Peers {
             }
             let peers = peers.into_iter().filter(|peer| !peer.is_paused && replication::is_dialled(&peer.url));
             let with_configuration = |peer: Peer| {
-                Ok((catalog::peer_secret(&peer.name)?, replication::link_configuration::of_peer(&peer)?, peer))
+                let passwords = (catalog::peer_secret(&peer.name)?, first_password(&peer)?);
+                Ok((passwords, replication::link_configuration::of_peer(&peer)?, peer))
             };
             peers.map(with_configuration).collect::<Result<Vec<_>>>()
         })?;
@@ -136,7 +141,7 @@ impl Peers {
         let running = mine.running();
         let own = (SiteId(Uuid::from_bytes(running.site)), running.run);
         let mut before = core::mem::take(&mut self.connections);
-        for (secret, configuration, peer) in wanted {
+        for ((secret, first_password), configuration, peer) in wanted {
             let name = peer.name.clone();
             let kept = before.remove(&name).filter(|connection| connection.is_of(&peer, secret.as_deref()));
             let connection = match kept {
@@ -145,7 +150,7 @@ impl Peers {
                     connection
                 }
                 None => {
-                    let mut connection = PeerConnection::new(peer, secret, configuration);
+                    let mut connection = PeerConnection::new(peer, secret, configuration).joining(first_password);
                     if self.asking.is_some() {
                         connection.ask_first();
                     }
@@ -289,4 +294,14 @@ impl Peers {
         let asking = self.asking.as_ref().and_then(|asking| asking.wakes_in(now));
         self.connections.values().filter_map(|connection| connection.wakes_in(now)).chain(note).chain(asking).min()
     }
+}
+
+/// Returns the password of the code with which this site is joining a peer, if it has one.
+fn first_password(peer: &Peer) -> Result<Option<String>> {
+    let Some(key) = Options::parse(&peer.options)?.key else { return Ok(None) };
+    if !catalog::keeps_keys()? {
+        return Ok(None);
+    }
+    let codes = keyring::read(gundb_trust::own_keys)?.0.codes;
+    Ok(codes.iter().find(|code| code.has_password && code.inviter == key.fingerprint()).map(Invite::password))
 }

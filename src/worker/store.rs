@@ -1,12 +1,15 @@
 //! This database as the store of the worker's sessions. Each call is a transaction of its own.
 
+use crate::pg::guc::GucGuard;
 use crate::replication::store::Database;
+use crate::state::shared;
 use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
 use gundb_core::{Clock, StreamId};
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Identity, Origin, Store, StoreError};
+use gundb_trust::{Admitted, Denial, OwnKeys, Visitor};
 use std::collections::BTreeMap;
 
 /// The database, with stream names cached for use outside transactions.
@@ -63,4 +66,24 @@ impl Store for Transactions {
     fn next_bundle_number(&self) -> Result<u64, TransactionError> {
         transaction(|| Database::default().next_bundle_number())
     }
+
+    fn own_keys(&self) -> Result<Option<OwnKeys>, TransactionError> {
+        with_keys(|| Database::default().own_keys())
+    }
+
+    fn admit(&self, visitor: &Visitor) -> Result<Result<Admitted, Denial>, TransactionError> {
+        with_keys(|| Database::default().admit(visitor))
+    }
+
+    fn trust_generation(&self) -> Result<u64, TransactionError> {
+        Ok(shared::database_if_any().map_or(0, |mine| mine.peers_generation().into()))
+    }
+}
+
+/// Runs a transaction that may need the lock on the keys, which a user's open transaction may hold for any time.
+fn with_keys<T>(f: impl FnOnce() -> crate::error::Result<T>) -> Result<T, TransactionError> {
+    transaction(|| {
+        let _limited = GucGuard::new(c"lock_timeout", c"5s");
+        f()
+    })
 }

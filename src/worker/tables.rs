@@ -3,24 +3,19 @@
 //! Must hold: each table has its own transaction, and its failure is logged and stops nothing else.
 
 use crate::catalog;
-use crate::error::{Result, state};
-use crate::pg::attempt::short_lock_timeout;
-use crate::replication::former_self::{Standing, standing};
-use crate::tracking::{keys, merge, table};
-use crate::worker::transaction::{TransactionError, transaction};
+use crate::error::Result;
+use crate::pg::attempt::LockTimeout;
+use crate::state::place::{Standing, standing};
+use crate::tracking::{keys, merge, restored, table};
+use crate::worker::chore::chore;
+use crate::worker::transaction::transaction;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// Interval at which the sequences of tables with new events are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-
-thread_local! {
-    /// The last failure that was logged for each table.
-    static LOGGED: RefCell<BTreeMap<u32, String>> = const { RefCell::new(BTreeMap::new()) };
-}
 
 /// Tries the late rows that are due. Returns whether any are left.
 pub fn retry_late_rows() -> Result<bool> {
@@ -75,7 +70,7 @@ impl KeyBlocks {
             }
             let is_settled = standing()? == Standing::Settled;
             if !is_settled {
-                keys::skip_ahead(&mut self.skipped)?;
+                restored::skip_keys(&mut self.skipped, LockTimeout::Short)?;
             }
             Ok(Some((tables, is_settled)))
         })?;
@@ -87,7 +82,8 @@ impl KeyBlocks {
                 if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
                     return Ok(true);
                 }
-                table::find(table)?.map_or(Ok(false), |tracked| keys::maintain(&tracked, may_give))
+                table::find(table)?
+                    .map_or(Ok(false), |tracked| Ok(!keys::try_lock(&tracked)? || keys::maintain(&tracked, may_give)?))
             })?;
             self.streams.extend((is_waiting != Some(false)).then_some(stream));
         }
@@ -95,21 +91,6 @@ impl KeyBlocks {
     }
 }
 
-/// Runs a transaction that waits for no lock for long. Returns None if it failed.
 fn for_table<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
-    let outcome = transaction(|| {
-        let _limited = short_lock_timeout();
-        f()
-    });
-    let TransactionError { sqlstate, message } = match outcome {
-        Ok(value) => return Ok(Some(value)),
-        Err(error) if error.is_cancel() => return Err(error.into()),
-        Err(error) => error,
-    };
-    let is_new =
-        || LOGGED.with_borrow_mut(|logged| logged.insert(table.to_u32(), message.clone())).as_ref() != Some(&message);
-    if sqlstate.as_bytes() != state::LOCK_NOT_AVAILABLE && is_new() {
-        super::log(format!("gundb: cannot maintain the tracked table with OID {}: {message}", table.to_u32()))?;
-    }
-    Ok(None)
+    chore(&format!("maintain the tracked table with OID {}", table.to_u32()), f)
 }

@@ -5,7 +5,7 @@
 //!
 //! Unsafe: PostgreSQL's transaction functions.
 
-use crate::error::{Error, Failure, Result, internal, state};
+use crate::error::{Error, Failure, Result, state};
 use crate::pg::boundary::{entry, try_pg};
 use crate::worker::event_loop;
 use pgrx::pg_sys;
@@ -47,26 +47,29 @@ impl From<TransactionError> for Failure {
 
 /// Runs `f` in a new transaction with a snapshot.
 pub fn transaction<T>(f: impl FnOnce() -> Result<T>) -> core::result::Result<T, TransactionError> {
+    let (mut f, mut value) = (Some(f), None);
+    run(&mut || f.take().map(|f| f()).transpose().map(|found| value = found))?;
+    value.ok_or_else(|| TransactionError {
+        sqlstate: "XX000".to_owned(),
+        message: "a transaction ended without its value".to_owned(),
+    })
+}
+
+fn run(f: &mut dyn FnMut() -> Result<()>) -> core::result::Result<(), TransactionError> {
     event_loop::forget_cancel();
-    let mut value = None;
-    let out = &mut value;
     // SAFETY: between transactions; `entry` raises after everything in `f` was dropped, and `try_pg` catches that.
     let outcome = try_pg(|| unsafe {
         entry(|| {
             pg_sys::SetCurrentStatementStartTimestamp();
             pg_sys::StartTransactionCommand();
             pg_sys::PushActiveSnapshot(pg_sys::GetTransactionSnapshot());
-            *out = Some(f()?);
+            f()?;
             pg_sys::PopActiveSnapshot();
             pg_sys::CommitTransactionCommand();
             Ok(())
         })
     });
-    let failure = match (outcome, value) {
-        (Ok(()), Some(value)) => return Ok(value),
-        (Ok(()), None) => internal("a transaction ended without its value"),
-        (Err(failure), _) => failure,
-    };
+    let Err(failure) = outcome else { return Ok(()) };
     let message = match &failure {
         Failure::Own(Error { message, detail: Some(detail), .. }) => format!("{message}: {detail}"),
         failure => failure.message(),

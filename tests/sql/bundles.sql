@@ -51,7 +51,7 @@ END $$;
 -- Truncated at any position, with an extra byte, with another version, with another message type.
 SELECT pg_temp.import(substr(b, 1, n)) AS outcome, count(*) > 0 AS some FROM exported, generate_series(0, length(b) - 1, 7) AS n GROUP BY 1 ORDER BY 1;
 SELECT pg_temp.import(b || '\x00') FROM exported;
-SELECT pg_temp.import(set_byte(b, 4, 2)) FROM exported;
+SELECT pg_temp.import(set_byte(b, 4, 3)) FROM exported;
 SELECT pg_temp.import(set_byte(b, 5, 2)) FROM exported;
 -- With any byte inverted.
 SELECT count(*) FILTER (WHERE outcome = 'imported') AS imported, count(*) > 100 AS many

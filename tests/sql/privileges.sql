@@ -120,6 +120,13 @@ INSERT INTO statements (statement) VALUES
     ('SELECT gundb.alter_view(''shop.counts'', ''{"m": {"fold": "count"}}'')'), ('SELECT gundb.drop_view(''shop.counts'')'),
     ('SELECT * FROM gundb.definitions()'), ('SELECT * FROM gundb.consumers()'), ('SELECT gundb.events_after(''moves'', ''{}'')'), ('SELECT gundb.events_after(''secret'', ''{}'')'),
     ('SELECT gundb.compare(''p'')'),
+    ('SELECT gundb.invite(''d'')'), ('SELECT gundb.join(''code'')'), ('SELECT gundb.recovery_code()'), ('SELECT gundb.site_key()'),
+    ('SELECT gundb.revoke_site(''d'')'), ('SELECT gundb.revoked_events(''d'')'), ('SELECT gundb.restore_revoked(''d'')'),
+    ('SELECT * FROM gundb.revocation'), ('SELECT * FROM gundb.invitation'), ('SELECT * FROM gundb.trust_note'), ('SELECT gundb.known_sites()'),
+    ('SELECT gundb.export_sealed_bundle(''d'')'), ('SELECT gundb.import_sealed_bundle(''d'', '''')'),
+    ('SELECT gundb.session_offer(''p'')'), ('SELECT gundb.session_accept('''')'), ('SELECT gundb.session_admit('''')'),
+    ('SELECT gundb.courier_addressing(''p'')'), ('SELECT gundb.courier_seal(''p'', '''')'), ('SELECT gundb.courier_open(''p'', '''')'),
+    ('SELECT gundb.courier_reopen(''p'', '''')'),
     ('SELECT gundb.accept_pending()'), ('SELECT * FROM gundb.staged'), ('SELECT * FROM gundb.refused'), ('SELECT * FROM gundb.view_late'),
     ('SELECT * FROM gundb.pending'), ('SELECT * FROM gundb.view_pending'), ('SELECT * FROM gundb.view'),
     ('INSERT INTO gundb.span SELECT * FROM gundb.span'), ('DELETE FROM gundb.own_run'), ('SELECT nextval(''gundb.hlc_mark'')');

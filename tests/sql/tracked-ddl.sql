@@ -66,3 +66,12 @@ UPDATE "My Shop".things SET cents = 7;
 DROP SCHEMA "My Shop" CASCADE;
 SELECT count(*) FROM tracked.item;
 SELECT gundb.drop_stream('item');
+
+-- A default that differs by site is reported, once the table is shared and has rows.
+CREATE TABLE guest (id int PRIMARY KEY);
+SELECT gundb.track_table('guest');
+SELECT gundb.add_peer('stick', 'file:///nowhere');
+ALTER TABLE guest ADD came timestamptz DEFAULT now();
+INSERT INTO guest VALUES (1);
+ALTER TABLE guest ADD fee numeric(5, 2) DEFAULT 0, ADD twice int GENERATED ALWAYS AS (2 * id) STORED;
+ALTER TABLE guest ADD token uuid DEFAULT gen_random_uuid();

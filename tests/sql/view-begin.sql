@@ -91,5 +91,9 @@ SELECT gundb.set_view_begin('item', '{}');
 SELECT view, begin FROM gundb.view ORDER BY view::text;
 RESET ROLE;
 
+-- A reset keeps begin.
+SELECT gundb.reset();
+SELECT types FROM gundb.view_begin;
+
 SELECT gundb.drop_view('item');
 SELECT count(*) FROM gundb.view_begin;

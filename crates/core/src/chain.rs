@@ -78,8 +78,11 @@ impl Chain {
 /// Returns the salted hash of an event's content: its key, data and meta, the latter two as canonical text.
 ///
 /// The salt is stored and erased with the content. Without it, nobody can confirm a guess of an erased content from the
-/// chain. A key of None differs from an empty one.
+/// chain. A key of None differs from an empty one. A [shortened](crate::forget) event states its hash.
 pub fn content_hash(salt: &[u8; 16], key: Option<&str>, data: &str, meta: &str) -> [u8; 32] {
+    if let Some(hash) = crate::forget::stated_hash(salt, meta) {
+        return hash;
+    }
     let (given, key) = (&[u8::from(key.is_some())], key.unwrap_or_default().as_bytes());
     let (data, meta) = (data.as_bytes(), meta.as_bytes());
     let lengths = (Length::of(key), Length::of(data), Length::of(meta));

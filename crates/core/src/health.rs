@@ -5,6 +5,7 @@
 
 use serde::Deserialize;
 
+use crate::forget::Progress;
 use crate::quantity::quantity;
 use crate::timestamp::Micros;
 
@@ -83,6 +84,10 @@ pub struct Commands {
     resume_peer: &'static str,
     list_pending: &'static str,
     retry_pending: &'static str,
+    /// Commands for an order, with ID in place of its id.
+    approve: &'static str,
+    restore: &'static str,
+    pub(crate) for_overdue_orders: &'static str,
 }
 
 impl Commands {
@@ -93,6 +98,10 @@ impl Commands {
         resume_peer: "SELECT gundb.resume_peer(...);",
         list_pending: "SELECT * FROM gundb.pending;",
         retry_pending: "SELECT gundb.retry_pending();",
+        approve: "SELECT gundb.approve_forgetting('ID');",
+        restore: "SELECT gundb.restore_forgotten('ID');",
+        for_overdue_orders: "SELECT * FROM gundb.forgotten; lists the sites. Connect or update them. For one that is \
+                             gone: SELECT gundb.retire_site('name');",
     };
     /// Commands of an edge node.
     pub const SHELL: Commands = Commands {
@@ -101,7 +110,20 @@ impl Commands {
         resume_peer: "\"gundb peer resume NAME\".",
         list_pending: "\"gundb pending\".",
         retry_pending: "\"gundb pending --retry\".",
+        approve: "\"gundb forgotten approve ID\".",
+        restore: "\"gundb forgotten restore ID\".",
+        for_overdue_orders: "\"gundb forgotten\" lists the sites. Connect or update them. For one that is gone: \"gundb \
+                             retire NAME\".",
     };
+
+    /// Returns the advice for an order to forget that is stuck.
+    pub(crate) fn for_order(&self, id: uuid::Uuid, progress: Progress) -> String {
+        if progress == Progress::Pending {
+            return format!("To see why, run {}", self.list_pending);
+        }
+        format!("If the order is right, run {} If not, run {}", self.approve, self.restore)
+            .replace("ID", &id.to_string())
+    }
 }
 
 /// Input of one check. As JSON it is an object whose only key is the check's name.

@@ -17,6 +17,8 @@
 //! | [`sync`] | stream filters, hellos and receipts |
 //! | [`compare`] | comparison of what two sites hold |
 //! | [`former_self`] | whether a restored copy may exchange events beside its original |
+//! | [`forget`] | orders that remove the content of events |
+//! | [`members`] | acknowledgements, and stable history |
 //! | [`health`] | health checks that all kinds of sites share |
 //! | [`limits`] | limits and name rules that every site applies |
 //! | [`order`] | sorting events by their contexts |
@@ -30,6 +32,7 @@
 //! | [`mod@digest`] | one hash of what a site holds, or of a view's rows |
 //! | [`json`] | canonical text, as `jsonb` prints it |
 //! | [`schema`] | JSON Schema of an event's data |
+//! | [`upcast`] | old events in a new form |
 //! | [`decimal`] | exact decimals that can be added |
 //! | [`datum`] | a value of a view's column, and the casts to it |
 //! | [`tracked`] | the events of tracked tables |
@@ -37,6 +40,7 @@
 //! | [`crdt`] | delta-state CRDT values |
 //! | [`fold`] | the row that the events of a key add up to |
 //! | [`view`] | the definition of a view, and the effect of an event on it |
+//! | [`as_text`] | serde for values that have a text form |
 //! | [`dictionary`] | the names of folds and CRDT values, in one table |
 //!
 //! `docs/api-core.md` explains the API with examples.
@@ -45,6 +49,7 @@
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing))]
 
 pub mod apply;
+pub mod as_text;
 pub mod bundle;
 mod bytes;
 pub mod chain;
@@ -59,12 +64,14 @@ pub mod digest;
 pub mod epochs;
 pub mod event;
 pub mod fold;
+pub mod forget;
 pub mod former_self;
 pub mod health;
 pub mod hlc;
 pub mod id;
 pub mod json;
 pub mod limits;
+pub mod members;
 pub mod order;
 pub mod page;
 pub mod quantity;
@@ -77,6 +84,7 @@ pub mod suggest;
 pub mod sync;
 pub mod timestamp;
 pub mod tracked;
+pub mod upcast;
 pub mod view;
 
 pub use bytes::{DecodeError, DecodeProblem};

@@ -96,15 +96,15 @@ fn unsupported_format_is_reported_before_the_checksum() {
         DECODERS[2].1(&bytes)
     };
     assert_eq!(wrong(0, b'G'), Some(WireError::Magic));
-    assert_eq!(wrong(4, 2), Some(WireError::Version { found: 2 }));
+    assert_eq!(wrong(4, 3), Some(WireError::Version { found: 3 }));
     assert_eq!(wrong(5, 9), Some(WireError::UnknownKind { found: 9 }));
     assert_eq!(wrong(5, 1), Some(WireError::Kind { expected: Kind::Receipt, found: Kind::Bundle }));
     assert_eq!(wrong(6, 0x82), Some(WireError::Flags { found: 0x82 }));
     assert_eq!(DECODERS[0].1(b"not from here"), Some(WireError::Magic));
-    let told = wrong(4, 2).map(|error| error.to_string());
+    let told = wrong(4, 3).map(|error| error.to_string());
     assert_eq!(
         told.as_deref(),
-        Some("the message has format version 2, but this release of gundb reads only version 1")
+        Some("the message has format version 3, but this release of gundb reads versions 1 to 2")
     );
 }
 

@@ -2,7 +2,8 @@
 //! synced too (fsync(2)).
 
 use std::fs;
-use std::io::{ErrorKind, Result};
+use std::io::{ErrorKind, Result, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 
 /// Creates a directory and its missing parents, and syncs them all to disk.
@@ -35,4 +36,28 @@ pub fn sync_directory(directory: &Path) -> Result<()> {
     #[cfg(unix)]
     fs::File::open(directory)?.sync_all()?;
     Ok(())
+}
+
+/// Replaces a file atomically by one that only its owner can read.
+pub fn write_private(path: &Path, bytes: &[u8]) -> Result<()> {
+    let unfinished = path.with_added_extension(format!("{}.unfinished", std::process::id()));
+    let _ = fs::remove_file(&unfinished);
+    let written = (|| {
+        let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&unfinished)?;
+        keep_owner(path, &file);
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        fs::rename(&unfinished, path)
+    })();
+    written.inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
+    sync_parent(path)
+}
+
+/// Gives a new file the owner of the file that it replaces, or else of the directory. So root can change the files of a
+/// service.
+pub fn keep_owner(path: &Path, file: &fs::File) {
+    if let Ok(owner) = fs::metadata(path).or_else(|_| fs::metadata(path.parent().unwrap_or(path))) {
+        // Ignore errors: only root can change the owner, and only root needs to.
+        let _ = fchown(file, Some(owner.uid()), Some(owner.gid()));
+    }
 }

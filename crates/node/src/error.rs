@@ -134,6 +134,7 @@ impl From<SessionError> for Error {
         match error {
             SessionError::Store(error) => error.into(),
             SessionError::Malformed(why) => Error::new(Kind::Damaged, format!("invalid bundle: {why}")),
+            SessionError::Denied(denial) => denial.into(),
             other => Error::new(Kind::Invalid, other.to_string()),
         }
     }

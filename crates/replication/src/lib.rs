@@ -10,6 +10,7 @@
 //! | `link_configuration` | the configuration of a link, and the hello made from it |
 //! | [`scope`] | the lanes and transactions that a link carries |
 //! | `page_reader` | pages of events to send, read from a snapshot |
+//! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
 //! | `epoch_deltas` | epochs encoded as differences |
 //! | `apply_plan` | the plan of what to write when transactions arrive |
 //! | [`session`] | exchange over a connection |
@@ -29,6 +30,7 @@ pub mod scope;
 pub mod session;
 mod snapshot;
 mod store;
+pub mod withheld;
 
 pub use apply_plan::{ApplyState, Pending, PendingId, Plan, RefusedEvent, plan, repeated_id};
 pub use courier::export::Export;

@@ -3,7 +3,8 @@
 use crate::{Store, StoreError};
 use gundb_core::bundle::WireError;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::{Accept, Hello, Mismatch, PROTOCOL};
+use gundb_core::sync::message::{Accept, Hello, Mismatch, PROTOCOL, PROTOCOL_MIN};
+use gundb_trust::{Denial, Terms};
 
 /// The configuration of a link to a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,11 +33,18 @@ impl LinkConfiguration {
         }
     }
 
+    /// Returns the configuration for a device that was invited on these terms.
+    pub fn of_terms(terms: &Terms) -> Result<LinkConfiguration, Denial> {
+        let filter = |patterns| Filter::parse(patterns).map_err(|why| Denial::invalid(why.to_string()));
+        let accept = if terms.accepts_any { Accept::Any } else { Accept::Own };
+        Ok(LinkConfiguration { push: filter(&terms.pull)?, pull: filter(&terms.push)?, accept, ..Self::all() })
+    }
+
     /// Returns the first message to the peer.
     pub fn hello<S: Store + ?Sized>(&self, store: &S, now_ms: u64) -> Result<Hello, S::Error> {
         let own = store.identity()?;
         Ok(Hello {
-            protocol: (PROTOCOL, PROTOCOL),
+            protocol: (PROTOCOL_MIN, PROTOCOL),
             software: format!("gundb {}", env!("CARGO_PKG_VERSION")),
             site: own.site,
             run: own.run,
@@ -60,6 +68,9 @@ pub enum SessionError<E = StoreError> {
     /// There can be no session between these sites.
     #[error("cannot start a session: {0}")]
     Mismatch(#[from] Mismatch),
+    /// The peer is not let in, or not with this message.
+    #[error("{}", .0.told())]
+    Denied(#[from] Denial),
     /// There is no session: the client has to send a hello first.
     #[error("no session has been started")]
     NoSession,

@@ -111,7 +111,7 @@ impl MemoryStore {
             let Epoch { site, run, number: epoch } = contents.current_epoch();
             let (mut dots, mut first_stamp) = (Vec::new(), None);
             for NewEvent { stream, lane, kind, data } in events {
-                let hlc = Hlc::tick(contents.last_stamp, now_ms).unwrap_or(Hlc::MAX);
+                let hlc = contents.tick(now_ms);
                 let xact = *first_stamp.get_or_insert(hlc);
                 let (stream, lane) = (StreamId::of_name(stream), Lane::new(run, lane));
                 let head = contents.head(site, stream, lane);
@@ -144,7 +144,7 @@ impl Clone for MemoryStore {
 
 impl Contents {
     /// Returns the epoch for new events. Draws a new one if events have arrived since the last.
-    fn current_epoch(&mut self) -> Epoch {
+    pub fn current_epoch(&mut self) -> Epoch {
         let Identity { site, run, .. } = self.identity;
         let seen: Clock = self.clock.iter().filter(|dot| (dot.site, dot.lane.run()) != (site, run)).collect();
         if self.epochs.get(&Epoch { site, run, number: self.epoch }).is_some_and(|last| *last != seen) {
@@ -155,12 +155,20 @@ impl Contents {
         epoch
     }
 
-    fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead> {
+    /// Draws a stamp.
+    pub fn tick(&mut self, now_ms: u64) -> Hlc {
+        self.last_stamp = Hlc::tick(self.last_stamp, now_ms).unwrap_or(Hlc::MAX);
+        self.last_stamp
+    }
+
+    /// Returns the end of a lane, if it has events.
+    pub fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead> {
         let last = self.events.get(&Dot { site, stream, lane, seq: self.clock.get(site, stream, lane) })?;
         Some(LaneHead { seq: last.dot.seq, hlc: last.hlc, chain: last.chain })
     }
 
-    fn insert(&mut self, event: Event) {
+    /// Stores the next event of its lane.
+    pub fn insert(&mut self, event: Event) {
         self.clock.advance(&event.dot);
         self.last_stamp = self.last_stamp.max(event.hlc);
         self.ids.insert((event.dot.stream, event.dot.site, event.dot.lane.run(), event.id));

@@ -10,7 +10,7 @@ use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Clock, Epoch, Event, LaneKey, STREAM_DECLARED, Seq, Transaction, TransactionId};
+use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, STREAM_DECLARED, Seq, Transaction, TransactionId};
 
 /// Minimum bytes of a lane's chunk, however many lanes there are.
 const CHUNK_BYTES_MIN: u64 = 64 << 10;
@@ -34,6 +34,8 @@ struct Cursor {
     rows: VecDeque<Fetched>,
     /// Bytes of the events in `rows`.
     bytes: u64,
+    /// The first event fetched that the receiver cannot read.
+    unreadable: Option<Dot>,
 }
 
 /// An event that was fetched.
@@ -41,6 +43,20 @@ struct Fetched {
     at: Coordinates,
     /// None if the event belongs to a transaction that is too large for a page.
     event: Option<Event>,
+}
+
+impl Fetched {
+    /// Keeps events, or of a large transaction only the coordinates: one entry for consecutive events of an epoch.
+    fn all(events: Vec<Event>, is_large: bool) -> Vec<Fetched> {
+        if !is_large {
+            return events
+                .into_iter()
+                .map(|event| Fetched { at: Coordinates::of(&event), event: Some(event) })
+                .collect();
+        }
+        let lasts = events.chunk_by(|a, b| (a.xact, a.epoch) == (b.xact, b.epoch)).filter_map(<[Event]>::last);
+        lasts.map(|event| Fetched { at: Coordinates::of(event), event: None }).collect()
+    }
 }
 
 /// State of reading one page.
@@ -60,6 +76,8 @@ struct Taken {
     bytes: u64,
     /// None if the transaction is too large for a page.
     events: Option<Vec<Event>>,
+    /// An event that the receiver cannot read, of the transaction or before it in a lane.
+    unreadable: Option<Dot>,
 }
 
 /// Contents of the page so far.
@@ -83,7 +101,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
             }
             let Some(name) = snapshot.stream_name(lane.stream)? else { continue };
             if scope.ships(&name, &lane) {
-                cursors.push(Cursor { lane, fetched, last, rows: VecDeque::new(), bytes: 0 });
+                cursors.push(Cursor { lane, fetched, last, rows: VecDeque::new(), bytes: 0, unreadable: None });
             }
         }
         Ok(PageReader { snapshot, scope, bytes_max, cursors, clocks: BTreeMap::new() })
@@ -111,7 +129,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
         loop {
             match merge.step() {
                 Step::NeedRows(lane) => {
-                    let (rows, at_end) = self.fetch(lane, &mut merge)?;
+                    let (rows, at_end) = self.fetch(lane, &mut merge, filter)?;
                     merge.supply(lane, rows, at_end).map_err(|error| StoreError::Broken(error.into()))?;
                 }
                 // `fetch` has reported the transactions that wrote to several streams, with their rows.
@@ -122,7 +140,9 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
                         self.learn(&taken.epochs)?;
                     }
                     let seen = taken.epochs.iter().filter_map(|epoch| self.clocks.get(epoch));
-                    if !filter.passes(&placed.transaction, placed.greatest_stamp, &taken.ranges, seen) {
+                    if filter.withholds(&placed.transaction, taken.unreadable, &taken.ranges, seen.clone())
+                        || !filter.passes(&placed.transaction, placed.greatest_stamp, &taken.ranges, seen)
+                    {
                         merge.leave_out(&placed);
                         continue;
                     }
@@ -155,18 +175,27 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
 
     /// Fetches the next rows of a lane. Tells the merge the greatest stamps of those of their transactions that wrote
     /// to several streams.
-    fn fetch(&mut self, index: LaneIndex, merge: &mut Merge) -> Result<(Vec<Row>, bool), S::Error> {
+    fn fetch(
+        &mut self,
+        index: LaneIndex,
+        merge: &mut Merge,
+        filter: &PageFilter<'_>,
+    ) -> Result<(Vec<Row>, bool), S::Error> {
         let share = (self.bytes_max / self.cursors.len().max(1) as u64).max(CHUNK_BYTES_MIN);
-        let Some(cursor) = self.cursors.get_mut(index.0) else { return Ok((Vec::new(), true)) };
+        // Withheld events pile up until the receiver is updated, so they must not be read for each page.
+        let cursor = self.cursors.get_mut(index.0).filter(|cursor| !filter.withholds_rest_of(&cursor.lane));
+        let Some(cursor) = cursor else { return Ok((Vec::new(), true)) };
         let (lane, next) = (cursor.lane, cursor.fetched + 1);
         // More than a page of one lane is only needed if a transaction is larger than a page.
         let is_large = cursor.bytes > self.bytes_max || cursor.rows.len() > EVENTS_MAX;
-        let fetched: Vec<Fetched> = if is_large {
+        let fetched: Vec<Fetched> = if is_large && self.scope.reads_shortened {
             let rows = self.snapshot.coordinates(&lane, next, cursor.last)?;
             rows.into_iter().map(|at| Fetched { at, event: None }).collect()
         } else {
             let events = self.snapshot.events(&lane, next, cursor.last, share)?;
-            events.into_iter().map(|event| Fetched { at: Coordinates::of(&event), event: Some(event) }).collect()
+            let unreadable = events.iter().find(|event| !self.scope.can_read(event));
+            cursor.unreadable = cursor.unreadable.or(unreadable.map(|event| event.dot));
+            Fetched::all(events, is_large)
         };
         let transactions = fetched.iter().map(|row| row.at.xact).collect();
         let mut wide = BTreeSet::new();
@@ -185,7 +214,8 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
 
     /// Takes a transaction off its lanes.
     fn take(&mut self, placed: &Placed) -> Taken {
-        let mut taken = Taken { ranges: Vec::new(), epochs: BTreeSet::new(), bytes: 0, events: Some(Vec::new()) };
+        let mut taken =
+            Taken { ranges: Vec::new(), epochs: BTreeSet::new(), bytes: 0, events: Some(Vec::new()), unreadable: None };
         for segment in &placed.segments {
             let Some(cursor) = self.cursors.get_mut(segment.lane.0) else { continue };
             let (site, run) = (cursor.lane.site, cursor.lane.lane.run());
@@ -200,6 +230,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
                     events
                 });
             }
+            taken.unreadable = taken.unreadable.or(cursor.unreadable.filter(|dot| dot.seq <= segment.to_seq));
             add_range(&mut taken.ranges, cursor.lane, segment.from_seq, segment.to_seq);
         }
         if taken.bytes > self.bytes_max || placed.counted_rows > EVENTS_MAX {

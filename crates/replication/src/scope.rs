@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
+use gundb_core::forget::is_shortened;
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{
@@ -30,6 +31,8 @@ pub struct ReplicationSet {
     pub receiver: (SiteId, Run),
     /// Authors whose events the receiver accepts over this link; None if it has not said so yet.
     pub receiver_accepts: Option<Accept>,
+    /// False if the receiver speaks only protocol 1. Shortened events are then withheld, with all that depends on them.
+    pub reads_shortened: bool,
     /// Lanes in which the receiver refused an event: nothing is sent from that seq on.
     pub blocked: BTreeMap<LaneKey, Seq>,
     /// Transactions that are held back for a moment, since the receiver probably gets them from another peer.
@@ -114,6 +117,8 @@ pub enum Page {
         more: bool,
         /// Transactions were held back.
         held_back: bool,
+        /// The first shortened event that the receiver cannot be sent.
+        withheld: Option<Dot>,
     },
     /// The next transaction is too large for a bundle.
     Large {
@@ -171,7 +176,22 @@ impl Page {
         }
         let greatest = transactions.iter().map(Transaction::greatest_stamp).max();
         let requires = greatest.map_or_else(Clock::new, |greatest| filter.requires(greatest));
-        Ok(Page::Transactions { transactions, epochs, requires, more, held_back: filter.holds_back() })
+        Ok(Page::Transactions {
+            transactions,
+            epochs,
+            requires,
+            more,
+            held_back: filter.holds_back(),
+            withheld: filter.withheld,
+        })
+    }
+}
+
+impl Page {
+    /// Returns the page of a store that has nothing to send.
+    pub(crate) fn nothing() -> Page {
+        let (transactions, epochs, requires) = (Vec::new(), Vec::new(), Clock::new());
+        Page::Transactions { transactions, epochs, requires, more: false, held_back: false, withheld: None }
     }
 }
 
@@ -183,6 +203,7 @@ impl ReplicationSet {
             own: mine.site,
             receiver: (theirs.site, theirs.run),
             receiver_accepts: Some(theirs.accept),
+            reads_shortened: theirs.reads_shortened(),
             blocked: BTreeMap::new(),
             hold_back: None,
         }
@@ -195,6 +216,8 @@ impl ReplicationSet {
             own: mine.site,
             receiver: (SiteId(Uuid::nil()), mine.run),
             receiver_accepts: None,
+            // A hello may never come. An earlier release refuses such a bundle by its version.
+            reads_shortened: true,
             blocked: BTreeMap::new(),
             hold_back: None,
         }
@@ -203,6 +226,11 @@ impl ReplicationSet {
     /// Returns whether the receiver is known, unlike that of an export for anybody.
     pub(crate) fn has_receiver(&self) -> bool {
         !self.receiver.0.0.is_nil()
+    }
+
+    /// Returns whether the receiver can read an event.
+    pub(crate) fn can_read(&self, event: &Event) -> bool {
+        self.reads_shortened || !is_shortened(event)
     }
 
     /// Returns whether the events of a lane are sent. `stream_name` is the name of the lane's stream.
@@ -257,17 +285,53 @@ pub struct PageFilter<'a> {
     held_lanes: BTreeMap<LaneKey, Seq>,
     /// The first stamp of each transaction that is held back, and its last event in each lane.
     held_back: Vec<(Hlc, Vec<Dot>)>,
+    /// The first shortened event that the receiver cannot read.
+    withheld: Option<Dot>,
+    /// Lanes of transactions that have such an event or depend on one, each from the first of them on.
+    withheld_lanes: BTreeMap<LaneKey, Seq>,
 }
 
 impl<'a> PageFilter<'a> {
     /// A filter for one page.
     pub fn new(scope: &'a ReplicationSet) -> PageFilter<'a> {
-        PageFilter { scope, refused: scope.blocked.clone(), held_lanes: BTreeMap::new(), held_back: Vec::new() }
+        PageFilter {
+            scope,
+            refused: scope.blocked.clone(),
+            held_lanes: BTreeMap::new(),
+            held_back: Vec::new(),
+            withheld: None,
+            withheld_lanes: BTreeMap::new(),
+        }
     }
 
     /// Returns whether [`PageFilter::passes`] needs the clocks of a transaction's epochs.
     pub fn asks_what_was_seen(&self) -> bool {
-        !self.refused.is_empty()
+        !self.refused.is_empty() || self.withheld.is_some()
+    }
+
+    /// Returns whether a transaction is withheld, because the receiver cannot read its event `unreadable`, or an event
+    /// that its author had seen. Ask this before [`PageFilter::passes`].
+    pub fn withholds<'b>(
+        &mut self,
+        transaction: &TransactionId,
+        unreadable: Option<Dot>,
+        ranges: &[Range],
+        seen: impl IntoIterator<Item = &'b Clock>,
+    ) -> bool {
+        let is_of_run = |lane: &LaneKey| (lane.site, lane.lane.run()) == (transaction.site, transaction.run);
+        let is_withheld = unreadable.is_some()
+            || self.withheld_lanes.keys().any(is_of_run)
+            || seen.into_iter().any(|clock| has_seen(clock, &self.withheld_lanes));
+        if is_withheld {
+            self.withheld = self.withheld.or(unreadable);
+            leave_out(ranges, &mut self.withheld_lanes);
+        }
+        is_withheld
+    }
+
+    /// Returns whether the rest of a lane is withheld.
+    pub fn withholds_rest_of(&self, lane: &LaneKey) -> bool {
+        self.withheld_lanes.contains_key(lane)
     }
 
     /// Returns whether a transaction goes into the page. `ranges` are its events in the lanes that are sent, `seen` the

@@ -12,6 +12,7 @@ use crate::session::receiver::{Delivery, Stage};
 use gundb_core::apply::Verdict;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId, StreamId};
+use gundb_trust::{Admitted, Denial, Expected, OwnKeys, Recipient, Visitor};
 
 /// The site that a store belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +74,26 @@ pub trait Store {
 
     /// Returns the number of the next carried bundle. Numbers ascend within the run, and each is returned once.
     fn next_bundle_number(&self) -> Result<u64, Self::Error>;
+
+    /// Returns the keys for one hello or one parcel ([`gundb_trust::own_keys`]); None if the store keeps no keys.
+    fn own_keys(&self) -> Result<Option<OwnKeys>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Decides whether a site is let in, and notes its key ([`gundb_trust::admit`]).
+    fn admit(&self, _: &Visitor) -> Result<Result<Admitted, Denial>, Self::Error> {
+        Ok(Ok(Admitted::default()))
+    }
+
+    /// Returns the form of parcels for a peer ([`gundb_trust::recipient`]).
+    fn recipient(&self, _peer: &str, _: Option<Expected>) -> Result<Result<Recipient, Denial>, Self::Error> {
+        Ok(Ok(Recipient::Unknown))
+    }
+
+    /// Returns a number that changes when a site that was let in may have been revoked. It must be cheap.
+    fn trust_generation(&self) -> Result<u64, Self::Error> {
+        Ok(0)
+    }
 }
 
 /// Storage that a node with a process of its own needs besides the events. Each call is durable when it returns.

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use gundb_sim::{Counts, Cut, Failed, Filters, Mutation, TraceLevel, run, run_quietly, shrink, tables};
+use gundb_sim::{Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, run, run_quietly, shrink, tables};
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
 /// allocations.
@@ -53,6 +53,12 @@ struct Arguments {
     /// Plant a fault in the tracked table, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "tables")]
     plant_in_table: Option<tables::Mutation>,
+    /// Simulate orders to forget instead
+    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables"])]
+    forget: bool,
+    /// Plant a fault in forgetting, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "forget")]
+    plant_in_forgetting: Option<forget::Mutation>,
 }
 
 /// Results of all seeds.
@@ -96,8 +102,11 @@ impl Arguments {
     }
 
     fn run_seed(&self, seed: u64) -> Result<Counts, Box<Failed>> {
+        let failed = |failure| Box::new(Failed { seed, cut: Cut::default(), failure, last_steps: Vec::new() });
+        if self.forget {
+            return forget::run(seed, self.plant_in_forgetting, self.trace).map_err(failed);
+        }
         if self.tables {
-            let failed = |failure| Box::new(Failed { seed, cut: Cut::default(), failure, last_steps: Vec::new() });
             return tables::run(seed, self.plant_in_table, self.trace).map_err(failed);
         }
         let mutation = self.plant.unwrap_or_default();
@@ -109,7 +118,7 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        if !self.tables && !self.trace && self.cut.is_none() {
+        if !self.tables && !self.forget && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }

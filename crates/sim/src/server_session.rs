@@ -85,7 +85,7 @@ impl World {
                 self.refuse_session(number, &mismatch);
                 Ok(None)
             }
-            Err(SessionError::NoSession | SessionError::Store(_)) => Ok(None),
+            Err(SessionError::NoSession | SessionError::Denied(_) | SessionError::Store(_)) => Ok(None),
         }
     }
 

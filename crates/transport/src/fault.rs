@@ -218,8 +218,8 @@ impl Fault {
             }
             Fault::NoExtension { .. } => "Run CREATE EXTENSION gundb; in that database.",
             Fault::Older { .. } => "Install a newer release there, then run ALTER EXTENSION gundb UPDATE;",
-            // The peer's message may already say this.
-            Fault::NotGranted { said, .. } if !said.contains("grant_peer") => {
+            // The extension's own messages have a hint.
+            Fault::NotGranted { said, .. } if said.starts_with("permission denied") => {
                 "Run SELECT gundb.grant_peer('role'); there."
             }
             Fault::Unknown { .. } => "Add tokenfile=FILE, or sslcert=FILE and sslkey=FILE, to the URL.",

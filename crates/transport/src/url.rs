@@ -10,7 +10,7 @@
 //! Invariants: a URL with a secret is rejected, because logs and views show URLs, and no error repeats the secret.
 //! Unknown words are errors and never ignored. Nothing is taken from the environment.
 
-use percent_encoding::percent_decode_str;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -58,6 +58,8 @@ pub struct GrpcTarget {
     pub token_file: Option<PathBuf>,
     /// True if a token may be sent to another machine without TLS.
     pub cleartext: bool,
+    /// True if this site logs in with its key, should it have neither token nor certificate. No URL sets it.
+    pub by_key: bool,
     /// Time limit for establishing a session.
     pub connect_timeout: Duration,
 }
@@ -197,6 +199,19 @@ impl PeerUrl {
     }
 }
 
+/// Returns a `postgres:` URL with this user; None for other URLs, and for one that has a user.
+pub fn with_user(url: &str, user: &str) -> Option<String> {
+    let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| ["postgres", "postgresql"].contains(scheme))?;
+    let has_user = rest.split(['/', '?']).next().is_some_and(|authority| authority.contains('@'));
+    (!has_user).then(|| format!("{scheme}://{}@{rest}", escaped(user)))
+}
+
+/// Escapes a text for any part of a URL.
+pub fn escaped(text: &str) -> String {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+    utf8_percent_encode(text, ESCAPED).to_string()
+}
+
 fn grpc(rest: &str, is_tls: bool) -> Result<GrpcTarget, UrlError> {
     let rest = rest.strip_prefix("//").ok_or(UrlError::Malformed { why: "// must follow the scheme" })?;
     let (place, parameters) = rest.split_once('?').unwrap_or((rest, ""));
@@ -219,6 +234,7 @@ fn grpc(rest: &str, is_tls: bool) -> Result<GrpcTarget, UrlError> {
         tls: is_tls.then(GrpcTls::default),
         token_file: None,
         cleartext: false,
+        by_key: false,
         connect_timeout: CONNECT_TIMEOUT,
     };
     let (mut certificate, mut key) = (None, None);

@@ -13,10 +13,10 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
-use crate::tracking::table::Tracked;
-use crate::tracking::versions::are_written;
-use gundb_core::SiteId;
+use crate::tracking::table::{self, Tracked};
+use crate::tracking::unfinished::{are_written, is_unfinished};
 use gundb_core::tracked::Change;
+use gundb_core::{Event, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -37,7 +37,7 @@ pub fn try_lock(table: Oid) -> Result<bool> {
     // SAFETY: conditional, so it never waits.
     let is_free = unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::RowExclusiveLock as i32) };
     let waited = || attempt(LockTimeout::Short, || advisory::lock_rows(table, pg_sys::ExclusiveLock));
-    Ok(is_free && (advisory::try_lock_rows(table) || waited()?.is_ok()))
+    Ok(is_free && !is_unfinished(table) && (advisory::try_lock_rows(table) || waited()?.is_ok()))
 }
 
 /// Returns the reason for which a row or table that somebody has locked is late.
@@ -60,6 +60,23 @@ pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> R
         let mut batch = Batch::new(histories);
         let is_locked = try_lock(tracked.table)?;
         for job in keys.into_iter().map(|key| Job { key, lack: Lack::Columns(properties), late: None }) {
+            if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
+        }
+        batch.finish().map(drop)
+    })
+}
+
+/// Writes these rows as their events give them now. `cause` is the event that they lack if they cannot be written.
+pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Result<()> {
+    let late = cause.map(|event| Lateness { hlc: event.hlc, dot: event.dot, since: None, tries: 0 });
+    let is_locked = !keys.is_empty() && try_lock(table)?;
+    if let Some(late) = late.filter(|_| !is_locked) {
+        return file(table, &keys.into_iter().map(|key| (key, late, locked("table"))).collect::<Vec<_>>());
+    }
+    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    with_histories(&tracked, Visibility::Latest, |histories| {
+        let mut batch = Batch::new(histories);
+        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Anything, late }) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -126,7 +143,7 @@ impl<'a> Batch<'a> {
             self.put_off(job, AttemptError::new(state::UNIQUE, reason))?;
         }
         file(self.histories.tracked.table, &self.late)?;
-        are_written();
+        are_written()?;
         Ok(keys)
     }
 
@@ -164,7 +181,8 @@ impl<'a> Batch<'a> {
     fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
         self.writing(|writer| {
             let write = |job: &Job| writer.for_row(|writer| row::write(writer, self.histories, &job.key, job.lack));
-            jobs.iter().map(write).collect()
+            // SAFETY: only triggers begin subtransactions here, and they do not use these histories.
+            unsafe { self.histories.with_open_scan(|| jobs.iter().map(write).collect()) }
         })
     }
 
@@ -216,7 +234,7 @@ impl<'a> Batch<'a> {
         let late = match late {
             Some(late) => late,
             None => {
-                let last = self.histories.changes(&key, usize::MAX)?.pop();
+                let last = self.histories.changes(&key)?.pop();
                 let mark = last.ok_or_else(|| internal("a late row has no events"))?.mark;
                 Lateness { hlc: mark.hlc, dot: mark.dot(self.histories.stream.id), since: None, tries: 0 }
             }

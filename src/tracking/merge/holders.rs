@@ -6,6 +6,7 @@
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use core::ptr::null_mut;
+use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Datum, EState, IndexInfo, ItemPointerData, Oid, ResultRelInfo, ScanKeyData};
 
 type Slot = *mut pg_sys::TupleTableSlot;
@@ -28,33 +29,46 @@ pub struct Holder {
     pub is_busy: bool,
 }
 
-/// Returns the position of the row with these values in a unique index, and whether it is busy.
-///
-/// # Safety
-/// The indexes of `table` are open, and the slot is one of the table's.
-pub unsafe fn of_key(
-    table: *mut ResultRelInfo,
-    index: Oid,
-    key: &[Option<Datum>],
-    slot: Slot,
-) -> Result<Option<(ItemPointerData, bool)>> {
-    let mut row = None;
-    // SAFETY: the caller's promise.
-    unsafe {
-        let index = Index::of(table, index)?;
-        index.scan(&mut index.conditions(key), slot, |is_busy, _| {
-            // A second version exists only while somebody changes the row.
-            row = Some(((*slot).tts_tid, is_busy || row.is_some()));
-            Ok(())
-        })?;
+/// An open scan of a table's primary key, for one row after the other.
+pub struct KeyScan {
+    index: Index,
+    scan: DirtyScan,
+}
+
+impl KeyScan {
+    /// # Safety
+    /// The indexes of `table` are open, and the current memory context lasts, until [`KeyScan::end`] or an error.
+    pub unsafe fn begin(table: *mut ResultRelInfo, primary_key: Oid) -> Result<KeyScan> {
+        // SAFETY: the caller's promise.
+        unsafe { Index::of(table, primary_key).map(|index| KeyScan { scan: DirtyScan::begin(&index), index }) }
     }
-    Ok(row)
+
+    /// Returns the position of the row with this key, and whether it is busy.
+    ///
+    /// # Safety
+    /// The key has a value for each of its columns, and the slot is one of the table's.
+    pub unsafe fn find(&self, key: &[Option<Datum>], slot: Slot) -> Result<Option<(ItemPointerData, bool)>> {
+        let mut row = None;
+        // SAFETY: the caller's promise.
+        unsafe {
+            self.scan.run(&mut self.index.conditions(key), slot, |is_busy, _| {
+                // A second version exists only while somebody changes the row.
+                row = Some(((*slot).tts_tid, is_busy || row.is_some()));
+                Ok(())
+            })?;
+        }
+        Ok(row)
+    }
+
+    pub fn end(self) {
+        self.scan.end();
+    }
 }
 
 /// Loads each row that clashes in an index with the one in `new` into `other`, and tells `found` whether it is busy.
 ///
 /// # Safety
-/// As for [`of_key`].
+/// The indexes of `table` are open, and the slots are the table's.
 pub unsafe fn of_row(
     table: *mut ResultRelInfo,
     estate: *mut EState,
@@ -73,8 +87,8 @@ pub unsafe fn of_row(
         if values.contains(&None) && !(*index.info).ii_NullsNotDistinct {
             return Ok(());
         }
-        let mut conditions = index.conditions(&values);
-        index.scan(&mut conditions.clone(), other, |is_busy, is_lossy| {
+        let (mut conditions, scan) = (index.conditions(&values), DirtyScan::begin(&index));
+        scan.run(&mut conditions.clone(), other, |is_busy, is_lossy| {
             let values = if is_lossy { index.values(estate, other)? } else { Vec::new() };
             for (value, ScanKeyData { sk_func, sk_collation, sk_argument, .. }) in
                 values.into_iter().zip(&mut conditions)
@@ -85,7 +99,9 @@ pub unsafe fn of_row(
                 }
             }
             found(is_busy)
-        })
+        })?;
+        scan.end();
+        Ok(())
     }
 }
 
@@ -105,7 +121,7 @@ impl Index {
             let at = at.ok_or_else(|| internal("an index of a tracked table is gone"))?;
             let (relation, info) = (*ri_IndexRelationDescs.add(at), *ri_IndexRelationInfo.add(at));
             if (*info).ii_ExclusionOps.is_null() && (*info).ii_UniqueOps.is_null() {
-                let mut memory = pgrx::PgMemoryContexts::For((*info).ii_Context);
+                let mut memory = PgMemoryContexts::For((*info).ii_Context);
                 memory.switch_to(|_| pg_sys::BuildSpeculativeIndexInfo(relation, info));
             }
             Ok(Index { table: (*table).ri_RelationDesc, relation, info })
@@ -161,31 +177,55 @@ impl Index {
             key.iter().enumerate().map(condition).collect()
         }
     }
+}
 
-    /// Loads each matching row into the slot, also of open transactions. Tells `found` whether the row is busy, and
-    /// whether the index may be wrong about it.
-    unsafe fn scan(
+/// An index scan that also finds rows of open transactions.
+struct DirtyScan {
+    scan: pg_sys::IndexScanDesc,
+    /// Memory in which the scan began. The scan allocates more while it runs.
+    memory: pg_sys::MemoryContext,
+}
+
+impl DirtyScan {
+    /// Starts a scan with a condition for each column of the index's key.
+    unsafe fn begin(index: &Index) -> DirtyScan {
+        // SAFETY: the snapshot lives in the same memory as the scan.
+        unsafe {
+            let dirty = pg_sys::palloc0(size_of::<pg_sys::SnapshotData>()).cast::<pg_sys::SnapshotData>();
+            (*dirty).snapshot_type = pg_sys::SnapshotType::SNAPSHOT_DIRTY;
+            let count = (*index.info).ii_NumIndexKeyAttrs;
+            #[cfg(not(feature = "pg18"))]
+            let scan = pg_sys::index_beginscan(index.table, index.relation, dirty, count, 0);
+            #[cfg(feature = "pg18")]
+            let scan = pg_sys::index_beginscan(index.table, index.relation, dirty, null_mut(), count, 0);
+            DirtyScan { scan, memory: pg_sys::CurrentMemoryContext }
+        }
+    }
+
+    /// Loads each matching row into the slot. Tells `found` whether the row is busy, and whether the index may be wrong
+    /// about it.
+    unsafe fn run(
         &self,
         conditions: &mut [ScanKeyData],
         slot: Slot,
         mut found: impl FnMut(bool, bool) -> Result<()>,
     ) -> Result<()> {
-        let mut dirty =
-            pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_DIRTY, ..Default::default() };
-        let (dirty, count) = (&raw mut dirty, conditions.len() as i32);
-        // SAFETY: the snapshot outlives the scan, which writes into it the transactions that are at work on a row.
+        let scan = self.scan;
+        // SAFETY: the scan is open. It writes the transactions that are at work on a row into its snapshot.
         unsafe {
-            #[cfg(not(feature = "pg18"))]
-            let scan = pg_sys::index_beginscan(self.table, self.relation, dirty, count, 0);
-            #[cfg(feature = "pg18")]
-            let scan = pg_sys::index_beginscan(self.table, self.relation, dirty, null_mut(), count, 0);
-            pg_sys::index_rescan(scan, conditions.as_mut_ptr(), count, null_mut(), 0);
-            while try_pg(|| index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot))? {
-                let nobody = pg_sys::InvalidTransactionId;
-                found((*dirty).xmin != nobody || (*dirty).xmax != nobody, (*scan).xs_recheck)?;
-            }
-            pg_sys::index_endscan(scan);
+            PgMemoryContexts::For(self.memory).switch_to(|_| {
+                pg_sys::index_rescan(scan, conditions.as_mut_ptr(), conditions.len() as i32, null_mut(), 0);
+                while try_pg(|| index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot))? {
+                    let (dirty, nobody) = ((*scan).xs_snapshot, pg_sys::InvalidTransactionId);
+                    found((*dirty).xmin != nobody || (*dirty).xmax != nobody, (*scan).xs_recheck)?;
+                }
+                Ok(())
+            })
         }
-        Ok(())
+    }
+
+    fn end(self) {
+        // SAFETY: the scan is open, and is closed once.
+        unsafe { pg_sys::index_endscan(self.scan) };
     }
 }

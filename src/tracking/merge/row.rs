@@ -2,7 +2,7 @@
 
 use crate::error::Result;
 use crate::tracking::content::{Row, is_same};
-use crate::tracking::histories::Histories;
+use crate::tracking::histories::{Histories, RawChange};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::writer::{Found, Writer};
 use gundb_core::fold::EventPosition;
@@ -109,19 +109,29 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
     };
     let is_new = |mark: &EventPosition| arrived.is_none_or(|arrived| arrived.has(mark));
     let apart_in = |changes: &[Change]| changes.iter().map(|one| one.mark.site).find(|site| histories.is_apart(site));
-    let mut changes = histories.changes(key, if arrived.is_some() { LONG_HISTORY } else { usize::MAX })?;
-    let is_long = changes.len() >= LONG_HISTORY;
-    if let Some(arrived) = arrived.filter(|_| is_long) {
-        if let Some(recent) = histories.recent_changes(key, arrived.since)? {
-            let (apart, history) = (apart_in(&recent), histories.history(recent));
-            let patches = history.recent_patches(is_new, &writer.tracked.ever_summed);
-            histories.check()?;
-            if let Some(patches) = patches {
-                return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart });
+    let changes = match arrived {
+        None => histories.changes(key)?,
+        Some(arrived) => {
+            let (first, summed) = (histories.first_events(key, LONG_HISTORY)?, &writer.tracked.ever_summed);
+            let is_long = first.len() >= LONG_HISTORY;
+            let recent = match is_long {
+                true => histories.recent_changes(key, arrived.since)?,
+                // A row with a short history may be written again for the same events, so it cannot take amounts.
+                false if summed.is_empty() => RawChange::decode_recent(&first, arrived.since),
+                false => None,
+            };
+            if let Some(recent) = recent {
+                let (apart, history) = (apart_in(&recent), histories.history(recent));
+                let patches = history.recent_patches(is_new, summed);
+                histories.check()?;
+                if let Some(patches) = patches {
+                    return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart });
+                }
             }
+            if is_long { histories.changes(key)? } else { first.iter().map(RawChange::decode).collect() }
         }
-        changes = histories.changes(key, usize::MAX)?;
-    }
+    };
+    let is_long = changes.len() >= LONG_HISTORY;
     let (apart, history) = (apart_in(&changes), histories.history(changes));
     let mut patches = history.patches(is_new);
     histories.check()?;

@@ -12,7 +12,7 @@ use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::{attribute, find_primary_key};
 use crate::pg::spi;
 use crate::tracking::content::{Content, Row, is_same};
-use crate::tracking::merge::holders::{self, Holder};
+use crate::tracking::merge::holders::{self, Holder, KeyScan};
 use crate::tracking::merge::input::Input;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::key_texts;
@@ -81,7 +81,7 @@ pub struct Writer<'a> {
     /// The row that was found, if any.
     pub old: Option<Row>,
     relation: pg_sys::Relation,
-    primary_key: Oid,
+    by_key: KeyScan,
     estate: *mut EState,
     info: *mut ResultRelInfo,
     epq: *mut EPQState,
@@ -131,12 +131,13 @@ impl<'a> Writer<'a> {
             #[cfg(not(feature = "pg15"))]
             pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1, null_mut());
             pg_sys::AfterTriggerBeginQuery();
+            let primary_key = find_primary_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
             Ok(Writer {
                 tracked,
                 input: Input::of(tracked, (*estate).es_query_cxt),
                 content: Content::of(tracked),
                 old: None,
-                primary_key: find_primary_key(relation).ok_or_else(|| internal("a tracked table has no key"))?,
+                by_key: KeyScan::begin(info, primary_key)?,
                 old_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
                 other_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
                 new_slot: pg_sys::ExecInitExtraTupleSlot(estate, (*relation).rd_att, &raw const pg_sys::TTSOpsVirtual),
@@ -153,6 +154,7 @@ impl<'a> Writer<'a> {
     unsafe fn close(self) -> Result<()> {
         // SAFETY: each was opened in `open`, and is closed once.
         unsafe {
+            self.by_key.end();
             try_pg(|| AfterTriggerEndQuery(self.estate))?;
             pg_sys::EvalPlanQualEnd(self.epq);
             pg_sys::ExecResetTupleTable((*self.estate).es_tupleTable, false);
@@ -195,8 +197,7 @@ impl<'a> Writer<'a> {
         let key = self.tracked.key.iter().map(|number| row.value(&self.tracked.columns[*number])).collect::<Vec<_>>();
         self.old = None;
         // SAFETY: the table's own index and slot.
-        let Some((place, is_busy)) = (unsafe { holders::of_key(self.info, self.primary_key, &key, self.old_slot)? })
-        else {
+        let Some((place, is_busy)) = (unsafe { self.by_key.find(&key, self.old_slot)? }) else {
             return Ok(Found::Nothing);
         };
         let is_locked = !is_busy && self.lock(place, pg_sys::LockTupleMode::LockTupleNoKeyExclusive)?;

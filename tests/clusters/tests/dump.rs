@@ -120,7 +120,7 @@ async fn state(session: &Session) -> Vec<(&'static str, Vec<Vec<String>>)> {
         ("event types", "SELECT stream, type, version, schema, defined FROM gundb.event_type ORDER BY 1, 2"),
         ("consumers", "SELECT name, stream, types, position, owner, lag FROM gundb.consumer ORDER BY name"),
         ("site", "SELECT gundb.site_id(), gundb.site_name()"),
-        ("sites", "SELECT * FROM gundb.site ORDER BY site"),
+        ("sites", "SELECT site, name, own, runs, since FROM gundb.site ORDER BY site"),
         ("clock", "SELECT gundb.site_clock()"),
         ("digest", "SELECT gundb.digest()"),
         ("digests", "SELECT name, gundb.digest(name) FROM gundb.stream_table ORDER BY name"),

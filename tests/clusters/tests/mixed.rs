@@ -8,9 +8,9 @@ use std::fs;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 type Run = fn(&str, &[&str]) -> String;
 
@@ -146,4 +146,87 @@ fn edge_nodes_of_both_versions_exchange_by_grpc() {
         daemon.stop();
         assert_eq!(listens(&shore, &["digest"]), dials(&boat, &["digest"]));
     }
+}
+
+/// Waits until a query returns true.
+async fn until(session: &Session, query: &str) {
+    let begun = Instant::now();
+    while session.value(&format!("SELECT coalesce(({query}), false)::text")).await != "true" {
+        assert!(begun.elapsed() < PATIENCE, "never true: {query}");
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
+/// Ends the waiting time of the hub's orders.
+async fn destroy(hub: &Session) {
+    hub.run("ALTER SYSTEM SET gundb.forget_after = 1").await;
+    hub.run("SELECT pg_reload_conf()").await;
+    until(hub, "SELECT bool_or(state = 'destroyed') FROM gundb.forgotten").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs a release of protocol 1: make test-mixed"]
+async fn old_servers_get_forgotten_events_whole_or_not_at_all() {
+    let (_cluster, hub, hub_url) = hub(&Postgres::fifteen()).await;
+    hub.run("INSERT INTO moves (type, key) VALUES ('Moved', 'k')").await;
+    hub.run("SELECT gundb.forget('moves', key => 'k')").await;
+    let old = Cluster::start(&Postgres::previous(), &[]);
+    let site = async |name: &str| {
+        let session = old.database(name).await;
+        session.run(&format!("SELECT gundb.set_site_name('{name}'), gundb.create_stream('moves')")).await;
+        session
+    };
+    let (early, dials, answers) = (site("early").await, site("dials").await, site("answers").await);
+    let add_hub = format!("SELECT gundb.add_peer('hub', '{hub_url}')");
+    early.run(&add_hub).await;
+    until(&early, "SELECT count(*) = 302 AND bool_or(key = 'k') FROM moves").await;
+
+    destroy(&hub).await;
+    hub.run("INSERT INTO moves (type, key) VALUES ('Moved', 'after')").await;
+    until(&early, "SELECT bool_or(key = 'after') FROM moves").await;
+    assert_eq!(early.value("SELECT gundb.digest('moves')").await, hub.value("SELECT gundb.digest('moves')").await);
+
+    dials.run(&add_hub).await;
+    answers.run("CREATE ROLE hub LOGIN; SELECT gundb.grant_peer('hub', accept => 'any')").await;
+    hub.run(&format!("SELECT gundb.add_peer('answers', '{}')", url(old.home(), "hub", "answers"))).await;
+    for late in [&dials, &answers] {
+        until(late, "SELECT count(*) = 300 FROM moves WHERE type = 'Moved'").await;
+        until(late, "SELECT bool_or(software LIKE '%update gundb here%') FROM gundb.peer_status").await;
+        late.run("INSERT INTO moves (type) VALUES ('Replied')").await;
+    }
+    until(&hub, "SELECT count(*) = 2 FROM moves WHERE type = 'Replied'").await;
+    until(&hub, "SELECT count(*) = 2 FROM gundb.peer_status WHERE last_error LIKE '%update gundb there'").await;
+    assert_eq!(hub.value("SELECT gundb.sync_now('answers')::text").await, "false");
+    for site in [&early, &dials, &answers] {
+        assert_eq!(site.number("SELECT count(*) FROM gundb.pending").await, 0);
+        assert_eq!(site.number("SELECT count(*) FROM gundb.peer_status WHERE state = 'paused'").await, 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs a release of protocol 1: make test-mixed"]
+async fn old_edge_nodes_never_read_forgotten_events_from_files() {
+    let (_cluster, hub, url) = hub(&Postgres::fifteen()).await;
+    hub.run("SELECT gundb.forget('moves', key => '7')").await;
+    destroy(&hub).await;
+    let (home, stick) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a directory"));
+    let (old, new) = (device(previously, home.path(), "old"), device(presently, home.path(), "new"));
+    presently(&new, &["peer", "add", "hub", &url]);
+    presently(&new, &["sync", "--once"]);
+    let said = |output: Output| String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+
+    let out = home.path().join("out").display().to_string();
+    presently(&new, &["bundle", "export", &out]);
+    let bundle = fs::read_dir(&out).expect("bundles").flatten().next().expect("a bundle").path();
+    let import = Command::new(previous_program()).args(["--store", &old, "bundle", "import"]).arg(bundle).output();
+    let refusal = said(import.expect("gundb"));
+    assert!(refusal.contains("version 2"), "{refusal}");
+
+    let url = format!("file://{}", stick.path().display());
+    previously(&old, &["peer", "add", "new", &url]);
+    presently(&new, &["peer", "add", "old", &url]);
+    previously(&old, &["sync", "--once"]);
+    let sync = output(&new, &["sync", "--once"]);
+    assert!(!sync.status.success() && said(sync).contains("update gundb there"));
+    previously(&old, &["sync", "--once"]);
 }

@@ -118,7 +118,7 @@ async fn locked_data_shows_as_unknown_and_names_the_lock_holder() {
         "SELECT string_agg(\"check\", ',' ORDER BY \"check\") FROM gundb.health
                             WHERE status = 'UNKNOWN' AND message LIKE '%pid {pid}%' AND what_to_do IS NOT NULL"
     );
-    assert_eq!(watcher.value(&unknown).await, "clocks,copies,disk,peers");
+    assert_eq!(watcher.value(&unknown).await, "clocks,copies,disk,history,peers");
     let peer = format!("SELECT to_send, to_receive, problem LIKE '%pid {pid}%' FROM gundb.peer_status");
     assert_eq!(watcher.rows(&peer).await, [["∅", "∅", "t"]]);
     let Err(Failure::Refused(error)) = watcher.try_rows("SELECT gundb.site_clock()").await else { panic!("a clock") };

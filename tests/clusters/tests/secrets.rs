@@ -142,7 +142,8 @@ async fn passwords_survive_a_crash_and_a_promotion_and_are_set_by_several_sessio
     server.launch();
     standby.launch();
     standby.promote();
-    let stored = "SELECT umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers'";
+    let stored = "SELECT ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%')
+                    FROM pg_user_mappings WHERE srvname = 'gundb_peers'";
     for server in [&server, &standby] {
         let mut options = server.connect("shop").await.value(stored).await;
         options.retain(|letter| !"{}\"".contains(letter));

@@ -104,20 +104,24 @@ async fn device_years_ahead_is_reported_and_restamped_without_blocking_others() 
     truck(&["append", "moves", "Moved", "--key", "before"]);
     truck(&["peer", "add", "hub", &url(cluster.home(), "truck", "hub")]);
     truck(&["sync", "--once"]);
+    let clock = truck(&["clock"]).0;
     machine.set_clock(FOUR_YEARS);
+    truck(&["pending", "--retry"]);
+    assert_eq!(truck(&["clock"]).0, clock, "a wrong clock alone writes nothing");
+    // The daily acknowledgement follows the first of these.
     for key in ["a", "b", "c"] {
         truck(&["append", "moves", "Moved", "--key", key]);
     }
     let (_, told) = truck(&["sync", "--once"]);
     assert!(told.contains("the system clock is 4 years ahead of that of peer \"hub\""), "{told}");
-    comes_to(&hub, WAITING, "3").await;
+    comes_to(&hub, WAITING, "4").await;
     let refused = hub.try_run("SELECT gundb.accept_pending()").await.expect_err("years").to_string();
     assert!(refused.contains("4 years ahead of this site's clock"), "{refused}");
 
     machine.set_clock(0);
     let (_, told) = truck(&["append", "moves", "Moved", "--key", "d"]);
     assert!(told.contains("4 years ahead of the system clock") && told.contains("gundb restamp"), "{told}");
-    assert!(truck(&["restamp"]).0.starts_with("4 events appended again"));
+    assert!(truck(&["restamp"]).0.starts_with("5 events appended again"));
     assert!(truck(&["restamp"]).0.starts_with("nothing to restamp"));
     let (_, told) = truck(&["append", "moves", "Moved", "--key", "e"]);
     assert_eq!(told, "");

@@ -20,7 +20,7 @@ pub enum WireError {
         bytes: usize,
     },
     /// A newer version of the format, or one that never was.
-    #[error("the message has format version {found}, but this release of gundb reads only version {}", VERSION)]
+    #[error("the message has format version {found}, but this release of gundb reads versions 1 to {}", VERSION)]
     Version {
         /// The version found.
         found: u8,

@@ -13,8 +13,10 @@ use crate::bundle::{WireError, WireLimits};
 use crate::bytes::{self, VarintError};
 use crate::chain::half;
 
-/// The version of the frame and of its contents.
-pub const VERSION: u8 = 1;
+/// The latest version of the frame and of its contents. Only bundles with shortened events have it.
+pub const VERSION: u8 = 2;
+/// The version of all other messages, which every release reads.
+pub(super) const FIRST_VERSION: u8 = 1;
 
 const MAGIC: &[u8; 4] = b"gunb";
 const FLAG_ZSTD: u8 = 1;
@@ -36,9 +38,22 @@ pub enum Kind {
     Question,
     /// The answer to a question.
     Answer,
+    /// A bundle that only its receiver and its sender can read.
+    SealedBundle,
+    /// A hello that only its receiver and its sender can read.
+    SealedHello,
 }
 
 impl Kind {
+    /// Returns the kind of the message inside, if this one is sealed.
+    pub fn sealed(self) -> Option<Kind> {
+        match self {
+            Kind::SealedBundle => Some(Kind::Bundle),
+            Kind::SealedHello => Some(Kind::Hello),
+            _ => None,
+        }
+    }
+
     fn number(self) -> u8 {
         match self {
             Kind::Bundle => 1,
@@ -46,12 +61,14 @@ impl Kind {
             Kind::Receipt => 3,
             Kind::Question => 4,
             Kind::Answer => 5,
+            Kind::SealedBundle => 6,
+            Kind::SealedHello => 7,
         }
     }
 
     fn of_number(number: u8) -> Option<Kind> {
         let kinds = [Kind::Bundle, Kind::Hello, Kind::Receipt, Kind::Question, Kind::Answer];
-        kinds.into_iter().find(|kind| kind.number() == number)
+        kinds.into_iter().chain([Kind::SealedBundle, Kind::SealedHello]).find(|kind| kind.number() == number)
     }
 }
 
@@ -63,6 +80,8 @@ impl fmt::Display for Kind {
             Kind::Receipt => "receipt",
             Kind::Question => "question",
             Kind::Answer => "answer",
+            Kind::SealedBundle => "sealed bundle",
+            Kind::SealedHello => "sealed hello",
         })
     }
 }
@@ -76,6 +95,7 @@ pub struct Frame<'a> {
     pub bytes: u64,
     /// The message is compressed.
     pub compressed: bool,
+    pub(super) version: u8,
     payload: &'a [u8],
     checked: &'a [u8],
     checksum: &'a [u8],
@@ -93,7 +113,7 @@ impl<'a> Frame<'a> {
             return Err(WireError::Magic);
         }
         let ([version], rest) = rest.split_first_chunk::<1>().ok_or(WireError::Truncated)?;
-        if *version != VERSION {
+        if !(FIRST_VERSION..=VERSION).contains(version) {
             return Err(WireError::Version { found: *version });
         }
         let ([kind, flags], rest) = rest.split_first_chunk::<2>().ok_or(WireError::Truncated)?;
@@ -111,7 +131,7 @@ impl<'a> Frame<'a> {
             return Err(WireError::Trailing { bytes: rest.len() });
         }
         let checked = whole.get(..whole.len() - CHECKSUM_BYTES).ok_or(WireError::Truncated)?;
-        Ok(Frame { kind, bytes, compressed, payload, checked, checksum })
+        Ok(Frame { kind, bytes, compressed, version: *version, payload, checked, checksum })
     }
 
     /// Returns the length of the frame at the start of these bytes, which may be followed by others; None if too few
@@ -126,7 +146,7 @@ impl<'a> Frame<'a> {
                 return Err(WireError::Magic);
             }
             let ([version, _kind, flags], rest) = rest.split_first_chunk::<3>().ok_or(WireError::Truncated)?;
-            if *version != VERSION {
+            if !(FIRST_VERSION..=VERSION).contains(version) {
                 return Err(WireError::Version { found: *version });
             }
             if flags & !FLAG_ZSTD != 0 {
@@ -144,6 +164,11 @@ impl<'a> Frame<'a> {
         }
     }
 
+    /// Returns the payload as it is in the frame, if the checksum matches.
+    pub(super) fn verified(&self) -> Result<&'a [u8], WireError> {
+        if checksum(self.checked) == self.checksum { Ok(self.payload) } else { Err(WireError::Checksum) }
+    }
+
     /// Returns the message, if it is of the expected kind. Allocates at most `limits.bytes_max`.
     pub(super) fn open(&self, expected: Kind, limits: &WireLimits) -> Result<Bytes, WireError> {
         let too_large = |found| Err(WireError::TooLarge { what: "a message", found, limit: limits.bytes_max });
@@ -157,9 +182,7 @@ impl<'a> Frame<'a> {
         if self.payload.len() as u64 > self.bytes {
             return too_large(self.payload.len() as u64);
         }
-        if checksum(self.checked) != self.checksum {
-            return Err(WireError::Checksum);
-        }
+        self.verified()?;
         if !self.compressed {
             return Ok(Bytes::copy_from_slice(self.payload));
         }
@@ -203,6 +226,11 @@ fn decompress(payload: &[u8], bytes: usize) -> io::Result<Vec<u8>> {
 
 /// Frames a message. Compresses it at this zstd level if that makes it shorter; level 0 never compresses.
 pub(super) fn seal(kind: Kind, message: &[u8], level: i32) -> Vec<u8> {
+    seal_as(FIRST_VERSION, kind, message, level)
+}
+
+/// Like [`seal`], for readers that know this version.
+pub(super) fn seal_as(version: u8, kind: Kind, message: &[u8], level: i32) -> Vec<u8> {
     let compressed = match level {
         0 => None,
         _ if message.len() < COMPRESSED_BYTES_MIN => None,
@@ -212,7 +240,7 @@ pub(super) fn seal(kind: Kind, message: &[u8], level: i32) -> Vec<u8> {
     let payload = compressed.as_deref().unwrap_or(message);
     let mut frame = Vec::with_capacity(payload.len() + 64);
     frame.extend_from_slice(MAGIC);
-    frame.extend_from_slice(&[VERSION, kind.number(), if compressed.is_some() { FLAG_ZSTD } else { 0 }]);
+    frame.extend_from_slice(&[version, kind.number(), if compressed.is_some() { FLAG_ZSTD } else { 0 }]);
     bytes::put_varint(&mut frame, payload.len() as u64);
     if compressed.is_some() {
         bytes::put_varint(&mut frame, message.len() as u64);

@@ -74,8 +74,28 @@ impl Object {
 
     /// The value of a key. O(log n).
     pub fn get(&self, key: &str) -> Option<&Json> {
-        let at = self.0.binary_search_by(|(candidate, _)| key_order(candidate, key)).ok()?;
-        self.0.get(at).map(|(_, value)| value)
+        self.0.get(self.position(key).ok()?).map(|(_, value)| value)
+    }
+
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut Json> {
+        let at = self.position(key).ok()?;
+        self.0.get_mut(at).map(|(_, value)| value)
+    }
+
+    /// Inserts a value, unless the key has one.
+    pub(crate) fn insert_missing(&mut self, key: &str, value: impl FnOnce() -> Json) {
+        if let Err(at) = self.position(key) {
+            self.0.insert(at, (key.to_owned(), value()));
+        }
+    }
+
+    pub(crate) fn remove(&mut self, key: &str) -> Option<Json> {
+        let at = self.position(key).ok()?;
+        Some(self.0.remove(at).1)
+    }
+
+    fn position(&self, key: &str) -> Result<usize, usize> {
+        self.0.binary_search_by(|(candidate, _)| key_order(candidate, key))
     }
 
     /// The entries in order.

@@ -96,7 +96,7 @@ impl<'c, C: Causality> History<'c, C> {
     /// So the cost does not grow with the age of a row. Returns None if the whole history is needed.
     ///
     /// `summed` are the columns to which amounts may ever have been added. No change may have the id of an update that
-    /// was left out.
+    /// was left out. Inserts before the first new change may lack their values.
     pub fn recent_patches(
         &self,
         is_new: impl Fn(&EventPosition) -> bool,

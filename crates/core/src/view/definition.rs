@@ -132,6 +132,9 @@ impl View {
         if event.kind == REVERTED {
             return reverted_by(&event.id, event.kind, event.meta).map_or(Reading::NotTaken, Reading::Reverts);
         }
+        if event.kind == crate::forget::FORGOTTEN {
+            return Reading::NotTaken;
+        }
         let deletes = self.deletes.iter().any(|kind| kind == event.kind);
         let of_type = self.types.as_ref().is_none_or(|types| types.iter().any(|kind| kind == event.kind));
         let begins = self.begins.iter().any(|kind| kind == event.kind);

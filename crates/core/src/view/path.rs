@@ -19,6 +19,11 @@ use crate::suggest::similar;
 pub trait Document: fmt::Debug {
     /// Returns the value at the end of these steps, or None if they lead nowhere.
     fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>>;
+
+    /// Returns whether the whole document is an object.
+    fn is_object(&self) -> bool {
+        matches!(self.at(&[]).as_deref(), Some(Json::Object(_)))
+    }
 }
 
 impl Document for Json {

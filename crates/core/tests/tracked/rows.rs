@@ -138,7 +138,7 @@ fn patches_lead_from_the_old_row_to_the_new() {
 }
 
 #[test]
-fn recent_patches_need_no_earlier_updates() {
+fn recent_patches_need_no_earlier_updates_or_inserted_values() {
     let mut answers = 0;
     each_delivery(|seed, network, held, old| {
         let (before, new) = held.split_at(old);
@@ -149,13 +149,19 @@ fn recent_patches_need_no_earlier_updates() {
             return;
         }
         let is_new = |mark: &EventPosition| new.iter().any(|event| event.mark == *mark);
-        if let Some(patches) = network.history_of(recent).recent_patches(is_new, &[SUM.to_owned()]) {
-            let row = specification::row(before).map(|row| patched(row, patches));
-            assert_eq!(row, specification::row(held), "seed {seed} at {old}");
-            answers += 1;
+        let mut bare: Vec<Event> = recent.iter().copied().cloned().collect();
+        for insert in bare.iter_mut().filter(|event| event.kind == INSERTED && event.mark.hlc < first) {
+            insert.data.as_object_mut().unwrap().retain(|name, _| name == ADD);
+        }
+        for history in [network.history_of(recent), network.history_of(&bare)] {
+            if let Some(patches) = history.recent_patches(is_new, &[SUM.to_owned()]) {
+                let row = specification::row(before).map(|row| patched(row, patches));
+                assert_eq!(row, specification::row(held), "seed {seed} at {old}");
+                answers += 1;
+            }
         }
     });
-    assert!(answers > *seeds(400).end() / 2, "only {answers} deliveries did without the whole history");
+    assert!(answers > *seeds(400).end(), "only {answers} deliveries did without the whole history");
 }
 
 #[test]

@@ -3,16 +3,17 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use gundb_core::bundle::{From, decode_bundle, inspect};
+use gundb_core::bundle::{From, decode_bundle, inspect, sealed_file};
 use gundb_core::{Clock, quantity};
 use gundb_replication::Counts;
 use serde_json::json;
 
 use crate::command::progress::Counted;
-use crate::command::{Context, parse_clock, warn};
+use crate::command::{Context, keys, parse_clock, warn};
 use crate::durable::{create_directories, sync_directory};
 use crate::error::{Error, Kind, Result};
 use crate::store::Edge;
+use crate::store::transaction::now_ms;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Bundle {
@@ -26,12 +27,23 @@ pub enum Bundle {
         /// Clock of the events that the receiver already has
         #[arg(long, value_parser = parse_clock, value_name = "CLOCK")]
         since: Option<Clock>,
+        /// Seal the bundles for this site: its name, or its key as gundb key prints it there
+        #[arg(long, value_name = "SITE")]
+        to: Option<String>,
     },
     /// Import bundles, with events of any site
     Import {
         /// Files with bundles
         #[arg(required = true)]
         files: Vec<PathBuf>,
+        /// Take only bundles that this site has sealed: its name, or its key
+        #[arg(long, value_name = "SITE")]
+        from: Option<String>,
+    },
+    /// Print the file in a sealed bundle that the program age can open, without a store
+    Unwrap {
+        /// File with the sealed bundle
+        file: PathBuf,
     },
     /// Show the content of bundles and other messages, without a store
     Inspect {
@@ -50,10 +62,23 @@ pub enum Bundle {
 impl Bundle {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self {
-            Bundle::Export { directory, streams, since } => {
+            Bundle::Export { directory, streams, since, to: Some(receiver) } => {
+                export_sealed(context, &directory, &receiver, streams, &since.unwrap_or_default())
+            }
+            Bundle::Export { directory, streams, since, to: None } => {
                 export(context, &directory, streams, &since.unwrap_or_default())
             }
-            Bundle::Import { files } => import(context, &files),
+            Bundle::Import { files, from: None } => {
+                let site = context.site()?;
+                import(context, &files, |bytes| site.import(bytes)).and(site.close())
+            }
+            Bundle::Import { files, from: Some(sender) } => {
+                let site = keys::open(context, Context::open)?;
+                import(context, &files, |bytes| site.import_sealed(&sender, bytes))
+            }
+            Bundle::Unwrap { file } => {
+                context.out.bytes(sealed_file(&bytes_of(&file)?, &Edge::limits()).map_err(|why| damaged(&file, &why))?)
+            }
             Bundle::Inspect { files } => {
                 for file in files {
                     let told = inspect(&bytes_of(&file)?, &Edge::limits()).map_err(|why| damaged(&file, &why))?;
@@ -82,8 +107,7 @@ fn bytes_of(file: &Path) -> Result<Vec<u8>> {
     std::fs::read(file).map_err(at_file)
 }
 
-fn export(context: &mut Context, directory: &Path, streams: Option<Vec<String>>, since: &Clock) -> Result<()> {
-    let site = context.site()?;
+fn prepare(context: &Context, directory: &Path) -> Result<()> {
     if !directory.exists() {
         create_directories(directory)?;
         let message = format!("created the directory {} {}", directory.display(), disk_of(directory)?);
@@ -93,6 +117,31 @@ fn export(context: &mut Context, directory: &Path, streams: Option<Vec<String>>,
             "The bundles are written there. If they are meant for a USB stick, mount it, and export again to its directory.",
         );
     }
+    Ok(())
+}
+
+fn export_sealed(
+    context: &mut Context,
+    directory: &Path,
+    receiver: &str,
+    streams: Option<Vec<String>>,
+    since: &Clock,
+) -> Result<()> {
+    let (site, mut rows) = (keys::open(context, Context::open)?, Vec::new());
+    prepare(context, directory)?;
+    let began = now_ms();
+    site.export_sealed(receiver, streams.as_deref(), since, &mut |bytes| {
+        let name = format!("sealed-{began}-{:06}.gundb", rows.len());
+        rows.push(vec![json!(name), json!(bytes.len())]);
+        write_whole(&directory.join(&name), &bytes)
+    })?;
+    sync_directory(directory)?;
+    context.out.table(&["file", "bytes"], &rows)
+}
+
+fn export(context: &mut Context, directory: &Path, streams: Option<Vec<String>>, since: &Clock) -> Result<()> {
+    let site = context.site()?;
+    prepare(context, directory)?;
     let rows = context.watched("exporting", Counted::Steps, |_, progress| {
         let mut rows = Vec::new();
         site.export(streams.as_deref(), since, progress, &mut |(bundle, bytes)| {
@@ -133,16 +182,14 @@ fn write_whole(file: &Path, bytes: &[u8]) -> Result<()> {
     Ok(())
 }
 
-fn import(context: &mut Context, files: &[PathBuf]) -> Result<()> {
-    let site = context.site()?;
+fn import(context: &mut Context, files: &[PathBuf], import_one: impl Fn(&[u8]) -> Result<Counts>) -> Result<()> {
     let (rows, refused) = context.watched("importing", Counted::Bytes, |_, progress| {
         let sizes = files.iter().filter_map(|file| std::fs::metadata(file).ok());
         progress.expect(sizes.map(|file| file.len()).sum());
         let (mut rows, mut refused) = (Vec::new(), Vec::new());
         for file in files {
             let bytes = bytes_of(file)?;
-            let counts = site
-                .import(&bytes)
+            let counts = import_one(&bytes)
                 .map_err(|error| Error { message: format!("{}: {}", file.display(), error.message), ..error })?;
             progress.advance(bytes.len() as u64);
             let Counts { new, known, pending, refused: reasons } = counts;
@@ -157,7 +204,6 @@ fn import(context: &mut Context, files: &[PathBuf]) -> Result<()> {
         }
         Ok::<_, Error>((rows, refused))
     })?;
-    site.close()?;
     context.out.table(&["file", "new", "known", "pending", "refused"], &rows)?;
     match refused.first() {
         None => Ok(()),
@@ -174,7 +220,12 @@ fn import(context: &mut Context, files: &[PathBuf]) -> Result<()> {
 
 /// Checks that a bundle can be decoded, and that each event's chain follows from its predecessor in the lane.
 fn verify(context: &mut Context, file: &Path) -> Result<()> {
-    let bundle = decode_bundle(&bytes_of(file)?, &Edge::limits()).map_err(|why| damaged(file, &why))?;
+    let bytes = bytes_of(file)?;
+    if sealed_file(&bytes, &Edge::limits()).is_ok() {
+        let document = json!({ "file": file.display().to_string(), "sealed": true });
+        return context.out.tell(document, format!("{}: undamaged, and sealed", file.display()));
+    }
+    let bundle = decode_bundle(&bytes, &Edge::limits()).map_err(|why| damaged(file, &why))?;
     let mut lanes = std::collections::BTreeMap::new();
     let mut events = 0u64;
     let mut in_lanes: Vec<_> = bundle.transactions.iter().flat_map(|transaction| &transaction.events).collect();

@@ -25,6 +25,19 @@ pub enum Event {
         #[arg(long, value_name = "FILE")]
         schema_file: Option<PathBuf>,
     },
+    /// Make views, reads and consumers see old events of a type in a new form
+    Upcast {
+        /// Stream of the event type
+        stream: String,
+        /// Name of the event type
+        #[arg(value_name = "TYPE")]
+        kind: String,
+        /// Version of the type that the upcast leads to
+        #[arg(value_name = "VERSION")]
+        to_version: i32,
+        /// JSON array of rules, such as [{"rename": "qty", "to": "quantity"}]
+        mapping: String,
+    },
     /// Show the version and schema of an event type, or of all types of the stream
     Show {
         /// Stream of the event type
@@ -47,6 +60,13 @@ impl Event {
                 site.close()?;
                 let line = format!("{kind}, version {version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": version }), line)
+            }
+            Event::Upcast { stream, kind, to_version, mapping } => {
+                let site = context.site()?;
+                site.define_upcast(&stream, &kind, to_version, &mapping)?;
+                site.close()?;
+                let line = format!("{kind}, upcast to version {to_version}");
+                context.out.tell(json!({ "stream": stream, "type": kind, "version": to_version }), line)
             }
             Event::Show { stream, kind } => {
                 let types = context.read()?.event_types(&stream)?;

@@ -10,8 +10,12 @@ mod compare;
 mod completions;
 mod consume;
 mod event;
+mod forget;
 mod health;
 mod init;
+mod invite;
+mod join;
+mod keys;
 mod manual;
 mod output;
 mod peer;
@@ -90,6 +94,14 @@ enum Command {
     Consume(consume::Consume),
     /// Revert events, so that views no longer count them
     Revert(revert::Revert),
+    /// Remove the content of a key's events, at all sites
+    Forget(forget::Forget),
+    /// Show which sites have destroyed forgotten content; stop, approve or undo that
+    Forgotten(forget::Forgotten),
+    /// Tell other sites now what this one holds and has destroyed
+    Acknowledge(forget::Acknowledge),
+    /// Tell all sites to wait no longer for a site that is gone
+    Retire(forget::Retire),
     /// Create, show, check and drop views, also as they were in the past
     #[command(subcommand)]
     View(view::View),
@@ -121,6 +133,18 @@ enum Command {
     /// Add, list, pause, resume and drop peers
     #[command(subcommand)]
     Peer(peer::Peer),
+    /// Print the code with which one device joins this site
+    Invite(invite::Invite),
+    /// Join the site that made a code: create the store, add the peer, exchange events
+    Join(join::Join),
+    /// Shut a lost or stolen site out, at all sites
+    Revoke(keys::Revoke),
+    /// List revoked sites and who has not heard; list or bring back their reverted events
+    Revoked(keys::Revoked),
+    /// Print this site's public key, or its recovery code
+    Key(keys::Key),
+    /// List the known sites with the fingerprints of their keys
+    Sites(keys::Sites),
     /// Show in a browser which site is stuck, and why
     Web(web::Web),
     /// Print completions for a shell
@@ -190,6 +214,10 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Tail(command) => command.run(context),
         Command::Consume(command) => command.run(context),
         Command::Revert(command) => command.run(context),
+        Command::Forget(command) => command.run(context),
+        Command::Forgotten(command) => command.run(context),
+        Command::Acknowledge(command) => command.run(context),
+        Command::Retire(command) => command.run(context),
         Command::View(command) => command.run(context),
         Command::Bundle(command) => command.run(context),
         Command::Status(command) => command.run(context),
@@ -204,6 +232,12 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Run(command) => command.run(context),
         Command::Sync(command) => command.run(context),
         Command::Peer(command) => command.run(context),
+        Command::Invite(command) => command.run(context),
+        Command::Join(command) => command.run(context),
+        Command::Revoke(command) => command.run(context),
+        Command::Revoked(command) => command.run(context),
+        Command::Key(command) => command.run(context),
+        Command::Sites(command) => command.run(context),
         Command::Web(command) => command.run(context),
         Command::Completions(command) => command.run(context),
         Command::Manual(command) => command.run(context),
@@ -214,6 +248,14 @@ impl Context {
     /// Opens the edge store for writing.
     fn open(&self) -> Result<Edge> {
         Edge::open(&self.store, self.options)
+    }
+
+    /// Opens the edge store for writing, or for reading if another process has it.
+    fn open_beside_daemon(&self) -> Result<Edge> {
+        match self.open() {
+            Err(error) if error.kind == Kind::Busy => Edge::open_to_read(&self.store, self.options),
+            opened => opened,
+        }
     }
 
     /// Returns the store's URL if it is a PostgreSQL site.

@@ -1,10 +1,13 @@
 //! `gundb peer`
 
+use gundb_transport::url::PeerUrl;
+use gundb_trust::Expected;
 use serde_json::{Value, json};
 
 use crate::command::Context;
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
+use crate::peers::command::peer::{Existing, NewPeer};
 use crate::peers::command::{peer, report};
 use crate::site::Site;
 use crate::site::postgres::Database;
@@ -26,6 +29,16 @@ pub enum Peer {
         /// Accept events of any site from the peer, or only its own
         #[arg(long, value_parser = ["any", "own"])]
         accept: Option<String>,
+        /// The key that the peer must have, as gundb key prints it there [default: the first that it shows]
+        #[arg(long)]
+        key: Option<Expected>,
+    },
+    /// Set the key that a peer must have, also in place of one that it has shown before
+    Trust {
+        /// Name of the peer
+        name: String,
+        /// The key, as gundb key prints it there, or its fingerprint
+        key: Expected,
     },
     /// List all peers, with their state if the daemon runs
     List,
@@ -63,9 +76,15 @@ impl Peer {
                 let peers = listed(context)?;
                 return show(context, peers);
             }
-            Peer::Add { name, url, push, pull, accept } => {
-                let done = peer::add(&configuration, &name, &url, &push, &pull, accept.as_deref())?;
+            Peer::Add { name, url, push, pull, accept, key } => {
+                let peer = NewPeer { name: &name, url: &url, push: &push, pull: &pull, accept: accept.as_deref(), key };
+                let done = peer::put(&configuration, &peer, Existing::Refuse)?;
+                note_if_in_clear(context, &peer);
                 (name, done)
+            }
+            Peer::Trust { name, key } => {
+                peer::set_key(&configuration, &name, key)?;
+                (name, "has its key")
             }
             Peer::Pause { name } => {
                 peer::pause(&configuration, &name, true)?;
@@ -77,6 +96,8 @@ impl Peer {
             }
             Peer::Drop { name } => {
                 peer::drop_peer(&configuration, &name)?;
+                // While a daemon has the store, the peer's first key stays pinned to its name.
+                context.open().ok().map(|edge| edge.forget_peer(&name)).transpose()?;
                 (name, "dropped")
             }
         };
@@ -87,10 +108,16 @@ impl Peer {
     fn at(self, context: &mut Context, database: &Database) -> Result<()> {
         let (name, done) = match self {
             Peer::List => return show(context, database.peers()?),
-            Peer::Add { name, url, push, pull, accept } => {
+            Peer::Add { name, url, push, pull, accept, key } => {
+                let peer = NewPeer { name: &name, url: &url, push: &push, pull: &pull, accept: accept.as_deref(), key };
                 let done = peer::prepare_here(&url)?;
-                database.add_peer(&name, &url, &push, &pull, accept.as_deref())?;
+                database.add_peer_with_key(peer)?;
+                note_if_in_clear(context, &peer);
                 (name, done)
+            }
+            Peer::Trust { name, key } => {
+                database.set_peer_key(&name, key)?;
+                (name, "has its key")
             }
             Peer::Pause { name } => {
                 database.pause_peer(&name, true)?;
@@ -106,6 +133,12 @@ impl Peer {
             }
         };
         tell(context, &name, done)
+    }
+}
+
+fn note_if_in_clear(context: &Context, peer: &NewPeer<'_>) {
+    if peer.key.is_none() && PeerUrl::parse(peer.url).is_ok_and(|url| !url.is_session()) {
+        context.note("until the peer's key has arrived, parcels go in clear; gundb invite, or --key, avoids that");
     }
 }
 

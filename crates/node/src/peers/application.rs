@@ -83,9 +83,9 @@ impl Application for Counter {
             kind && request.key.as_ref().is_none_or(|key| event.key.as_ref() == Some(key))
         };
         let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-        let (store, wanted): (&dyn NodeStore, _) = (&*self.edge, Wanted { streams, fits, limit });
-        let read =
-            reading::read(store, clock(&request.after)?, &caller.configuration.push, &wanted).map_err(store_refusal)?;
+        let wanted = Wanted { streams, fits, limit };
+        let read = reading::read(&self.edge, clock(&request.after)?, &caller.configuration.push, &wanted)
+            .map_err(store_refusal)?;
         let events = read.events.into_iter().map(|(stream, event)| event_of(stream, event));
         Ok(EventPage { events: events.collect(), clock: read.after.to_string(), more: read.more })
     }

@@ -10,6 +10,7 @@ use gundb_core::sync::message::Accept;
 use gundb_replication::LinkConfiguration;
 use gundb_replication::session::sender::BUNDLE_BYTES;
 use gundb_transport::url::{PeerUrl, UrlError, host_and_port};
+use gundb_trust::Expected;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -75,6 +76,8 @@ pub struct Peer {
     pub accept: Accepts,
     #[serde(default)]
     pub paused: bool,
+    /// The key that the peer must have, or its fingerprint. If absent, its first key counts.
+    pub key: Option<Expected>,
     /// Maximum bytes of a received bundle before compression.
     pub bundle_bytes: Option<u64>,
     /// Level of zstd, or 0 for no compression.
@@ -301,8 +304,16 @@ impl Config {
 }
 
 impl Peer {
+    pub fn is_courier(&self) -> bool {
+        self.url().is_ok_and(|url| !url.is_session())
+    }
+
     pub fn url(&self) -> Result<PeerUrl, ConfigError> {
-        PeerUrl::parse(&self.url).map_err(|error| ConfigError::Url { name: self.name.clone(), error })
+        let mut url = PeerUrl::parse(&self.url).map_err(|error| ConfigError::Url { name: self.name.clone(), error })?;
+        if let PeerUrl::Grpc(target) = &mut url {
+            target.by_key = self.key.is_some();
+        }
+        Ok(url)
     }
 
     /// Returns the time between courier rounds.

@@ -3,10 +3,12 @@
 use gundb_core::bundle::{Bundle, WireLimits, encode_bundle};
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, SiteId, StreamId};
+use gundb_replication::courier::envelope::{Addressing, Envelope, Sent};
 use gundb_replication::scope::ReplicationSet;
 use gundb_replication::{
     Counts, Export, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, import_bundle, open_buffered,
 };
+use gundb_trust::Expected;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -44,6 +46,27 @@ pub trait CourierStore {
         presumed: &Clock,
         bytes_max: u64,
     ) -> Result<Box<dyn Bundles + 'a>, StoreError>;
+
+    /// Returns the form in which parcels go to the peer now. This and the following methods are those of [`Envelope`];
+    /// by default the site has no key.
+    fn addressing(&self) -> Result<Addressing, SessionError> {
+        Ok(Addressing::default())
+    }
+
+    /// Returns the parcel for a framed hello or bundle.
+    fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError> {
+        Ok(message.to_vec())
+    }
+
+    /// Returns the message in a parcel from the peer; None for a bundle that must wait for its sender's hello.
+    fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
+        Ok(Some(parcel.to_vec()))
+    }
+
+    /// Examines a parcel that lies where this site puts its own.
+    fn reopen(&self, parcel: &[u8]) -> Result<Sent, SessionError> {
+        Ok(Sent::Current(parcel.to_vec()))
+    }
 }
 
 /// An iterator over exported bundles.
@@ -65,7 +88,15 @@ pub(super) struct LocalCourierStore<'a> {
     pub(super) store: &'a dyn NodeStore,
     pub(super) configuration: LinkConfiguration,
     pub(super) origin: Origin,
+    pub(super) expected: Option<Expected>,
     pub(super) limits: WireLimits,
+}
+
+impl<'a> LocalCourierStore<'a> {
+    fn envelope(&self) -> Envelope<'_, dyn NodeStore + 'a> {
+        let LocalCourierStore { store, ref origin, expected, limits, .. } = *self;
+        Envelope { store, peer: &origin.peer, accept: origin.accept, expected, limits }
+    }
 }
 
 impl CourierStore for LocalCourierStore<'_> {
@@ -107,6 +138,22 @@ impl CourierStore for LocalCourierStore<'_> {
         let scope = scope(&self.hello(0)?, theirs);
         let export = Export::within(self.store, scope, presumed)?.with_bytes_max(bytes_max);
         Ok(Box::new(StoreBundles { export, store: self.store }))
+    }
+
+    fn addressing(&self) -> Result<Addressing, SessionError> {
+        self.envelope().addressing()
+    }
+
+    fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError> {
+        self.envelope().seal(message)
+    }
+
+    fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
+        self.envelope().open(parcel)
+    }
+
+    fn reopen(&self, parcel: &[u8]) -> Result<Sent, SessionError> {
+        self.envelope().reopen(parcel)
     }
 }
 

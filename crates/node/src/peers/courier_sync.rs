@@ -8,14 +8,18 @@
 use crate::peers::courier_store::{CourierStore, LocalCourierStore, scope};
 use crate::peers::import_result::{ImportError, ImportResult};
 use crate::peers::in_flight::{InFlight, content};
-use gundb_core::bundle::{Bundle, Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_hello};
+use gundb_core::bundle::{Bundle, Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file};
+use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch};
-use gundb_core::{Clock, Dot, LaneKey};
+use gundb_core::{Clock, Dot, LaneKey, SiteId};
+use gundb_replication::courier::envelope::{Addressing, Sent};
 use gundb_replication::courier::peer_hello::PeerHello;
-use gundb_replication::{Counts, LinkConfiguration, NodeStore, Origin, StoreError};
+use gundb_replication::{Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, withheld};
 use gundb_transport::courier::{Courier, CourierFault, Parcel};
+use gundb_trust::Expected;
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
+use uuid::Uuid;
 
 /// Name of the parcel with a site's hello.
 const HELLO: &str = "hello";
@@ -46,6 +50,10 @@ pub struct CourierSync {
     resend: Duration,
     /// True if a bundle arrived again or too early: the peer does not know what this site holds, and needs a hello.
     owes_hello: bool,
+    /// The key that the peer must have.
+    expected: Option<Expected>,
+    /// The form in which parcels went in the last round.
+    addressing: Addressing,
 }
 
 /// Result of a round.
@@ -69,6 +77,8 @@ pub struct Round {
     pub useless: Vec<String>,
     /// Signs that the two sites know each other by wrong names.
     pub wrong_name: Option<String>,
+    /// Reason why events are withheld from the peer, if any are.
+    pub withheld: Option<String>,
     /// Fault that stopped the writing. Everything written before it is flushed.
     pub stopped: Option<CourierFault>,
 }
@@ -85,6 +95,18 @@ pub enum CourierSyncError {
     /// The sites are incompatible.
     #[error("cannot exchange events: {0}")]
     Mismatch(#[from] Mismatch),
+    /// Nothing may be sent to the peer, for this reason.
+    #[error("{0}")]
+    Denied(String),
+}
+
+impl From<SessionError> for CourierSyncError {
+    fn from(error: SessionError) -> CourierSyncError {
+        match error {
+            SessionError::Store(error) => error.into(),
+            other => CourierSyncError::Denied(other.to_string()),
+        }
+    }
 }
 
 impl CourierSync {
@@ -110,7 +132,14 @@ impl CourierSync {
             sent: None,
             resend,
             owes_hello: false,
+            expected: None,
+            addressing: Addressing::default(),
         }
+    }
+
+    /// Sets the key that the peer must have. A store with its own link configuration knows it itself.
+    pub fn expecting(self, expected: Option<Expected>) -> CourierSync {
+        CourierSync { expected, ..self }
     }
 
     /// Applies a new link configuration.
@@ -136,6 +165,7 @@ impl CourierSync {
             store,
             configuration: self.configuration.clone(),
             origin: self.origin.clone(),
+            expected: self.expected,
             limits: self.limits,
         };
         self.round_at(&store, now_ms)
@@ -158,10 +188,13 @@ impl CourierSync {
             store.import_buffered()?;
             self.opened_at = mine.clock.clone();
         }
+        // Refused parcels get another chance when keys have changed, before this round or by its hello.
+        let _ = self.address(store);
         let mut done = self.take(store, &mine, &mut round)?;
         if !self.courier.keeps() {
             self.remove(&done)?;
         }
+        self.address(store)?;
         self.put(store, now_ms, &mut round)?;
         if !self.courier.keeps() {
             // Import what the command returned in this round.
@@ -174,6 +207,17 @@ impl CourierSync {
         round.useless.extend(self.useless.values().cloned());
         round.useless.sort();
         Ok(round)
+    }
+
+    /// Finds out how parcels go to the peer. If that has changed, forgets what was concluded from the earlier keys.
+    fn address(&mut self, store: &dyn CourierStore) -> Result<(), CourierSyncError> {
+        let addressing = store.addressing();
+        let now = addressing.as_ref().cloned().unwrap_or_default();
+        if std::mem::replace(&mut self.addressing, now) != self.addressing {
+            (self.in_flight, self.sent, self.said) = (InFlight::default(), None, None);
+            self.useless.clear();
+        }
+        Ok(addressing.map(drop)?)
     }
 
     // -----------------------------------------------------------------------------------------------------------------
@@ -228,6 +272,9 @@ impl CourierSync {
                         done.push(parcel.clone());
                     }
                 }
+                Err(ImportError::Unopened(why)) => {
+                    self.useless.insert(parcel.clone(), format!("{}: {why}", parcel.name));
+                }
                 Err(ImportError::Unannounced) => {}
                 Err(ImportError::Store(error)) => return Err(error.into()),
                 Err(ImportError::Mismatch(mismatch)) => return Err(mismatch.into()),
@@ -253,6 +300,13 @@ impl CourierSync {
         bytes: &[u8],
         round: &mut Round,
     ) -> Result<ImportResult, ImportError> {
+        let opened = store.open(bytes).map_err(|error| match error.into() {
+            ImportError::Useless(why) if !is_hello(bytes) && sealed_file(bytes, &self.limits).is_ok() => {
+                ImportError::Unopened(why)
+            }
+            other => other,
+        });
+        let bytes = &opened?.ok_or(ImportError::Unannounced)?;
         if Frame::read(bytes)?.kind == Kind::Hello {
             let hello = decode_hello(bytes, &self.limits)?;
             mine.agree(&hello).map_err(ImportError::Mismatch)?;
@@ -311,6 +365,7 @@ impl CourierSync {
     fn put(&mut self, store: &dyn CourierStore, now_ms: u64, round: &mut Round) -> Result<(), CourierSyncError> {
         let mine = store.hello(now_ms)?;
         let theirs = self.peer_hello.last().cloned();
+        let theirs = if self.addressing.is_invited { Some(newcomer(&mine)) } else { theirs };
         let names = store.known_streams()?;
         let scope = scope(&mine, theirs.as_ref());
         let ships = |dot: &Dot| {
@@ -318,18 +373,30 @@ impl CourierSync {
             names.get(&dot.stream).is_some_and(|name| scope.ships(name, &lane))
         };
         let holds = theirs.as_ref().map(|theirs| theirs.clock.clone()).unwrap_or_default();
-        let (presumed, confirmed) = self.presumed(&holds, &mine.clock, ships, now_ms, round)?;
-        let result = self.put_bundles(store, theirs.as_ref(), presumed, now_ms, round);
+        let (presumed, confirmed) = self.presumed(store, &holds, &mine.clock, ships, now_ms, round)?;
+        let result = match self.addressing.is_awaited {
+            true => Ok(presumed),
+            false => self.put_bundles(store, theirs.as_ref(), presumed, now_ms, round),
+        };
         match result {
             Err(CourierSyncError::Courier(fault)) => round.stopped = Some(fault),
-            other => other?,
+            other => {
+                // A complete export leaves out only what the peer cannot read.
+                let is_incomplete = mine.clock.difference(&other?).iter().any(|dot| ships(&dot)) && !round.more;
+                round.withheld =
+                    theirs.as_ref().filter(|theirs| is_incomplete && !theirs.reads_shortened()).map(withheld::reason);
+            }
+        }
+        let mine = if round.withheld.is_some() { withheld::with_notice(mine) } else { mine };
+        if self.addressing.is_awaited {
+            round.withheld = Some("no events were written, since no hello with the peer's key has arrived".to_owned());
         }
         // The medium may differ from that of the last round, and have an older hello or none.
-        let said = if self.courier.keeps() { self.written_hello()? } else { self.said.clone() };
+        let said = if self.courier.keeps() { self.written_hello(store)? } else { self.said.clone() };
         let is_news = self.said.is_none() || said.is_none_or(|said| says_more(&mine, &said));
         let is_lost = !self.courier.keeps() && (round.put > 0 || self.owes_hello);
         if is_news || is_lost {
-            match self.courier.outgoing().put(HELLO, &encode_hello(&mine)) {
+            match self.courier.outgoing().put(HELLO, &store.seal(&encode_hello(&mine))?) {
                 Ok(()) => (self.said, self.owes_hello) = (Some(mine), false),
                 Err(fault) => round.stopped = round.stopped.take().or(Some(fault)),
             }
@@ -342,18 +409,23 @@ impl CourierSync {
         for parcel in confirmed {
             self.courier.outgoing().remove(&parcel)?;
         }
-        round.synced = self.peer_hello.last().is_some() && round.put == 0 && round.unconfirmed == 0 && !round.more;
+        round.synced = self.peer_hello.last().is_some()
+            && round.put == 0
+            && round.unconfirmed == 0
+            && !round.more
+            && round.withheld.is_none();
         Ok(())
     }
 
     /// Returns the hello for the peer that is on the medium, if it can be read.
-    fn written_hello(&mut self) -> Result<Option<Hello>, CourierFault> {
+    fn written_hello(&mut self, store: &dyn CourierStore) -> Result<Option<Hello>, CourierSyncError> {
         let outgoing = self.courier.outgoing();
         let Some(parcel) = outgoing.parcels()?.into_iter().find(|parcel| parcel.name == HELLO) else { return Ok(None) };
-        let bytes = outgoing.read(&parcel).ok().flatten();
-        Ok(bytes.and_then(|bytes| decode_hello(&bytes, &self.limits).ok()))
+        let sent = outgoing.read(&parcel).ok().flatten().map(|bytes| store.reopen(&bytes)).transpose()?;
+        Ok(if let Some(Sent::Current(bytes)) = sent { decode_hello(&bytes, &self.limits).ok() } else { None })
     }
 
+    /// Writes the bundles after `presumed`. Returns what the peer will hold once they have arrived.
     fn put_bundles(
         &mut self,
         store: &dyn CourierStore,
@@ -361,7 +433,7 @@ impl CourierSync {
         presumed: Clock,
         now_ms: u64,
         round: &mut Round,
-    ) -> Result<(), CourierSyncError> {
+    ) -> Result<Clock, CourierSyncError> {
         // A bundle ends with the event that fills it. So it may exceed the limit by that event and by its encoding
         // overhead.
         let bytes_max = (self.courier.parcel_bytes_max() / 4 * 3).min(BUNDLE_BYTES_MAX);
@@ -370,6 +442,7 @@ impl CourierSync {
         let batch_max = self.courier.batch_bytes_max();
         let mut batch_bytes = 0;
         while let Some((bundle, bytes)) = export.next()? {
+            let bytes = store.seal(&bytes)?;
             let is_too_much = batch_max.is_some_and(|max| batch_bytes + bytes.len() as u64 + HELLO_BYTES > max);
             if is_too_much && batch_bytes > 0 {
                 if bundle.part.is_none_or(|part| part.index == 0) {
@@ -388,15 +461,16 @@ impl CourierSync {
             round.unconfirmed += 1;
         }
         if !self.courier.keeps() && round.put > 0 {
-            self.sent = Some((in_flight, now_ms));
+            self.sent = Some((in_flight.clone(), now_ms));
         }
-        Ok(())
+        Ok(in_flight)
     }
 
     /// Returns what the peer will hold once everything in flight has arrived, and the parcels that can be removed.
     /// `ships` selects the lanes that are sent to this peer.
     fn presumed(
         &mut self,
+        store: &dyn CourierStore,
         holds: &Clock,
         own: &Clock,
         ships: impl Fn(&Dot) -> bool,
@@ -416,8 +490,9 @@ impl CourierSync {
             return Ok((presumed, Vec::new()));
         }
         // Bundles that the peer cannot read do not count as in flight, and are written again.
-        let mut done = self.in_flight.look(self.courier.outgoing(), HELLO, &self.limits)?;
-        let (counted, unconfirmed) = self.in_flight.count(&mut presumed, holds, own, ships);
+        let mut done = self.in_flight.look(store, self.courier.outgoing(), HELLO, &self.limits)?;
+        let reads_shortened = self.peer().is_none_or(Hello::reads_shortened);
+        let (counted, unconfirmed) = self.in_flight.count(&mut presumed, holds, own, ships, reads_shortened);
         done.extend(counted);
         round.unconfirmed += unconfirmed;
         Ok((presumed, done))
@@ -425,7 +500,13 @@ impl CourierSync {
 }
 
 fn is_hello(bytes: &[u8]) -> bool {
-    Frame::read(bytes).is_ok_and(|frame| frame.kind == Kind::Hello)
+    Frame::read(bytes).is_ok_and(|frame| matches!(frame.kind, Kind::Hello | Kind::SealedHello))
+}
+
+/// Returns the hello that an invited device will send, so that the first trip already brings it all events.
+fn newcomer(mine: &Hello) -> Hello {
+    let (site, push, pull) = (SiteId(Uuid::max()), Filter::all(), Filter::all());
+    Hello { site, push, pull, accept: Accept::Any, clock: Clock::new(), ..mine.clone() }
 }
 
 /// Returns true if the hello differs from the earlier one, apart from the time.

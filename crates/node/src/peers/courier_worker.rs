@@ -100,7 +100,7 @@ pub(super) fn trouble(round: &Round) -> Option<String> {
             quantity(round.counts.refused.len() as u64, "transaction")
         ));
     }
-    let first = round.useless.first()?;
+    let Some(first) = round.useless.first() else { return round.withheld.clone() };
     Some(format!("{} could not be read, the first: {first}", quantity(round.useless.len() as u64, "bundle")))
 }
 

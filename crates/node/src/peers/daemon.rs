@@ -249,7 +249,8 @@ impl Daemon {
         let builder = std::thread::Builder::new().name(format!("gundb {}", name.chars().take(8).collect::<String>()));
         let (store, states) = (Arc::clone(&self.store), self.states.clone());
         let began = if let Some(courier) = courier(&peer, url.clone(), own, &self.limits) {
-            let courier_sync = CourierSync::new(&name, courier, configuration, self.limits, peer.resend());
+            let courier_sync =
+                CourierSync::new(&name, courier, configuration, self.limits, peer.resend()).expecting(peer.key);
             let is_prompt = peer.url.starts_with("file:");
             let worker =
                 CourierWorker { name: name.clone(), store, states, inbox, interval: peer.interval(), is_prompt };
@@ -258,6 +259,7 @@ impl Daemon {
             let worker = SessionWorker {
                 name: name.clone(),
                 url,
+                key: peer.key,
                 store,
                 states,
                 network: self.network.handle().clone(),

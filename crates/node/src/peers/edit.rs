@@ -1,7 +1,8 @@
 //! Changes to the configuration file: add, pause, resume or drop a peer. Everything else in the file stays as written.
 
-use crate::durable::sync_parent;
+use crate::durable::{keep_owner, sync_parent};
 use crate::peers::config::{Config, ConfigError, text_of};
+use gundb_trust::Expected;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -55,6 +56,18 @@ impl Edit {
         let wrong = || ConfigError::Wrong { why: "the file's peers are not in [[peer]] tables".to_owned() };
         peers.as_array_of_tables_mut().ok_or_else(wrong)?.push(table);
         Ok(())
+    }
+
+    /// Sets the key that a peer must have.
+    pub fn set_key(&mut self, name: &str, key: Expected) -> Result<(), ConfigError> {
+        let unknown = self.unknown(name);
+        self.peer(name).ok_or(unknown)?["key"] = value(key.to_string());
+        Ok(())
+    }
+
+    /// Changes the URL of a peer. Returns false if there is no such peer.
+    pub fn set_url(&mut self, name: &str, url: &str) -> bool {
+        self.peer(name).map(|peer| peer["url"] = value(url)).is_some()
     }
 
     /// Pauses or resumes a peer.
@@ -117,18 +130,3 @@ impl Edit {
         ConfigError::Wrong { why: format!("peer \"{name}\" does not exist{meant}") }
     }
 }
-
-/// Gives a new file the owner of the file that it replaces, or else of the directory. So root can edit the
-/// configuration of a service.
-#[cfg(unix)]
-fn keep_owner(path: &Path, file: &File) {
-    use std::os::unix::fs::{MetadataExt, fchown};
-    let owner = fs::metadata(path).or_else(|_| fs::metadata(path.parent().unwrap_or(path)));
-    if let Ok(owner) = owner {
-        // Ignore errors: only root can change the owner, and only root needs to.
-        let _ = fchown(file, Some(owner.uid()), Some(owner.gid()));
-    }
-}
-
-#[cfg(not(unix))]
-fn keep_owner(_: &Path, _: &File) {}

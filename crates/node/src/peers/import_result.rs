@@ -17,6 +17,8 @@ pub(super) enum ImportResult {
 /// Reason why a parcel was not imported.
 pub(super) enum ImportError {
     Useless(String),
+    /// An intact, sealed bundle that is refused now. It stays, since another key may open it.
+    Unopened(String),
     /// The sender is unknown, since no hello has arrived yet.
     Unannounced,
     Mismatch(Mismatch),

@@ -2,19 +2,23 @@
 //!
 //! Invariants: a bundle counts only if its dependencies are held by the peer or covered by other bundles that count. A
 //! bundle that depends on a lost one would wait, and others for it. A bundle with a stream that the peer no longer
-//! accepts would be refused as a whole. Such bundles are useless, and their events are sent again.
+//! accepts, of a version that it cannot read, or for an earlier key, would be refused as a whole. Such bundles are
+//! useless, and their events are sent again.
 //!
 //! A useless bundle is removed only if the peer or this site holds all its events. After a site was restored or
-//! replaced, the medium may have the only copy of what it lost.
+//! replaced, the medium may have the only copy of what it lost. So a sealed parcel that this site cannot open stays.
 
+use crate::peers::courier_store::CourierStore;
+use crate::peers::courier_sync::CourierSyncError;
 use gundb_core::bundle::{Bundle, From, Part, WireLimits, decode_bundle};
 use gundb_core::{Clock, Dot, Run, SiteId, TransactionId};
-use gundb_transport::courier::{CourierFault, Parcel, Sink};
+use gundb_replication::courier::envelope::Sent;
+use gundb_transport::courier::{Parcel, Sink};
 use std::collections::{BTreeMap, HashMap};
 
-/// The bundles in flight, by parcel.
+/// The bundles in flight, by parcel; None for a parcel that is sealed for other keys.
 #[derive(Debug, Default)]
-pub(super) struct InFlight(HashMap<Parcel, InFlightBundle>);
+pub(super) struct InFlight(HashMap<Parcel, Option<InFlightBundle>>);
 
 #[derive(Debug, Clone)]
 struct InFlightBundle {
@@ -23,6 +27,9 @@ struct InFlightBundle {
     /// Clock of the events on which the bundle depends.
     from: Clock,
     content: Clock,
+    has_shortened: bool,
+    /// True if it has other keys than the present ones.
+    is_outdated: bool,
 }
 
 /// A bundle, or all parts of a large transaction.
@@ -33,17 +40,25 @@ impl InFlight {
     /// files.
     pub(super) fn look(
         &mut self,
+        store: &dyn CourierStore,
         sink: &mut dyn Sink,
         but: &str,
         limits: &WireLimits,
-    ) -> Result<Vec<Parcel>, CourierFault> {
+    ) -> Result<Vec<Parcel>, CourierSyncError> {
         let mut parcels = sink.parcels()?;
         parcels.retain(|parcel| parcel.name != but);
         self.0.retain(|parcel, _| parcels.binary_search(parcel).is_ok());
         let mut useless = Vec::new();
         for parcel in parcels.into_iter().filter(|parcel| !self.0.contains_key(parcel)).collect::<Vec<_>>() {
-            let bundle = sink.read(&parcel)?.and_then(|bytes| decode_bundle(&bytes, limits).ok());
-            match bundle.and_then(InFlightBundle::of) {
+            let read =
+                |bytes: Vec<u8>, is_outdated| InFlightBundle::of(decode_bundle(&bytes, limits).ok()?, is_outdated);
+            let entry = match sink.read(&parcel)?.map(|bytes| store.reopen(&bytes)).transpose()? {
+                Some(Sent::Current(bytes)) => read(bytes, false).map(Some),
+                Some(Sent::Outdated(bytes)) => read(bytes, true).map(Some),
+                Some(Sent::Foreign) => Some(None),
+                Some(Sent::Damaged) | None => None,
+            };
+            match entry {
                 Some(entry) => drop(self.0.insert(parcel, entry)),
                 None => useless.push(parcel),
             }
@@ -62,11 +77,14 @@ impl InFlight {
         holds: &Clock,
         own: &Clock,
         ships: impl Fn(&Dot) -> bool,
+        reads_shortened: bool,
     ) -> (Vec<Parcel>, u64) {
         let (mut done, mut unconfirmed) = (Vec::new(), 0);
         let is_taken = |group: &Group| {
             let mut covers = group.iter().flat_map(|(_, entry)| entry.content.iter());
             covers.all(|dot| holds.covers(&dot) || ships(&dot))
+                && !group.iter().any(|(_, entry)| entry.is_outdated)
+                && (reads_shortened || !group.iter().any(|(_, entry)| entry.has_shortened))
         };
         let (mut groups, mut useless): (Vec<Group>, Vec<Group>) = self.groups().into_iter().partition(is_taken);
         loop {
@@ -106,7 +124,8 @@ impl InFlight {
     fn groups(&self) -> Vec<Group> {
         let mut groups: BTreeMap<(SiteId, Run, u64), Group> = BTreeMap::new();
         let mut first_of: BTreeMap<(SiteId, Run, TransactionId), u64> = BTreeMap::new();
-        let mut all: Vec<(&Parcel, &InFlightBundle)> = self.0.iter().collect();
+        let mut all: Vec<(&Parcel, &InFlightBundle)> =
+            self.0.iter().filter_map(|(parcel, entry)| Some((parcel, entry.as_ref()?))).collect();
         all.sort_by_key(|(parcel, entry)| (entry.bundle, (*parcel).clone()));
         for (parcel, entry) in all {
             let (site, run, number) = entry.bundle;
@@ -126,8 +145,8 @@ impl InFlight {
 }
 
 impl InFlightBundle {
-    fn of(bundle: Bundle) -> Option<InFlightBundle> {
-        let content = content(&bundle);
+    fn of(bundle: Bundle, is_outdated: bool) -> Option<InFlightBundle> {
+        let (content, has_shortened) = (content(&bundle), bundle.has_shortened());
         let From::Clock(from) = bundle.from else { return None };
         let transaction = bundle.transactions.first().map(|transaction| transaction.id);
         Some(InFlightBundle {
@@ -135,6 +154,8 @@ impl InFlightBundle {
             part: transaction.zip(bundle.part),
             from,
             content,
+            has_shortened,
+            is_outdated,
         })
     }
 }

@@ -1,12 +1,13 @@
-//! Reads for applications from any store: whole transactions in causal order, from the streams that the application may
-//! read.
+//! Reads for applications: whole transactions in causal order, from the streams that the application may read.
 
+use crate::store::Edge;
+use gundb_core::forget::Log;
 use gundb_core::sync::filter::{Filter, Flow, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event, SiteId, StreamId};
 use gundb_replication::scope::{Page, Query, ReplicationSet};
 use gundb_replication::{NodeStore, StoreError};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// Approximate bytes of a page. A larger transaction is a page of its own.
@@ -35,11 +36,12 @@ pub struct Wanted<F> {
 /// Reads the next wanted events after a clock, from the streams that `may` allows. Includes the system stream only if
 /// it is named.
 pub fn read<F: Fn(&Event) -> bool>(
-    store: &dyn NodeStore,
+    edge: &Edge,
     after: Clock,
     may: &Filter,
     wanted: &Wanted<F>,
 ) -> Result<Events, StoreError> {
+    let store: &dyn NodeStore = edge;
     let own = store.identity()?;
     let scope = ReplicationSet {
         flow: Flow { push: may.clone(), pull: wanted.streams.clone() },
@@ -47,6 +49,7 @@ pub fn read<F: Fn(&Event) -> bool>(
         // An application is not a site and holds no events.
         receiver: (SiteId(Uuid::nil()), own.run),
         receiver_accepts: Some(Accept::Any),
+        reads_shortened: true,
         blocked: BTreeMap::new(),
         hold_back: None,
     };
@@ -71,13 +74,20 @@ pub fn read<F: Fn(&Event) -> bool>(
     let names = store.known_streams()?;
     let system = StreamId::of_name(SYSTEM_STREAM);
     let names_system = wanted.streams.patterns().any(|pattern| pattern == SYSTEM_STREAM);
+    // Pages are made for peers, who get forgotten content until it is destroyed.
+    let log = edge.log()?;
+    let forgetting: BTreeSet<StreamId> = log.records()?.iter().map(|record| record.dot.stream).collect();
     for transaction in transactions {
         if read.events.len() >= wanted.limit {
             read.more = true;
             break;
         }
-        for event in transaction {
+        for mut event in transaction {
             read.after.advance(&event.dot);
+            if forgetting.contains(&event.dot.stream) {
+                let Some(shown) = log.event(&event.dot)? else { continue };
+                event = shown;
+            }
             let is_wanted = (event.dot.stream != system || names_system) && (wanted.fits)(&event);
             if let Some(name) = names.get(&event.dot.stream).filter(|_| is_wanted) {
                 read.events.push((name.clone(), event));

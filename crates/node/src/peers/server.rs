@@ -1,9 +1,9 @@
-//! Inbound sessions: authenticated by a token or a certificate, and answered from the store.
+//! Inbound sessions: authenticated by a token, a certificate or an invited site's key, and answered from the store.
 
 use crate::peers::config::{Config, ConfigError};
 use crate::peers::grants::{AuthorizedClient, Grants};
 use crate::peers::now_ms;
-use crate::peers::state::{Phase, States};
+use crate::peers::state::{PeerState, Phase, States};
 use gundb_core::bundle::WireLimits;
 use gundb_replication::{ServerSession, SessionError, SharedStore};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind, SessionHandler, SessionService};
@@ -53,6 +53,15 @@ impl PeerServer {
     pub(super) fn authenticate(&self, shown: &Credentials) -> Result<AuthorizedClient, Refusal> {
         self.grants.authenticate(shown)
     }
+
+    fn granted(&self, shown: &Credentials) -> Result<ServerSession, Refusal> {
+        let client = self.authenticate(shown)?;
+        if !client.grant.is_peer() {
+            let said = format!("\"{}\" can use the service for applications, but is not a peer", client.grant.name);
+            return Err(Refusal::new(RefusalKind::Denied, said));
+        }
+        Ok(ServerSession::new(&client.grant.name, client.configuration, self.limits))
+    }
 }
 
 /// An inbound session.
@@ -60,7 +69,8 @@ pub struct InboundSession {
     session: ServerSession,
     store: SharedStore,
     states: States,
-    name: String,
+    /// Name under which the session is counted; None for an invited site before its hello.
+    name: Option<String>,
     news: watch::Receiver<u64>,
     generation: (u64, watch::Receiver<u64>),
     noted_ms: u64,
@@ -73,28 +83,20 @@ impl SessionService for PeerServer {
         // Read the generation before the grant. If the grant changes in between, the session ends.
         let generation = self.generation.subscribe();
         let began = *generation.borrow();
-        let client = self.authenticate(shown)?;
-        if !client.grant.is_peer() {
-            let said = format!("\"{}\" can use the service for applications, but is not a peer", client.grant.name);
-            return Err(Refusal::new(RefusalKind::Denied, said));
-        }
-        let name = client.grant.name;
-        self.states.note(&name, |state| {
-            if state.sessions == 0 {
-                state.phase = Phase::Connecting;
-            }
-            state.error = None;
-            state.sessions += 1;
-        });
-        Ok(InboundSession {
-            session: ServerSession::new(&name, client.configuration, self.limits),
+        let session = if shown.by_key { ServerSession::for_invited(self.limits) } else { self.granted(shown)? };
+        let mut inbound = InboundSession {
+            session,
             store: Arc::clone(&self.store),
             states: self.states.clone(),
-            name,
+            name: None,
             news: self.news.subscribe(),
             generation: (began, generation),
             noted_ms: 0,
-        })
+        };
+        if !shown.by_key {
+            inbound.count();
+        }
+        Ok(inbound)
     }
 }
 
@@ -114,6 +116,9 @@ impl SessionHandler for InboundSession {
             }
         };
         let sizes = (given.len() as u64, answered.as_ref().ok().and_then(Option::as_ref).map_or(0, Vec::len) as u64);
+        if self.name.is_none() && answered.is_ok() {
+            self.count();
+        }
         self.note(function, sizes, now_ms);
         answered.map_err(|error| self.refusal(&error))
     }
@@ -124,6 +129,23 @@ impl SessionHandler for InboundSession {
 }
 
 impl InboundSession {
+    fn count(&mut self) {
+        self.name = Some(self.session.name().to_owned());
+        self.note_state(|state| {
+            if state.sessions == 0 {
+                state.phase = Phase::Connecting;
+            }
+            state.error = None;
+            state.sessions += 1;
+        });
+    }
+
+    fn note_state(&self, note: impl FnOnce(&mut PeerState)) {
+        if let Some(name) = &self.name {
+            self.states.note(name, note);
+        }
+    }
+
     fn note(&mut self, function: Function, (received, sent): (u64, u64), now_ms: u64) {
         let is_due = function == Function::Hello || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
         let holds = is_due.then(|| self.session.peer_has()).flatten();
@@ -131,10 +153,11 @@ impl InboundSession {
             self.noted_ms = now_ms;
         }
         let peer = self.session.peer();
-        self.states.note(&self.name, |state| {
+        self.note_state(|state| {
             state.bytes_received += received;
             state.bytes_sent += sent;
             state.contact_ms = now_ms;
+            state.waits = self.session.withheld();
             if function == Function::Hello
                 && let Some(hello) = peer
             {
@@ -150,10 +173,10 @@ impl InboundSession {
 
     fn refusal(&self, error: &SessionError) -> Refusal {
         let said = error.to_string();
-        self.states.note(&self.name, |state| state.error = Some(said.clone()));
+        self.note_state(|state| state.error = Some(said.clone()));
         let kind = match error {
             SessionError::Malformed(_) => RefusalKind::Invalid,
-            SessionError::Mismatch(_) => RefusalKind::Denied,
+            SessionError::Mismatch(_) | SessionError::Denied(_) => RefusalKind::Denied,
             SessionError::NoSession => RefusalKind::NotYet,
             SessionError::Store(gundb_replication::StoreError::Unavailable(_)) => RefusalKind::NotReady,
             SessionError::Store(_) => RefusalKind::Failed,
@@ -164,7 +187,7 @@ impl InboundSession {
 
 impl Drop for InboundSession {
     fn drop(&mut self) {
-        self.states.note(&self.name, |state| {
+        self.note_state(|state| {
             // A lost connection may end long after its successor began, and one grant may admit several peers.
             state.sessions = state.sessions.saturating_sub(1);
             if state.sessions == 0 {

@@ -1,5 +1,5 @@
 //! Inbound gRPC sessions that are forwarded to a PostgreSQL site. Each has its own connection there, as the role of its
-//! grant.
+//! grant. That of an invited site has the daemon's role, and the database lets it in by its key alone.
 //!
 //! Invariant: this module only authenticates the peer. PostgreSQL decides by the role's grants what is exchanged.
 
@@ -24,6 +24,7 @@ pub struct SessionProxy {
 /// A forwarded session.
 pub struct ProxiedSession {
     session: Session,
+    by_key: bool,
     network: Handle,
     news: watch::Receiver<u64>,
     forwarding: tokio::task::JoinHandle<()>,
@@ -45,8 +46,8 @@ impl SessionService for SessionProxy {
     type Session = ProxiedSession;
 
     fn admit(&self, shown: &Credentials) -> Result<ProxiedSession, Refusal> {
-        let client = self.grants.authenticate(shown)?;
-        let user = client.grant.role.unwrap_or_else(|| self.target.user.clone());
+        let role = if shown.by_key { None } else { self.grants.authenticate(shown)?.grant.role };
+        let user = role.unwrap_or_else(|| self.target.user.clone());
         let target = Arc::new(Target { user, ..self.target.clone() });
         let session = self.network.block_on(link::Session::dial(&target, None)).map_err(|fault| refusal(&fault))?;
         let (tell, news) = watch::channel(0);
@@ -57,14 +58,17 @@ impl SessionService for SessionProxy {
                 tell.send_modify(|count| *count += 1);
             }
         });
-        Ok(ProxiedSession { session, network: self.network.clone(), news, forwarding })
+        Ok(ProxiedSession { session, by_key: shown.by_key, network: self.network.clone(), news, forwarding })
     }
 }
 
 impl SessionHandler for ProxiedSession {
     fn answer(&mut self, function: Function, argument: Option<&[u8]>) -> Result<Option<Vec<u8>>, Refusal> {
-        let argument = argument.map(<[u8]>::to_vec);
-        let answered = self.network.block_on(self.session.caller.call(function, argument));
+        let caller = &self.session.caller;
+        let answered = match function {
+            Function::Hello if self.by_key => self.network.block_on(caller.admit(argument.unwrap_or_default())),
+            _ => self.network.block_on(caller.call(function, argument.map(<[u8]>::to_vec))),
+        };
         answered.map_err(|fault| refusal(&fault))
     }
 
@@ -81,7 +85,8 @@ impl Drop for ProxiedSession {
 
 fn refusal(fault: &Fault) -> Refusal {
     let kind = match fault {
-        Fault::NotGranted { .. } | Fault::Denied { .. } => RefusalKind::Denied,
+        Fault::NotGranted { said, .. } => return Refusal::new(RefusalKind::Denied, said),
+        Fault::Denied { .. } => RefusalKind::Denied,
         // PostgreSQL reports a missing hello with class 55, and a malformed message with class 22.
         Fault::Peer { sqlstate, .. } if sqlstate.starts_with("55") => RefusalKind::NotYet,
         Fault::Peer { sqlstate, .. } if sqlstate.starts_with("22") => RefusalKind::Invalid,

@@ -14,6 +14,7 @@ use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, Told};
 use gundb_transport::supervisor::{ANSWER_MAX, Redial, Settle, Violations};
 use gundb_transport::url::PeerUrl;
+use gundb_trust::Expected;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,6 +27,8 @@ const FAREWELL: Duration = Duration::from_millis(150);
 pub(super) struct SessionWorker {
     pub(super) name: String,
     pub(super) url: PeerUrl,
+    /// The key that the peer must have.
+    pub(super) key: Option<Expected>,
     pub(super) store: SharedStore,
     pub(super) states: States,
     pub(super) network: Handle,
@@ -57,7 +60,7 @@ struct Peer {
 impl SessionWorker {
     /// Runs until it is stopped.
     pub(super) fn run(self, configuration: LinkConfiguration) {
-        let session = ClientSession::new(&self.name, configuration, self.limits);
+        let session = ClientSession::new(&self.name, configuration, self.limits).with_keys(self.key);
         Peer {
             worker: self,
             session,
@@ -158,14 +161,14 @@ impl Peer {
         if function == Function::Hello {
             self.violations.begin_session();
         }
-        let answered = self.session.answered(call, response, now_ms());
+        let answered = self.session.receive(&*self.worker.store, call, response, now_ms());
         self.worker.states.note(&self.worker.name, |state| {
             state.bytes_received += size;
             state.contact_ms = now_ms();
             state.synced = false;
         });
         if let Err(error) = answered {
-            return self.broken(&error.into());
+            return self.broken(&error);
         }
         if function == Function::Hello
             && let Some(hello) = self.session.peer()
@@ -246,7 +249,7 @@ impl Peer {
         }
         self.settle.quiet(Instant::now());
         let holds_back = self.session.client().delays();
-        let (waits, holds) = (self.refusal(), self.session.peer_has());
+        let (waits, holds) = (self.refusal().or_else(|| self.session.withheld()), self.session.peer_has());
         self.worker.states.note(&self.worker.name, |state| {
             state.synced = !holds_back && waits.is_none();
             state.waits = waits;

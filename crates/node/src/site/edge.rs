@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gundb_core::bundle::Frame;
 use gundb_core::bundle::{Bundle, decode_bundle, encode_bundle};
 use gundb_core::health::Finding;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
+use gundb_replication::courier::envelope::open_imported;
 use gundb_replication::{Counts, Export, Origin, import_bundle, open_buffered};
 use uuid::Uuid;
 
@@ -72,6 +74,10 @@ impl Site for Edge {
 
     fn site_name(&self, site: SiteId) -> Result<String> {
         Ok(self.shown().definitions.site_name(site))
+    }
+
+    fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
+        Edge::define_upcast(self, stream, kind, version, mapping)
     }
 
     fn define_event(&self, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32> {
@@ -197,7 +203,12 @@ impl Site for Edge {
     }
 
     fn import(&self, bundle: &[u8]) -> Result<Counts> {
-        Ok(import_bundle(self, &by_hand(), bundle, &Edge::limits())?)
+        let limits = Edge::limits();
+        if Frame::read(bundle).is_ok_and(|frame| frame.kind.sealed().is_some()) {
+            return self.import(&open_imported(self, bundle, None, &limits)?);
+        }
+        self.read_keys(|keys| gundb_trust::revocation::check_bundle(keys, bundle, &limits))?;
+        Ok(import_bundle(self, &by_hand(), bundle, &limits)?)
     }
 
     fn now_ms(&self) -> Result<u64> {
@@ -291,6 +302,10 @@ impl Site for Edge {
                 None,
                 format!("a bundle of site {site}: earlier events on which it builds have not arrived"),
             ));
+        }
+        for event in self.log()?.unexplained()? {
+            let reason = gundb_core::forget::UNEXPLAINED.to_owned();
+            all.push(Pending { id: Some(event.id), ..waits("forget", Some(event.dot), reason) });
         }
         for (dot, reason) in snapshot.refused()? {
             let kind = if reason.starts_with("a fork") { "fork" } else { "malformed" };

@@ -1,8 +1,11 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
+use gundb_core::forget::{Log, requests};
 use gundb_core::health::{Commands, Facts, Finding, Peer, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
+use gundb_core::members::Stability;
 use gundb_core::restamp::ahead_ms;
+use gundb_trust::Tool;
 
 use crate::error::Result;
 use crate::site::{Figures, PeerStatus, Site};
@@ -26,7 +29,37 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         },
         Facts::Clocks { lanes, runs },
     ];
-    Ok([daemon(peers)].into_iter().chain(facts.iter().map(|facts| facts.judge(&Commands::SHELL))).collect())
+    let (log, definitions) = (edge.log()?, edge.shown().definitions);
+    let (members, name) = (log.members()?, |site| definitions.site_name(site));
+    let forgotten = members.finding(&requests(log.records()?), now_ms, &Commands::SHELL, name);
+    let history = Stability::finding(members.stability(&log)?, name);
+    let judged = facts.iter().map(|facts| facts.judge(&Commands::SHELL));
+    Ok([daemon(peers)]
+        .into_iter()
+        .chain(judged)
+        .chain([forgotten, history, keys(edge, peers)])
+        .chain(outdated_view(edge))
+        .collect())
+}
+
+/// Checks the keys. Only the store's owner can, since only it can read the secret one.
+fn keys(edge: &Edge, peers: &[PeerStatus]) -> Finding {
+    let couriers = peers.iter().filter(|peer| peer.is_courier && !peer.is_paused);
+    let couriers: Vec<_> = couriers.map(|peer| (peer.name.clone(), peer.key)).collect();
+    edge.read_keys(|keys| gundb_trust::finding(keys, &couriers, &keys.log.retired()?, Tool::Shell)).unwrap_or_else(
+        |error| {
+            let advice = error.hint.as_deref().unwrap_or("Try again.");
+            Finding::new("keys", Status::Unknown, format!("Cannot be checked now: {error}."), advice)
+        },
+    )
+}
+
+/// Reports a view that lacks upcasts, which happens if an older program has received them.
+fn outdated_view(edge: &Edge) -> Option<Finding> {
+    let shown = edge.shown();
+    let view = shown.views.0.values().find(|view| view.is_outdated(&shown.definitions))?;
+    let message = format!("View \"{}\" does not use the upcasts of its stream yet.", view.name);
+    Some(Finding::new("rebuild", Status::Warning, message, "Rebuild it: gundb view rebuild NAME"))
 }
 
 /// Checks the daemon, which is to an edge node what the worker is to a PostgreSQL site.

@@ -7,13 +7,17 @@
 //! |---|---|
 //! | `edge` | an edge store as a site |
 //! | `edge_health` | the facts for its health checks |
+//! | [`forgetting`] | orders to forget, at either kind of site |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
+//! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
 
 mod edge;
 mod edge_health;
+pub mod forgetting;
 mod peer_status;
 pub mod postgres;
+pub mod trust;
 
 use std::sync::Arc;
 
@@ -49,6 +53,8 @@ pub trait Site {
     fn site_name(&self, site: SiteId) -> Result<String>;
     /// Defines an event type or a new version of it. Returns the version.
     fn define_event(&self, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32>;
+    /// Defines the upcast to a version of an event type.
+    fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()>;
     /// Returns the event types of a stream by name.
     fn event_types(&self, stream: &str) -> Result<Vec<EventType>>;
 

@@ -1,6 +1,8 @@
 //! The state of a peer, for health checks and the console.
 
 use gundb_core::SiteId;
+use gundb_transport::url::PeerUrl;
+use gundb_trust::Expected;
 use serde_json::Value;
 
 /// A peer as `gundb peer list` describes it. Unknown values are None.
@@ -12,6 +14,9 @@ pub struct PeerStatus {
     /// True if this site connects to the peer, and false if the peer connects to this site.
     pub is_dialled: bool,
     pub is_paused: bool,
+    pub is_courier: bool,
+    /// The key that the peer must have.
+    pub key: Option<Expected>,
     /// State, or None if no daemon runs that would know it.
     pub state: Option<String>,
     pub is_synced: Option<bool>,
@@ -46,6 +51,10 @@ impl PeerStatus {
             site: now["site"].as_str().and_then(|site| site.parse().ok()),
             is_dialled: listed["url"].is_string(),
             is_paused: listed["paused"] == true || now["state"] == "paused",
+            is_courier: listed["url"]
+                .as_str()
+                .is_some_and(|url| PeerUrl::parse(url).is_ok_and(|url| !url.is_session())),
+            key: listed["key"].as_str().and_then(|key| key.parse().ok()),
             state: text(&now["state"]),
             is_synced: now["synced"].as_bool(),
             error: text(&now["error"]),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
 use serde_json::Value;
@@ -119,6 +120,10 @@ impl Ready {
         let invalid = |message: String| Err(Error::new(Kind::Invalid, message));
         if new.kind.is_empty() || new.kind.len() > TYPE_BYTES_MAX {
             return invalid(format!("an event's type must have 1 to {TYPE_BYTES_MAX} bytes, not {}", new.kind.len()));
+        }
+        if new.kind == FORGOTTEN {
+            let message = format!("cannot append an event of type \"{FORGOTTEN}\"");
+            return Err(Error::new(Kind::Invalid, message).hint("Use gundb forget."));
         }
         if let Some(key) = new.key.as_ref().filter(|key| key.len() > KEY_BYTES_MAX) {
             return invalid(format!("an event's key can have at most {KEY_BYTES_MAX} bytes, not {}", key.len()));
@@ -285,7 +290,7 @@ fn there(writing: &StoreTransaction<'_, '_>, stream: StreamId, new: &Ready, id: 
         && event.key == new.new.key
         && event.data == new.data
         && without_actor(&event.meta) == without_actor(&new.meta);
-    if !same {
+    if !same && !is_shortened(&event) {
         return Err(id_conflict(&new.new.stream, id));
     }
     Ok(Some(Appended { dot: event.dot, id: *id, hlc: event.hlc, version: None, duplicate: true }))
@@ -386,19 +391,21 @@ impl Ready {
 
 /// Appends a definition to the system stream within a transaction.
 pub fn define(writing: &mut StoreTransaction<'_, '_>, kind: &str, key: &str, data: &Value) -> Result<()> {
-    let (text, _) = canonical("definition", &data.to_string())?;
-    let new = New {
-        stream: gundb_core::sync::filter::SYSTEM_STREAM.to_owned(),
-        kind: kind.to_owned(),
-        key: Some(key.to_owned()),
-        ..New::default()
-    };
-    let ready = Ready { new, data: text, meta: "{}".to_owned(), value: Value::Null };
-    let planned =
-        Planned::Store { stream: gundb_core::sync::filter::system_stream(), version: None, id: uuid_v7(now_ms())? };
-    let events = events(writing, std::slice::from_ref(&ready), &[planned])?;
-    writing.store_events(&events, EventSource::Own { fresh: true })?;
-    Ok(())
+    let (kind, key, data, meta) = (kind.to_owned(), Some(key.to_owned()), data.to_string(), "{}".to_owned());
+    let event = NewEvent { id: uuid_v7(now_ms())?, kind, key, data, meta };
+    append_own(writing, gundb_core::sync::filter::system_stream(), vec![event])
+}
+
+/// Appends events that gundb itself has made, with ids that are new here, within a transaction.
+pub fn append_own(writing: &mut StoreTransaction<'_, '_>, stream: StreamId, new: Vec<NewEvent>) -> Result<()> {
+    let (mut ready, mut planned) = (Vec::new(), Vec::new());
+    for NewEvent { id, kind, key, data, meta } in new {
+        let (data, meta) = (canonical("data", &data)?.0, canonical("meta", &meta)?.0);
+        ready.push(Ready { new: New { kind, key, ..New::default() }, data, meta, value: Value::Null });
+        planned.push(Planned::Store { stream, version: None, id });
+    }
+    let events = events(writing, &ready, &planned)?;
+    writing.store_events(&events, EventSource::Own { fresh: true }).map(drop)
 }
 
 /// Appends events that revert others within a transaction. Each has an id, the event that it reverts, and its key.

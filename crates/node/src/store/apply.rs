@@ -10,6 +10,7 @@ use std::time::Duration;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, LaneHead, Receiver, Verdict, Wait};
 use gundb_core::bundle::{Bundle, EpochPart, From, WireLimits, decode_bundle, encode_bundle};
 use gundb_core::epochs::StoredEpoch;
+use gundb_core::forget::is_order;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
@@ -24,6 +25,7 @@ use uuid::Uuid;
 use crate::error::{Error, Result};
 use crate::store::append::{DATA_BYTES_MAX, json_limits};
 use crate::store::epochs;
+use crate::store::forget::upkeep::come_again;
 use crate::store::reader::{Reader, WriteTables};
 use crate::store::tables::{Place, transaction_bytes, waiter_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
@@ -120,7 +122,11 @@ pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: 
     let Delivery { transactions, epochs, refused, comes_again, .. } = delivery;
     if origin.accept == Accept::Any {
         add_definers(writing, &transactions)?;
+    } else {
+        let events = transactions.iter().flat_map(|transaction| &transaction.events);
+        writing.untrusted.extend(events.filter(|event| is_order(event)).map(|event| event.dot));
     }
+    come_again(writing, &transactions)?;
     let delivered = transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false });
     judge_and_write(writing, delivered.collect(), &epochs, refused, comes_again)
 }
@@ -364,7 +370,7 @@ fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delive
 /// Trusts the authors of definitions that come from a peer with the right to define.
 fn add_definers(writing: &mut StoreTransaction<'_, '_>, transactions: &[Transaction]) -> Result<()> {
     let events = transactions.iter().flat_map(|transaction| &transaction.events);
-    for event in events.filter(|event| event.dot.stream == system_stream()) {
+    for event in events.filter(|event| event.dot.stream == system_stream() || is_order(event)) {
         if !writing.tables.is_definer(&event.dot.site.0)? {
             writing.change();
             writing.tables.definer.insert(event.dot.site.0.as_bytes(), ())?;

@@ -38,7 +38,8 @@ impl Edge {
                 position
             }
         };
-        let page = page(&snapshot, id, &position, events_max)?;
+        let mut page = page(&snapshot, id, &position, events_max)?;
+        self.shown().definitions.stream(stream)?.upcast(&mut page.events)?;
         Ok(Batch { events: page.events, position: page.after, more: page.more })
     }
 

@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
+use gundb_core::upcast::{UPCAST_DEFINED, Upcast, UpcastError};
 use gundb_core::{Json, Limits, STREAM_DECLARED, StreamName};
 use serde_json::json;
 
@@ -65,6 +66,20 @@ impl Edge {
         })
     }
 
+    /// Defines the upcast to a version of an event type, unless it exists, and rebuilds the stream's views.
+    pub fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
+        let refusal =
+            |why: UpcastError| Error::new(Kind::Invalid, format!("cannot define the upcast: {why}")).hint(why.hint());
+        let (stream, upcast) = (stream.to_owned(), Upcast::new(kind, version, mapping).map_err(refusal)?);
+        let data = json!({ "type": kind, "version": version, "mapping": serde_json::Value::from(&upcast.mapping) });
+        self.writer.call(false, move |writing| {
+            if writing.state.definitions.users_stream(&stream)?.upcasts.check(&upcast).map_err(refusal)? {
+                append::define(writing, UPCAST_DEFINED, &stream, &data)?;
+            }
+            Ok(())
+        })
+    }
+
     /// Names this site.
     pub fn name_site(&self, name: &str) -> Result<()> {
         if name.is_empty() || name.len() > NAME_BYTES_MAX || name.chars().any(char::is_control) {
@@ -72,20 +87,16 @@ impl Edge {
             return Err(Error::new(Kind::Invalid, message));
         }
         let name = name.to_owned();
-        self.writer.call(false, move |writing| {
-            let site = writing.state.site;
-            if writing.state.definitions.sites.get(&site) == Some(&name) {
-                return Ok(());
-            }
-            let data = json!({ "site": site.to_string(), "name": name });
-            append::define(writing, SITE_NAMED, &site.to_string(), &data)
-        })
+        self.writer.call(false, move |writing| name_site(writing, &name))
     }
 
     /// Turns a copy of a store into a new site with this name. Events keep the site that wrote them.
     pub fn new_identity(&self, name: &str) -> Result<()> {
-        self.writer.call(true, |writing| {
-            let site = uuid::Builder::from_random_bytes(crate::store::transaction::random()?).into_uuid();
+        let site = uuid::Builder::from_random_bytes(crate::store::transaction::random()?).into_uuid();
+        if self.directory().is_some() {
+            self.decide(|keys| gundb_trust::new_identity(keys, gundb_core::SiteId(site)))?;
+        }
+        self.writer.call(true, move |writing| {
             writing.change();
             writing.tables.meta.insert(crate::store::meta_keys::SITE, site.as_bytes().as_slice())?;
             writing.state.site = gundb_core::SiteId(site);
@@ -95,6 +106,14 @@ impl Edge {
         })?;
         self.name_site(name)
     }
+}
+
+pub(super) fn name_site(writing: &mut StoreTransaction<'_, '_>, name: &str) -> Result<()> {
+    let site = writing.state.site;
+    if writing.state.definitions.sites.get(&site).is_some_and(|present| present == name) {
+        return Ok(());
+    }
+    append::define(writing, SITE_NAMED, &site.to_string(), &json!({ "site": site.to_string(), "name": name }))
 }
 
 /// Trusts all authors of the definitions in the store, so that these stay valid.

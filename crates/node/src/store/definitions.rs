@@ -12,7 +12,8 @@ use gundb_core::fold::REVERTED;
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
-use gundb_core::{Event, STREAM_DECLARED, SiteId, StreamId, StreamName};
+use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
+use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
 use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
@@ -31,6 +32,10 @@ pub struct Definitions {
     pub sites: BTreeMap<SiteId, String>,
     /// Declared streams that this store does not have yet.
     pub missing: BTreeSet<String>,
+    /// Number of admissions, revocations and answers to them.
+    pub trust_events: u64,
+    /// True if any site has revoked another.
+    pub has_revocations: bool,
 }
 
 #[derive(Debug)]
@@ -41,6 +46,7 @@ pub struct Stream {
     /// True if the stream accepts only defined event types.
     pub closed: bool,
     pub types: BTreeMap<String, Type>,
+    pub upcasts: Upcasts,
 }
 
 #[derive(Debug)]
@@ -60,24 +66,33 @@ impl Definitions {
         let mut definitions = Definitions::default();
         for (id, group, name) in reader.streams()? {
             definitions.known.insert(id, name.clone());
-            definitions.streams.insert(name, Stream { id, group, closed: false, types: BTreeMap::new() });
+            definitions
+                .streams
+                .insert(name, Stream { id, group, closed: false, types: BTreeMap::new(), upcasts: Upcasts::default() });
         }
         let mut events = Vec::new();
         for (number, head) in reader.lanes(Some(system_stream()))? {
             let counts = head.lane.site == own || reader.is_definer(&head.lane.site.0)?;
             reader.each_event((number, &head.lane), (1, head.last.seq), &mut |_, event| {
-                events.push((counts, event));
+                events.extend((event.kind != gundb_core::members::ACKNOWLEDGED).then_some((counts, event)));
                 Ok(true)
             })?;
         }
         events.sort_by(|(_, a), (_, b)| Event::cmp_total(a, b));
         for (counts, event) in &events {
-            definitions.take(event, *counts);
+            definitions.take(event, *counts, own);
+            definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
+            definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
+        }
+        events.retain(|(counts, event)| *counts && DEFINITION_TYPES.contains(&event.kind.as_str()));
+        for (name, stream) in &mut definitions.streams {
+            let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));
+            stream.upcasts = Upcasts::of(of_stream.map(|(_, event)| (event.kind.as_str(), event.data.as_str())));
         }
         Ok(definitions)
     }
 
-    fn take(&mut self, event: &Event, counts: bool) {
+    fn take(&mut self, event: &Event, counts: bool, own: SiteId) {
         let Some(key) = event.key.as_deref() else { return };
         // Ignore unknown properties, which another version of this program may have written, and events that cannot be
         // parsed.
@@ -113,7 +128,11 @@ impl Definitions {
                 stream.types.insert(kind.to_owned(), Type { version, schema, earlier, compiled: OnceLock::new() });
             }
             SITE_NAMED => {
-                if let (Ok(site), Some(name)) = (key.parse(), text("name")) {
+                // A copy of a PostgreSQL site gets its first name from its former identity.
+                let is_first = |site| counts && site != own && !self.sites.contains_key(&site);
+                if let (Ok(site), Some(name)) = (key.parse(), text("name"))
+                    && (site == event.dot.site || is_first(site))
+                {
                     self.sites.insert(site, name.to_owned());
                 }
             }
@@ -160,6 +179,18 @@ impl Definitions {
 }
 
 impl Stream {
+    /// Replaces the data of events by its new form, after which it no longer matches their chains.
+    pub fn upcast(&self, events: &mut [Event]) -> Result<()> {
+        for event in events.iter_mut().filter(|event| self.upcasts.has_type(&event.kind)) {
+            let stored =
+                Json::parse(&event.data, Limits { bytes: usize::MAX, ..Limits::default() }).map_err(Error::damaged)?;
+            if let Some(new) = self.upcasts.apply(&event.kind, &stored) {
+                event.data = new.to_string();
+            }
+        }
+        Ok(())
+    }
+
     /// Validates data against the schema of its event type.
     pub fn check(&self, stream: &str, kind: &str, data: &Value) -> Result<()> {
         let Some(defined) = self.types.get(kind) else {

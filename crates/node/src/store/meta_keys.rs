@@ -1,6 +1,7 @@
 //! Keys of the table `meta`.
 
-use gundb_core::StreamId;
+use gundb_core::{Dot, StreamId};
+use uuid::Uuid;
 
 /// Version of the file format, one byte.
 pub const FORMAT: &str = "format";
@@ -26,4 +27,38 @@ pub fn hello_key(peer: &str) -> String {
 /// Key that exists if a stream contains reverts.
 pub fn has_reverts(stream: StreamId) -> String {
     format!("reverting {stream}")
+}
+
+/// Time between the arrival of an order to forget and the destruction of the content, in milliseconds.
+pub const FORGET_AFTER: &str = "forget after";
+/// Time since which the store has carried out the orders that it holds.
+pub const FORGETS_SINCE: &str = "forgets since";
+/// Start of the keys of the orders' records.
+pub const ORDERS: &str = "order ";
+/// Start of the keys of events that came shortened without an order.
+pub const UNEXPLAINED: &str = "unexplained ";
+
+/// Start of the key of an order's record, which ends with its site.
+pub fn order(stream: StreamId, id: &Uuid) -> String {
+    format!("{ORDERS}{stream} {id}")
+}
+
+/// Key of the ids of the orders that name an id.
+pub fn naming(stream: StreamId, id: &Uuid) -> String {
+    format!("naming {stream} {id}")
+}
+
+/// Key of a forgotten event as it was.
+pub fn original(dot: &Dot) -> String {
+    format!("original {dot}")
+}
+
+/// Key of the dot of an event that came shortened without an order.
+pub fn unexplained(stream: StreamId, id: &Uuid) -> String {
+    format!("{UNEXPLAINED}{stream} {id}")
+}
+
+/// Key of a note about the keys of sites.
+pub fn trust(name: &str) -> String {
+    format!("trust {name}")
 }

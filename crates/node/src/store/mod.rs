@@ -19,17 +19,23 @@
 //! | `epochs` | packed epochs |
 //! | `corruption` | redb panics on damaged files, turned into errors |
 //! | `restamp` | recovery from a wrong clock |
+//! | `forget` | orders to forget, and acknowledgements |
+//! | `keys` | this site's key, those of others, invitations and revocations |
+//! | `compact` | compaction of the file |
 //! | `read` | pages of events, single events, digests |
 //! | `consume` | durable consumers |
 //! | `sync` | the store's interface for sessions and couriers |
 
 pub(crate) mod append;
 pub(crate) mod apply;
+mod compact;
 mod consume;
 pub(crate) mod corruption;
 pub(crate) mod declare;
 pub mod definitions;
 mod epochs;
+pub mod forget;
+pub mod keys;
 pub(crate) mod meta_keys;
 mod read;
 pub mod reader;
@@ -42,8 +48,8 @@ mod writer;
 pub mod writer_state;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::mpsc::channel;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -69,9 +75,9 @@ use crate::store::writer_state::WriterState;
 
 /// File name within the store's directory.
 const FILE: &str = "gundb.redb";
-/// Version of the file format. Version 1, which has no packed epochs, is still read; a file opened for writing is
-/// marked with this version.
-const FORMAT: u8 = 2;
+/// Version of the file format. Version 1, which has no packed epochs, and 2, which has no shortened events, are still
+/// read; a file opened for writing is marked with this version.
+const FORMAT: u8 = 3;
 const FORMAT_UNPACKED: u8 = 1;
 
 #[derive(Debug, Clone, Copy)]
@@ -94,6 +100,8 @@ pub struct Edge {
     thread: Option<JoinHandle<()>>,
     /// None if the store is not on a file.
     file: Option<PathBuf>,
+    /// Held by the operation that may change keys.
+    deciding: Mutex<()>,
 }
 
 impl Edge {
@@ -119,6 +127,7 @@ impl Edge {
         sync_directory(directory)?;
         let edge = Edge::open(directory, options)?;
         edge.name_site(name)?;
+        edge.decide(|keys| gundb_trust::draw_key(keys))?;
         Ok(edge)
     }
 
@@ -163,7 +172,7 @@ impl Edge {
                 let shared = Arc::new(Shared::new(File::Read(database), &state));
                 let writer = Writer::new(channel().0);
                 writer.stop();
-                Ok(Edge { shared, writer, thread: None, file: Some(file) })
+                Ok(Edge { shared, writer, thread: None, file: Some(file), deciding: Mutex::default() })
             }
             Err(redb::DatabaseError::DatabaseAlreadyOpen) => Err(redb::DatabaseError::DatabaseAlreadyOpen.into()),
             Err(_) => Edge::open(directory, options),
@@ -186,28 +195,11 @@ impl Edge {
         let shared = Arc::new(Shared::new(File::Write(database), &state));
         let (sender, receiver) = channel();
         let Options { durability, .. } = options;
-        let thread = Thread { shared: shared.clone(), open, has_failed: false, state, durability, token_paths };
+        let mut thread = Thread { shared: shared.clone(), open, has_failed: false, state, durability, token_paths };
+        let upkeep = thread.upkeep();
         let thread =
-            std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver))?;
-        Ok(Edge { shared, writer: Writer::new(sender), thread: Some(thread), file: None })
-    }
-
-    /// Returns free space in the file to the file system. No process may have the store open. Returns the file's size
-    /// before and after.
-    pub fn compact(directory: &Path, options: Options) -> Result<(u64, u64)> {
-        let file = existing(directory)?;
-        let before = std::fs::metadata(&file)?.len();
-        catch_corruption(|| {
-            let mut database = builder(options).open(&file)?;
-            let snapshot = ReadSnapshot::open(&database.begin_read()?)?;
-            check_format(&snapshot)?;
-            write_format(&database, &snapshot)?;
-            drop(snapshot);
-            epochs::pack_all(&database)?;
-            while database.compact()? {}
-            Ok(database.close()?)
-        })?;
-        Ok((before, std::fs::metadata(&file)?.len()))
+            std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;
+        Ok(Edge { shared, writer: Writer::new(sender), thread: Some(thread), file: None, deciding: Mutex::default() })
     }
 
     /// Returns the state as of the last commit.
@@ -290,6 +282,7 @@ fn begin(database: &Database) -> Result<()> {
         let site = uuid::Builder::from_random_bytes(transaction::random()?).into_uuid();
         tables.meta.insert(meta_keys::FORMAT, [FORMAT].as_slice())?;
         tables.meta.insert(meta_keys::SITE, site.as_bytes().as_slice())?;
+        tables.meta.insert(meta_keys::FORGETS_SINCE, transaction::now_ms().to_be_bytes().as_slice())?;
         tables.meta.insert(meta_keys::GROUP, 1u64.to_be_bytes().as_slice())?;
         tables.stream.insert(gundb_core::StreamId::of_name(SYSTEM_STREAM).0.as_bytes(), (1, SYSTEM_STREAM))?;
     }

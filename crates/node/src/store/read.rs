@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use gundb_core::forget::{UNEXPLAINED, is_shortened};
 use gundb_core::page::{Merge, Row, Step};
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
 
@@ -36,10 +37,13 @@ struct Cursor {
 }
 
 impl Edge {
-    /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction.
+    /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction. Their data is
+    /// in the form that the stream's upcasts give it.
     pub fn read_stream(&self, stream: &str, after: &Clock, events_max: usize) -> Result<Reading> {
         let id = self.shown().definitions.stream(stream)?.id;
-        page(&self.snapshot()?, id, after, events_max)
+        let mut reading = page(&self.snapshot()?, id, after, events_max)?;
+        self.shown().definitions.stream(stream)?.upcast(&mut reading.events)?;
+        Ok(reading)
     }
 
     pub fn event(&self, dot: &Dot) -> Result<Event> {
@@ -86,6 +90,7 @@ impl Edge {
             let LaneKey { site, stream, lane } = head.lane;
             let origin = self.shown().definitions.origin(site, stream);
             let (mut chain, mut next) = (gundb_core::Chain::genesis(site, stream, lane), 1);
+            let mut shortened = Vec::new();
             snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |_, event| {
                 if event.dot.seq != next {
                     problems.push(format!("an event of {origin} is missing before event {}", event.id));
@@ -98,10 +103,16 @@ impl Edge {
                         return Ok(false);
                     }
                 }
+                shortened.extend(is_shortened(&event).then_some(event.id));
                 next += 1;
                 progress.advance(1);
                 Ok(true)
             })?;
+            if !shortened.is_empty()
+                && let Some(id) = self.log()?.verify(stream, &shortened)?.first()
+            {
+                problems.push(format!("event {id} of {origin}: {UNEXPLAINED}"));
+            }
             if next == head.last.seq + 1 && chain != head.last.chain {
                 problems.push(format!("the last event of {origin} does not match the hash recorded for it"));
             }

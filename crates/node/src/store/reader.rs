@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::apply::LaneHead;
+use gundb_core::forget::for_sending;
 use gundb_core::record::decode_event;
 use gundb_core::sync::message::Accept;
 use gundb_core::{
@@ -67,6 +68,8 @@ pub trait Reader {
     fn all_left_out(&self, view: u32) -> Result<Vec<(Place, String)>>;
     /// Returns a value of the table `meta`.
     fn meta(&self, key: &str) -> Result<Option<Vec<u8>>>;
+    /// Returns the values of the table `meta` whose keys begin with a text.
+    fn metas(&self, prefix: &str) -> Result<Vec<Vec<u8>>>;
     /// Returns the id, group and name of each stream.
     fn streams(&self) -> Result<Vec<(StreamId, u32, String)>>;
     /// Returns the name and definition of each view.
@@ -176,6 +179,15 @@ macro_rules! tables {
         impl ReadSnapshot {
             pub fn open(transaction: &ReadTransaction) -> Result<ReadSnapshot> {
                 catch_corruption(|| Ok(ReadSnapshot { $($name: transaction.open_table($definition)?,)* }))
+            }
+
+            /// Writes all entries into the tables of another file.
+            pub fn copy_to(&self, tables: &mut WriteTables<'_>) -> Result<()> {
+                $(for entry in self.$name.iter()? {
+                    let (key, value) = entry?;
+                    tables.$name.insert(key.value(), value.value())?;
+                })*
+                Ok(())
             }
         }
     };
@@ -332,6 +344,11 @@ macro_rules! reader {
                 catch_corruption(|| Ok(self.meta.get(key)?.map(|value| value.value().to_vec())))
             }
 
+            fn metas(&self, prefix: &str) -> Result<Vec<Vec<u8>>> {
+                let end = format!("{prefix}{}", char::MAX);
+                catch_corruption(|| self.meta.range(prefix..&*end)?.map(|one| Ok(one?.1.value().to_vec())).collect())
+            }
+
             fn streams(&self) -> Result<Vec<(StreamId, u32, String)>> {
                 catch_corruption(|| {
                     let mut streams = Vec::new();
@@ -427,7 +444,8 @@ impl Snapshot for ReadSnapshot {
     fn events(&self, lane: &LaneKey, from: Seq, to: Seq, bytes_max: u64) -> Result<Vec<Event>, StoreError> {
         let Some((number, _)) = Reader::lane(self, lane)? else { return Ok(Vec::new()) };
         let (mut events, mut bytes) = (Vec::new(), 0);
-        self.each_event((number, lane), (from, to), &mut |_, event| {
+        self.each_event((number, lane), (from, to), &mut |_, mut event| {
+            for_sending(std::slice::from_mut(&mut event), |dots| super::forget::originals(self, dots))?;
             bytes += bytes_of(&event);
             events.push(event);
             Ok(bytes < bytes_max)

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gundb_core::apply::{BlockedTransactions, Incoming, LaneHead, Verdict};
+use gundb_core::forget::{LogMut, for_sending};
 use gundb_core::restamp::{ahead_ms, check_accept, dismissible, restamp, transactions};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
 use redb::ReadableTable;
@@ -226,7 +227,7 @@ fn restamp_all(writing: &mut StoreTransaction<'_, '_>) -> Result<Restamped> {
 
 /// Removes the last events of a lane and returns them.
 fn take_out(writing: &mut StoreTransaction<'_, '_>, ahead: Ahead) -> Result<Vec<Event>> {
-    let Ahead { number, lane, keep, events } = ahead;
+    let Ahead { number, lane, keep, mut events } = ahead;
     let group = writing.group_of(lane.stream);
     let place = |seq| Place::new(number, seq).ok_or_else(|| Error::damaged("a lane is too long"));
     for event in &events {
@@ -242,6 +243,11 @@ fn take_out(writing: &mut StoreTransaction<'_, '_>, ahead: Ahead) -> Result<Vec<
     let head = last.map_or(genesis, |event| LaneHead { seq: keep, hlc: event.hlc, chain: event.chain });
     writing.tables.lane.insert(&lane_bytes(&lane), &head_bytes(number, &head))?;
     writing.state.lanes.insert(lane, (number, head));
+    // Forgotten events are hidden again when they are stored.
+    for_sending(&mut events, |dots| {
+        let originals = super::forget::originals(writing.tables, dots)?;
+        writing.discard(dots).map(|()| originals)
+    })?;
     Ok(events)
 }
 

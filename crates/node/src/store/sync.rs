@@ -12,6 +12,7 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Listener, NodeStore, Origin, Store, StoreError, read,
 };
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, Recipient, Visitor};
 
 use crate::error::{Error, Result};
 use crate::store::reader::Reader;
@@ -61,6 +62,29 @@ impl Store for Edge {
 
     fn next_bundle_number(&self) -> Result<u64, StoreError> {
         Ok(self.writer.call(true, |writing| writing.next_bundle())?)
+    }
+
+    fn own_keys(&self) -> Result<Option<OwnKeys>, StoreError> {
+        Ok(self.directory().map(|_| self.decide(|keys| gundb_trust::own_keys(keys))).transpose()?)
+    }
+
+    fn admit(&self, visitor: &Visitor) -> Result<Result<Admitted, Denial>, StoreError> {
+        if self.directory().is_none() {
+            return Ok(Ok(Admitted::default()));
+        }
+        let admitted = self.decide(|keys| gundb_trust::admit(keys, visitor))?;
+        if let Err(Denial { kind: DenialKind::OtherKey(site, key), .. }) = admitted {
+            self.decide(|keys| gundb_trust::refused_key(keys, site, key))?;
+        }
+        Ok(admitted)
+    }
+
+    fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<Result<Recipient, Denial>, StoreError> {
+        Ok(self.read_keys(|keys| gundb_trust::recipient(keys, peer, expected))?)
+    }
+
+    fn trust_generation(&self) -> Result<u64, StoreError> {
+        Ok(self.shown().definitions.trust_events)
     }
 }
 

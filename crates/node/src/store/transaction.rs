@@ -2,20 +2,22 @@
 //!
 //! Invariants: lanes have no gaps, each event's chain follows from its predecessor in the lane, and stamps ascend.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use gundb_core::apply::LaneHead;
 use gundb_core::epochs::StoredEpoch;
+use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::record::encode_event;
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Chain, Clock, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
+use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::definitions::Definitions;
 use crate::store::epochs;
+use crate::store::forget::upkeep;
 use crate::store::meta_keys;
 use crate::store::reader::{WriteTables, head_bytes};
 use crate::store::tables::*;
@@ -28,6 +30,8 @@ pub struct StoreTransaction<'w, 't> {
     changes: u64,
     /// True if definitions were stored, which must then be reloaded.
     defines: bool,
+    /// Orders to forget that come from a peer with accept = own.
+    pub untrusted: BTreeSet<Dot>,
 }
 
 /// Origin of stored events.
@@ -70,7 +74,7 @@ pub fn random_run() -> Result<Run> {
 
 impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn new(tables: &'w mut WriteTables<'t>, state: &'w mut WriterState) -> StoreTransaction<'w, 't> {
-        StoreTransaction { tables, state, changes: 0, defines: false }
+        StoreTransaction { tables, state, changes: 0, defines: false, untrusted: BTreeSet::new() }
     }
 
     /// Returns the number of changes so far.
@@ -81,6 +85,16 @@ impl<'w, 't> StoreTransaction<'w, 't> {
     /// Counts a change. Must be called before each write.
     pub fn change(&mut self) {
         self.changes += 1;
+    }
+
+    pub fn put_meta(&mut self, key: &str, value: &[u8]) -> Result<()> {
+        self.change();
+        Ok(self.tables.meta.insert(key, value).map(drop)?)
+    }
+
+    pub fn remove_meta(&mut self, key: &str) -> Result<()> {
+        self.change();
+        Ok(self.tables.meta.remove(key).map(drop)?)
     }
 
     /// Writes the heads of all changed lanes.
@@ -184,7 +198,10 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         self.state.moved.insert(lane);
         self.state.hlc = self.state.hlc.max(event.hlc);
         Arc::make_mut(&mut self.state.clock).advance(&event.dot);
-        self.defines |= event.dot.stream == system_stream();
+        if event.dot.stream == system_stream() {
+            self.defines |= event.kind != ACKNOWLEDGED;
+            self.state.needs_upkeep |= event.kind == ACKNOWLEDGED || !self.state.forgetting.is_empty();
+        }
         Ok(place)
     }
 
@@ -203,12 +220,18 @@ impl<'w, 't> StoreTransaction<'w, 't> {
             by_stream.entry(event.dot.stream).or_default().push((place, event));
         }
         self.write_heads()?;
-        if std::mem::take(&mut self.defines) {
+        let defines = std::mem::take(&mut self.defines);
+        if defines {
             self.learn()?;
         }
+        self.state.needs_upkeep |= self.state.definitions.has_revocations && (defines || whose == EventSource::Others);
         for (stream, events) in by_stream {
             view::maintain(self, stream, &events, whose)?;
+            if !whose.are_fresh() {
+                upkeep::stored(self, stream, &events.iter().map(|(_, event)| *event).collect::<Vec<_>>())?;
+            }
         }
+        view::rebuild_outdated(self)?;
         Ok(places)
     }
 

@@ -18,9 +18,10 @@ use crate::error::{Error, Kind, Result};
 use crate::store::apply;
 use crate::store::corruption::catch_corruption;
 use crate::store::definitions::Definitions;
+use crate::store::forget::upkeep::attend;
 use crate::store::reader::{ReadSnapshot, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
-use crate::store::transaction::StoreTransaction;
+use crate::store::transaction::{StoreTransaction, now_ms};
 use crate::store::writer_state::{Views, WriterState};
 
 /// Maximum calls in one transaction of the file.
@@ -251,23 +252,66 @@ pub struct Thread {
     pub token_paths: TokenPaths,
 }
 
+/// Times of the next upkeep of revocations, orders to forget and acknowledgements.
+pub struct Upkeep {
+    due: Instant,
+    /// Earliest time because of new events, so that upkeep takes at most a twentieth of the thread's time.
+    rested: Instant,
+}
+
+impl Upkeep {
+    const PAUSE_MIN: Duration = Duration::from_millis(500);
+    /// Maximum pause, after which a clock that was set is noticed.
+    const PAUSE_MAX: Duration = Duration::from_secs(600);
+
+    fn wait(&self, has_news: bool) -> Duration {
+        if has_news { self.rested } else { self.due }.saturating_duration_since(Instant::now())
+    }
+}
+
 impl Thread {
+    /// Does the upkeep that is due. After a failure, which the next call will meet too, it is left for later.
+    pub fn upkeep(&mut self) -> Upkeep {
+        let started = Instant::now();
+        while self.state.definitions.has_revocations && self.call(crate::store::keys::attend) == Some(true) {}
+        let pause = loop {
+            match self.call(attend) {
+                Some(Some(next_ms)) if next_ms <= now_ms() => {}
+                Some(Some(next_ms)) => break Duration::from_millis(next_ms.saturating_sub(now_ms())),
+                _ => break Upkeep::PAUSE_MAX,
+            }
+        };
+        self.state.needs_upkeep = false;
+        let rested = Instant::now() + (started.elapsed() * 20).clamp(Upkeep::PAUSE_MIN, Upkeep::PAUSE_MAX);
+        Upkeep { due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)), rested }
+    }
+
+    /// Runs a call of this thread in a transaction of its own. Returns None if it fails.
+    fn call<T: Send + 'static>(&mut self, call: fn(&mut StoreTransaction<'_, '_>) -> Result<T>) -> Option<T> {
+        let (answer, answered) = sync_channel(1);
+        let _ = self.write(&mut vec![Box::new(Call { call, value: None, must_last: true, answer })], true);
+        answered.try_recv().ok()?.ok()
+    }
+
     /// Runs jobs until all senders are gone, then leaves the clean-shutdown token.
-    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>) {
+    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>, mut upkeep: Upkeep) {
         let mut unsynced: Option<Instant> = None;
         let (started, mut retries) = (Instant::now(), RetrySchedule::default());
         let uptime_ms = || started.elapsed().as_millis() as u64;
         loop {
+            if upkeep.wait(self.state.needs_upkeep).is_zero() {
+                upkeep = self.upkeep();
+            }
+            let idle = upkeep.wait(self.state.needs_upkeep);
             let lazy = unsynced.map(|since| LAZY_FOR.saturating_sub(since.elapsed()));
             let pause = Duration::from_millis(retries.next_ms().unwrap_or(0).saturating_sub(uptime_ms()));
             let due = self.state.due.map(|stamp| apply::until(stamp).max(pause));
-            let first = match lazy.into_iter().chain(due).min() {
-                None => jobs.recv().map_err(|_| RecvTimeoutError::Disconnected),
-                Some(patience) => jobs.recv_timeout(patience),
-            };
+            let patience = lazy.into_iter().chain(due).min().filter(|patience| *patience <= idle);
+            let first = jobs.recv_timeout(patience.unwrap_or(idle));
             let mut retried_ms = None;
             let mut group: Vec<Box<dyn Job>> = match first {
                 Ok(job) => vec![job],
+                Err(RecvTimeoutError::Timeout) if patience.is_none() => continue,
                 Err(RecvTimeoutError::Timeout) if due.is_some_and(|due| lazy.is_none_or(|lazy| due <= lazy)) => {
                     retried_ms = Some(uptime_ms());
                     vec![Box::new(Retry)]
@@ -295,6 +339,9 @@ impl Thread {
                 let is_due = self.state.due.is_some_and(|stamp| apply::until(stamp).is_zero());
                 retries.tried(retried_ms, uptime_ms(), is_due);
             }
+        }
+        if self.state.needs_upkeep && !self.has_failed {
+            self.upkeep();
         }
         let is_synced = unsynced.is_none() || self.write(&mut Vec::new(), true).is_ok();
         if is_synced

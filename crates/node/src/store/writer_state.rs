@@ -36,6 +36,10 @@ pub struct WriterState {
     pub views: Arc<Views>,
     /// Streams that contain reverts. All others skip the lookup of reverts.
     pub reverting: HashSet<StreamId>,
+    /// Streams that contain orders to forget.
+    pub forgetting: BTreeSet<StreamId>,
+    /// True if events have come that concern those orders.
+    pub needs_upkeep: bool,
     /// Number of the last courier bundle.
     pub bundle: u64,
     /// True if transactions are waiting to be applied.
@@ -71,8 +75,11 @@ impl WriterState {
         for (name, definition) in reader.views()? {
             views.0.insert(name.clone(), Arc::new(View::read(name, &definition)?));
         }
-        let mut reverting = HashSet::new();
+        let (mut reverting, mut forgetting) = (HashSet::new(), BTreeSet::new());
         for (stream, ..) in reader.streams()? {
+            if !reader.metas(&format!("{}{stream}", meta_keys::ORDERS))?.is_empty() {
+                forgetting.insert(stream);
+            }
             if reader.meta(&meta_keys::has_reverts(stream))?.is_some() {
                 reverting.insert(stream);
             }
@@ -89,6 +96,8 @@ impl WriterState {
             definitions: Arc::new(Definitions::read(reader, site)?),
             views: Arc::new(views),
             reverting,
+            needs_upkeep: !forgetting.is_empty(),
+            forgetting,
             bundle: reader.meta(meta_keys::BUNDLE)?.map(|bytes| number_of(&bytes)).transpose()?.unwrap_or(0),
             has_pending: !reader.pending()?.is_empty(),
             due: None,

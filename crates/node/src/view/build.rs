@@ -18,7 +18,7 @@ use crate::store::writer_state::Views;
 use crate::view::folding::refold;
 use crate::view::maintain::put;
 use crate::view::reading::read;
-use crate::view::{Definition, View};
+use crate::view::{Definition, View, rebuild_outdated};
 
 /// Events that are read before their index entries are written.
 const CHUNK_EVENTS: usize = 10_000;
@@ -38,7 +38,7 @@ impl Edge {
         View::new(name.to_owned(), 0, definition.clone())?;
         let (name, progress) = (name.to_owned(), progress.clone());
         self.writer.call(false, move |writing| {
-            writing.state.definitions.stream(&definition.stream)?;
+            let upcasts = writing.state.definitions.stream(&definition.stream)?.upcasts.clone();
             if let Some(there) = writing.state.views.0.get(&name) {
                 if there.definition == definition {
                     return Ok(false);
@@ -49,7 +49,7 @@ impl Edge {
                 )
                 .hint(format!("To define it again: gundb view drop {name}, then create it.")));
             }
-            let view = View::new(name.clone(), writing.next_group()?, definition.clone())?;
+            let view = View { upcasts, ..View::new(name.clone(), writing.next_group()?, definition.clone())? };
             writing.tables.view.insert(name.as_str(), view.kept()?.as_slice())?;
             build(writing, &view, &progress)?;
             let mut views = writing.state.views.0.clone();
@@ -83,6 +83,7 @@ impl Edge {
     pub fn rebuild_view_told(&self, name: &str, progress: &Progress) -> Result<u64> {
         let (name, progress) = (name.to_owned(), progress.clone());
         self.writer.call(false, move |writing| {
+            rebuild_outdated(writing)?;
             let view = writing.state.views.view(&name)?.clone();
             fold_anew(writing, &view, &progress)?;
             let mut rows = 0;

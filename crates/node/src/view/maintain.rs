@@ -77,6 +77,41 @@ pub fn maintain(
     Ok(())
 }
 
+/// Updates the views of a stream after events were replaced, each by the one beside it.
+pub fn replace(
+    writing: &mut StoreTransaction<'_, '_>,
+    stream: StreamId,
+    changes: &[(Place, &Event, &Event)],
+) -> Result<()> {
+    let views = writing.state.views.clone();
+    for view in views.of_stream(stream) {
+        let mut batch = Batch::default();
+        for (place, before, after) in changes {
+            let (before, after) = (read(view, before)?, read(view, after)?);
+            if before == after {
+                continue;
+            }
+            writing.tables.left_out.remove((view.group, place.0))?;
+            if let Some((key, values)) = before.key() {
+                writing.tables.keyed.remove(&keyed_bytes(view.group, hash(key), *place))?;
+                batch.group(key.to_vec(), values.to_vec());
+            }
+            if let Some((key, _)) = after.key() {
+                writing.tables.keyed.insert(&keyed_bytes(view.group, hash(key), *place), ())?;
+            }
+            batch.insert(after);
+        }
+        for event in &batch.left_out {
+            leave_out(writing, view, &event.mark, &event.reason, EventSource::Others)?;
+        }
+        for key in batch.groups.keys() {
+            let folded = refold(writing.tables, view, key, None)?;
+            put(writing, view, key, folded, EventSource::Others)?;
+        }
+    }
+    Ok(())
+}
+
 /// Merges events into the stored state of a key.
 fn merge(reader: &impl Reader, view: &View, key: &[u8], events: Vec<FoldEvent>) -> Result<Folded> {
     let state = match reader.row(view.group, key)? {

@@ -12,6 +12,7 @@
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
 //! | `revert` | events that revert others |
+//! | `upcast` | rebuilds for new upcasts |
 //! | `text` | values as printed by PostgreSQL, and digests |
 
 mod as_of;
@@ -21,9 +22,11 @@ mod maintain;
 mod reading;
 mod revert;
 mod text;
+mod upcast;
 
 use gundb_core::StreamId;
 use gundb_core::fold::Shape;
+use gundb_core::upcast::Upcasts;
 use gundb_core::view::example;
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +34,8 @@ use crate::error::{Error, Kind, Result};
 
 pub use as_of::{Change, Row, key_values, shown};
 pub use build::fold_anew;
-pub use maintain::maintain;
+pub use maintain::{maintain, replace};
+pub use upcast::rebuild_outdated;
 
 /// Definition of a view, with the parameters of `gundb.create_view` and `gundb.set_view_begin`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -69,12 +73,16 @@ pub struct View {
     pub definition: Definition,
     pub parsed: gundb_core::view::View,
     pub shape: Shape,
+    /// Upcasts that the view was built with.
+    pub upcasts: Upcasts,
 }
 
 /// Stored form of a definition.
 #[derive(Serialize, Deserialize)]
 struct Kept {
     group: u32,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    upcasts: Vec<String>,
     #[serde(flatten)]
     definition: Definition,
 }
@@ -82,8 +90,11 @@ struct Kept {
 impl View {
     /// Decodes a stored definition.
     pub fn read(name: String, kept: &[u8]) -> Result<View> {
-        let Kept { group, definition } = serde_json::from_slice(kept).map_err(Error::damaged)?;
-        View::new(name, group, definition).map_err(Error::damaged)
+        let Kept { group, upcasts, definition } = serde_json::from_slice(kept).map_err(Error::damaged)?;
+        Ok(View {
+            upcasts: Upcasts::from_texts(&upcasts),
+            ..View::new(name, group, definition).map_err(Error::damaged)?
+        })
     }
 
     /// Returns a view of a PostgreSQL site. `columns` overrides the columns of the definition for a view whose rows are
@@ -99,11 +110,11 @@ impl View {
         let parsed = parse(&definition)?;
         let shape = parsed.shape();
         let stream = StreamId::of_name(&definition.stream);
-        Ok(View { name, group, stream, definition, parsed, shape })
+        Ok(View { name, group, stream, definition, parsed, shape, upcasts: Upcasts::default() })
     }
 
     fn kept(&self) -> Result<Vec<u8>> {
-        let kept = Kept { group: self.group, definition: self.definition.clone() };
+        let kept = Kept { group: self.group, upcasts: self.upcasts.texts(), definition: self.definition.clone() };
         serde_json::to_vec(&kept).map_err(|why| Error::new(Kind::Invalid, why.to_string()))
     }
 }

@@ -25,7 +25,7 @@ pub fn read(view: &View, event: &Event) -> Result<ReadEvent> {
         data: &document(&event.data)?,
         meta: &document(&event.meta)?,
     };
-    Ok(ReadEvent { id: event.id, mark: mark(event), reading: view.parsed.read(&seen) })
+    Ok(ReadEvent { id: event.id, mark: mark(event), reading: view.upcasts.read(&view.parsed, &seen) })
 }
 
 fn document(text: &str) -> Result<Json> {

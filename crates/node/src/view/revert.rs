@@ -25,6 +25,10 @@ impl Edge {
                         format!("stream \"{stream}\" has no event with id {event_id}"),
                     ));
                 };
+                if gundb_core::forget::is_order(&event) {
+                    return Err(Error::new(Kind::Conflict, "cannot revert an order to forget")
+                        .hint("Until the content is destroyed, gundb forgotten restore ID appends it anew."));
+                }
                 let held = reverts_of(event_id, |revert| {
                     Ok::<_, Error>(
                         writing.tables.events_of_id(id, revert)?.iter().any(|(_, event)| event.kind == REVERTED),

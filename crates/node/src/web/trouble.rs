@@ -215,6 +215,12 @@ pub fn kind_of(kind: &str) -> (Mark, &'static str, &'static str, &'static str) {
             "Correct the view or the constraint of its table, then run gundb pending --retry. Or append an event that \
              corrects the data.",
         ),
+        "forget" => (
+            Mark::Warning,
+            "event",
+            "not forgotten as ordered",
+            "If a constraint of yours rejects what is left of it, correct that. Otherwise its order is yet to arrive.",
+        ),
         "table" => (
             Mark::Warning,
             "transaction",

@@ -2,9 +2,10 @@
 
 use crate::store::{MemoryStore, TestSite};
 use gundb_core::Clock;
-use gundb_core::bundle::{WireLimits, encode_bundle};
+use gundb_core::bundle::{WireLimits, encode_bundle, encode_hello};
+use gundb_core::forget::Content;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::Accept;
+use gundb_core::sync::message::{Accept, Hello};
 use gundb_node::peers::courier_sync::{CourierSync, CourierSyncError, Round};
 use gundb_replication::{Export, LinkConfiguration, Origin, import_bundle};
 use gundb_transport::courier::CourierFault;
@@ -90,6 +91,29 @@ fn a_directory_carries_events_both_ways_and_ends_empty() {
     tokyo.append("moves", 1, 10);
     round(&mut to_paris, &tokyo);
     assert_eq!(round(&mut to_tokyo, &paris).counts.new, 1);
+}
+
+#[test]
+fn bundles_with_shortened_events_are_withdrawn_while_the_peer_speaks_protocol_1() {
+    let root = TempDir::new().unwrap();
+    prepare(root.path()).unwrap();
+    let (paris, tokyo) = (MemoryStore::named("paris", &["moves"]), MemoryStore::named("tokyo", &["moves"]));
+    let mut to_tokyo = by_directory(root.path(), "paris", "tokyo", LinkConfiguration::all());
+    let mut to_paris = by_directory(root.path(), "tokyo", "paris", LinkConfiguration::all());
+    (0..3).for_each(|_| paris.append("moves", 1, 10));
+    let shortened = Content::default().in_place_of(&paris.events()[1]);
+    paris.contents().events.insert(shortened.dot, shortened);
+    assert_eq!(round(&mut to_tokyo, &paris).put, 1);
+    let old = Hello { protocol: (1, 1), ..LinkConfiguration::all().hello(&*tokyo, 1).unwrap() };
+    fs::create_dir_all(root.path().join("tokyo--paris")).unwrap();
+    fs::write(root.path().join("tokyo--paris/hello"), encode_hello(&old)).unwrap();
+    assert!(round(&mut to_tokyo, &paris).withheld.unwrap().contains("update gundb there"));
+    assert_eq!(round(&mut to_paris, &tokyo).counts.new, 1);
+    assert!(to_paris.peer().unwrap().software.contains("update gundb here"));
+    // That round has left a hello of this version.
+    assert_eq!(round(&mut to_tokyo, &paris).withheld, None);
+    round(&mut to_paris, &tokyo);
+    equal(&paris, &tokyo);
 }
 
 #[test]

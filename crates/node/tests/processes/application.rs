@@ -291,3 +291,16 @@ async fn daemon_rejects_malformed_requests_and_keeps_running() {
     daemon.stop();
     assert!(site.says(&["verify"]).contains("no damage found"));
 }
+
+#[tokio::test]
+async fn application_reads_only_what_is_left_of_forgotten_events() {
+    let root = TempDir::new().unwrap();
+    let (site, daemon) = served(root.path());
+    drop(daemon);
+    site.says(&["append", "readings", "Measured", "--key", "ann", "--data", r#"{"n": 1, "name": "Ann"}"#]);
+    site.says(&["forget", "readings", "--key", "ann", "--keep", "n"]);
+    let daemon = site.start();
+    let mut app = client(daemon.port.unwrap(), "reader").await;
+    let page = app.read(ReadRequest::default()).await.unwrap().into_inner().message().await.unwrap().unwrap();
+    assert_eq!((page.events[0].data.as_str(), page.events[0].key.as_deref()), (r#"{"n": 1}"#, None));
+}

@@ -7,3 +7,4 @@ mod daemons;
 #[path = "../program/mod.rs"]
 mod program;
 mod site;
+mod trust;

@@ -43,6 +43,9 @@ impl Courier {
     /// last part require the whole transaction.
     pub fn part(&mut self, part: Part, transaction: Transaction, epochs: Vec<EpochRecord>) -> Bundle {
         let follows = self.follows.clone();
+        if part.index == 0 {
+            self.begun = Clock::new();
+        }
         self.begun.extend(transaction.events.iter().map(|event| event.dot));
         if part.is_last {
             self.follows = self.follows.join(&std::mem::take(&mut self.begun));

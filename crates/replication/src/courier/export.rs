@@ -45,6 +45,7 @@ impl Export {
             own: own.site,
             receiver: (SiteId(Uuid::nil()), own.run),
             receiver_accepts: Some(Accept::Any),
+            reads_shortened: true,
             blocked: BTreeMap::new(),
             hold_back: None,
         };
@@ -75,7 +76,7 @@ impl Export {
     /// Returns the next bundle, or None at the end.
     pub fn next<S: Store + ?Sized>(&mut self, store: &S) -> Result<Option<Bundle>, S::Error> {
         if let Some(large) = self.large.take() {
-            return self.part(store, large).map(Some);
+            return self.part(store, large);
         }
         if !self.more {
             return Ok(None);
@@ -94,7 +95,7 @@ impl Export {
             Page::Large { transaction, ends, ranges, epochs, .. } => {
                 let number = store.next_bundle_number()?;
                 let large = Large { transaction, ends, ranges_left: ranges, epochs, number, next: 0 };
-                self.part(store, large).map(Some)
+                self.part(store, large)
             }
             Page::Part { .. } => Ok(None),
         }
@@ -105,18 +106,22 @@ impl Export {
         self.large.is_some()
     }
 
-    fn part<S: Store + ?Sized>(&mut self, store: &S, mut large: Large) -> Result<Bundle, S::Error> {
+    fn part<S: Store + ?Sized>(&mut self, store: &S, mut large: Large) -> Result<Option<Bundle>, S::Error> {
         let ranges = std::mem::take(&mut large.ranges_left);
         let query = Query::Part { transaction: large.transaction, ranges, bytes_max: self.bytes_max };
         let Page::Part { events, ranges_left } = store.read(&query)? else {
             return Err(StoreError::Broken("a part was asked for, and something else was read".into()).into());
         };
+        // Content may have been destroyed since the transaction was found. The next page withholds it.
+        if !events.iter().all(|event| self.scope.can_read(event)) {
+            return self.next(store);
+        }
         let part = Part { index: large.next, is_last: ranges_left.is_empty() };
         let (epochs, large_number) = (std::mem::take(&mut large.epochs), large.number);
         let bundle = self.courier.part(part, Transaction { id: large.transaction, events, ends: large.ends }, epochs);
         if !part.is_last {
             self.large = Some(Large { ranges_left, next: large.next + 1, ..large });
         }
-        Ok(Bundle { number: large_number, ..bundle })
+        Ok(Some(Bundle { number: large_number, ..bundle }))
     }
 }

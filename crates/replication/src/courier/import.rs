@@ -11,7 +11,7 @@ use crate::{Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, From, Part, WireError, WireLimits, decode_bundle};
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, Run, SiteId, StreamId};
+use gundb_core::{Clock, Event, Run, SiteId, StreamId};
 
 /// Identity of a buffered bundle, or of the parts into which one export has split a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -155,7 +155,7 @@ pub fn import_bundle<S: BundleBuffer + ?Sized>(
 fn import<S: BundleBuffer + ?Sized>(
     store: &S,
     origin: &Origin,
-    bundle: Bundle,
+    mut bundle: Bundle,
     bytes: &[u8],
     limits: &WireLimits,
 ) -> Result<Counts, S::Error> {
@@ -163,6 +163,11 @@ fn import<S: BundleBuffer + ?Sized>(
     let holds = store.clock()?;
     if is_held(&bundle, &holds) {
         counts.known = events;
+        // The store may hold some of them shortened without an order, and fills those in.
+        if forbids(&bundle, origin.accept).is_none() {
+            bundle.transactions.iter_mut().for_each(|part| part.events.sort_by(Event::cmp_total));
+            store.apply_bundle(origin, Delivery { transactions: bundle.transactions, ..Delivery::default() })?;
+        }
     } else if let Some(why) = forbids(&bundle, origin.accept) {
         counts.refused.push(why);
     } else if bundle.part.is_none() && is_covered(store, &bundle, &holds, origin.accept)? {

@@ -17,6 +17,7 @@ use crate::session::exchange::{Exchange, FirstRefused};
 use crate::session::has_come;
 use crate::session::receiver::{Delivery, LocalState, Receiver, Stage};
 use crate::session::sender::{Sender, Turn};
+use crate::withheld;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::Bundle;
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
@@ -87,6 +88,8 @@ pub struct Client {
     calls: BTreeMap<CallId, Asked>,
     /// The refusal for which the last session ended.
     refused: Option<FirstRefused>,
+    /// True if hellos tell the server end that events are withheld from it.
+    gives_notice: bool,
 }
 
 #[derive(Debug, Default)]
@@ -133,6 +136,7 @@ impl Client {
     /// Takes the hello that [`Action::Greet`] asked for.
     pub fn greet(&mut self, mine: Hello) {
         if matches!(self.state, State::Making) {
+            let mine = if self.gives_notice { withheld::with_notice(mine) } else { mine };
             self.state = State::Saying { mine: Box::new(mine), said: false };
         }
     }
@@ -156,6 +160,11 @@ impl Client {
         if matches!(self.state, State::Making | State::Saying { .. } | State::Live(_)) {
             self.begin_at(0);
         }
+    }
+
+    /// Returns whether a call belongs to the present session, and has not been answered.
+    pub fn awaits(&self, call: CallId) -> bool {
+        self.calls.contains_key(&call)
     }
 
     /// Takes the answer to a call. An answer of the wrong kind counts as a failure.
@@ -243,7 +252,17 @@ impl Client {
                 if !session.may_send(now_ms) {
                     return None;
                 }
-                match session.sender.turn(now_ms)? {
+                let Some(turn) = session.sender.turn(now_ms) else {
+                    // Only a new hello can give the notice, or take it back.
+                    let withholds = session.sender.withheld().is_some();
+                    if withholds == self.gives_notice || !self.calls.is_empty() || !session.is_idle() {
+                        return None;
+                    }
+                    self.gives_notice = withholds;
+                    self.begin_at(0);
+                    return self.poll(now_ms, local);
+                };
+                match turn {
                     Turn::Read(query) => Some(Action::Read(query)),
                     Turn::Send(bundle) => Some(self.call(Asked::Push, Call::Push(bundle))),
                 }

@@ -6,6 +6,7 @@
 
 use crate::scope::Page;
 use crate::session::client::{Action, Call, CallId, Client, Reply};
+use crate::session::handshake::{Dialled, Guard};
 use crate::session::server_session::StoreState;
 use crate::{Exchanged, LinkConfiguration, Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
@@ -15,6 +16,7 @@ use gundb_core::bundle::{
 };
 use gundb_core::sync::message::{Hello, Mismatch};
 use gundb_core::{Clock, Run, SiteId};
+use gundb_trust::Expected;
 
 /// The client end for one peer.
 #[derive(Debug)]
@@ -27,6 +29,16 @@ pub struct ClientSession {
     outcome: Option<Outcome>,
     exchanged: Exchanged,
     spoke_as: Option<(SiteId, Run)>,
+    /// Set if hellos prove keys.
+    keys: Option<Keys>,
+    guard: Guard,
+}
+
+#[derive(Debug)]
+struct Keys {
+    expected: Option<Expected>,
+    /// The last hello, until it is answered.
+    dialled: Option<Dialled>,
 }
 
 /// Outcome of an operation of the store.
@@ -82,7 +94,15 @@ impl ClientSession {
             outcome: None,
             exchanged: Exchanged::default(),
             spoke_as: None,
+            keys: None,
+            guard: Guard::default(),
         }
+    }
+
+    /// Makes this end prove the store's key and check the peer's, which must be `expected` if that is given. Answers
+    /// must then go to [`ClientSession::receive`].
+    pub fn with_keys(self, expected: Option<Expected>) -> ClientSession {
+        ClientSession { keys: Some(Keys { expected, dialled: None }), ..self }
     }
 
     /// Notes that there is a connection.
@@ -144,6 +164,12 @@ impl ClientSession {
             Some(Outcome::Staged) => self.client.staged(now_ms),
             None => {}
         }
+        if self.client.peer().is_some() {
+            match self.guard.check(store) {
+                Err(SessionError::NoSession) => self.client.renew(),
+                checked => checked?,
+            }
+        }
         loop {
             let local = StoreState::of(store);
             let action = self.client.poll(now_ms, &local);
@@ -151,13 +177,14 @@ impl ClientSession {
             let outcome = match action {
                 None => return Ok(Some(Next::Wait(self.client.wakes_at(now_ms)))),
                 Some(Action::Close(mismatch)) => return Ok(Some(Next::Close(mismatch))),
-                Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(what)))),
+                Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(store, what)?))),
                 Some(Action::Greet) => {
                     let mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
                     self.spoke_as = Some((mine.site, mine.run));
                     self.client.greet(mine);
                     continue;
                 }
+                Some(Action::Read(_)) if self.guard.is_mute() => Ok(Outcome::Read(Page::nothing())),
                 Some(Action::Read(query)) => store.read(&query).map(Outcome::Read),
                 Some(Action::Apply(delivery)) => store.apply(&self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
@@ -183,6 +210,48 @@ impl ClientSession {
         Ok(())
     }
 
+    /// Like [`ClientSession::answered`], for an end [with keys](ClientSession::with_keys).
+    pub fn receive<S: Store + ?Sized>(
+        &mut self,
+        store: &S,
+        call: CallId,
+        response: Response,
+        now_ms: u64,
+    ) -> Result<(), SessionError<S::Error>> {
+        // Answers of an earlier session have other keys.
+        if !self.client.awaits(call) {
+            return Ok(());
+        }
+        let reply = self.verified(store, response).inspect_err(|_| self.client.failed(now_ms))?;
+        self.client.replied(call, reply, now_ms);
+        Ok(())
+    }
+
+    fn verified<S: Store + ?Sized>(&mut self, store: &S, response: Response) -> Result<Reply, SessionError<S::Error>> {
+        let response = match (response, &mut self.keys) {
+            (Response::Hello(bytes), Some(keys)) => {
+                let dialled = keys.dialled.take().ok_or(SessionError::NoSession)?;
+                let peer = (self.origin.peer.as_str(), self.origin.accept, keys.expected);
+                let hello;
+                (hello, self.guard) = dialled.answered(store, &bytes, peer, &self.limits)?;
+                return Ok(Reply::Hello(hello));
+            }
+            (Response::Receipt(bytes), _) => Response::Receipt(self.guard.open(bytes)?),
+            (Response::Bundle(Some(bytes)), _) => Response::Bundle(Some(self.guard.open(bytes)?)),
+            (response, _) => response,
+        };
+        let reply = self.reply(response)?;
+        if let Reply::Bundle(Some(bundle)) = &reply {
+            self.guard.allow(bundle)?;
+        }
+        Ok(reply)
+    }
+
+    /// Returns the session's guard, for messages that travel beside the session's own.
+    pub fn guard(&mut self) -> &mut Guard {
+        &mut self.guard
+    }
+
     /// Notes that a call failed while the connection stands.
     pub fn failed(&mut self, now_ms: u64) {
         self.client.failed(now_ms);
@@ -196,6 +265,11 @@ impl ClientSession {
     /// Returns the events that the server end has, by all that it said, while there is a session.
     pub fn peer_has(&self) -> Option<Clock> {
         self.client.sender().map(|sender| sender.receiver_has())
+    }
+
+    /// Returns the reason why events are [withheld](crate::withheld), or held up by a lost key, if any are.
+    pub fn withheld(&self) -> Option<String> {
+        self.client.sender()?.withheld().map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
     }
 
     /// Returns the events exchanged since the last call.
@@ -218,15 +292,20 @@ impl ClientSession {
         &self.client
     }
 
-    fn request(&mut self, call: Call) -> Request {
-        match call {
-            Call::Hello(hello) => Request::Hello(encode_hello(&hello)),
-            Call::Push(bundle) => {
-                self.exchanged.sent += bundle.event_count();
-                Request::Push(encode_bundle(&bundle, self.configuration.compression))
+    fn request<S: Store + ?Sized>(&mut self, store: &S, call: Call) -> Result<Request, SessionError<S::Error>> {
+        Ok(match (call, &mut self.keys) {
+            (Call::Hello(hello), None) => Request::Hello(encode_hello(&hello)),
+            (Call::Hello(hello), Some(keys)) => {
+                let (bytes, dialled) = Dialled::offer(store, encode_hello(&hello))?;
+                keys.dialled = Some(dialled);
+                Request::Hello(bytes)
             }
-            Call::Pull(receipt) => Request::Pull(receipt.as_ref().map(encode_receipt)),
-        }
+            (Call::Push(bundle), _) => {
+                self.exchanged.sent += bundle.event_count();
+                Request::Push(self.guard.seal(encode_bundle(&bundle, self.configuration.compression)))
+            }
+            (Call::Pull(receipt), _) => Request::Pull(receipt.map(|receipt| self.guard.seal(encode_receipt(&receipt)))),
+        })
     }
 
     fn reply(&mut self, response: Response) -> Result<Reply, WireError> {

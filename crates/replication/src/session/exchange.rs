@@ -121,6 +121,11 @@ impl Exchange {
         self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
     }
 
+    /// Returns whether nothing is being read, applied or delayed.
+    pub(super) fn is_idle(&self) -> bool {
+        !self.applying && !self.delays() && !self.sender.is_reading()
+    }
+
     fn has_raced(&self, now_ms: u64) -> bool {
         self.raced_ms.is_some_and(|raced_ms| !has_come(raced_ms + RACE_MS, RACE_MS, now_ms))
     }

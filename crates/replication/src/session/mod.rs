@@ -15,6 +15,7 @@
 //! | [`client`] | the client end of a session |
 //! | `exchange` | the client's state of one session |
 //! | [`server`] | the server end of a session |
+//! | [`handshake`] | the keys in hellos, and the encryption of what follows |
 //! | [`bridge`] | a bridge between two server ends |
 //! | `client_session`, `server_session` | the two ends over a store, with messages as bytes |
 
@@ -22,6 +23,7 @@ pub mod bridge;
 pub mod client;
 pub(crate) mod client_session;
 mod exchange;
+pub mod handshake;
 pub mod receiver;
 pub mod sender;
 pub mod server;

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::has_come;
+use crate::withheld;
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
-use gundb_core::{Clock, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
+use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
 
 /// Approximate maximum bytes of a bundle before compression.
 pub const BUNDLE_BYTES: u64 = 1 << 20;
@@ -58,6 +59,8 @@ pub struct Sender {
     requested: Clock,
     /// The first event that the receiver refused in this session.
     refusal: Option<Refused>,
+    /// The first shortened event that the receiver cannot be sent, as of the last page.
+    withheld: Option<Dot>,
     /// Time of the receiver's last receipt.
     heard_ms: u64,
     /// Time at which events were held back, if any are.
@@ -123,6 +126,7 @@ impl Sender {
             elsewhere: BTreeMap::new(),
             requested: Clock::new(),
             refusal: None,
+            withheld: None,
             heard_ms: 0,
             held_back_ms: None,
             asked: None,
@@ -189,7 +193,8 @@ impl Sender {
             return None;
         }
         match page {
-            Page::Transactions { transactions, epochs, requires, more, held_back } => {
+            Page::Transactions { transactions, epochs, requires, more, held_back, withheld } => {
+                self.withheld = withheld;
                 self.news |= more;
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
                 if transactions.is_empty() {
@@ -215,6 +220,11 @@ impl Sender {
 
     fn part(&mut self, events: Vec<Event>, ranges_left: Vec<Range>) -> Option<Bundle> {
         let mut large = self.large.take()?;
+        // Content may have been destroyed since the transaction was found. The next page withholds it.
+        if !events.iter().all(|event| self.scope.can_read(event)) {
+            self.news = true;
+            return None;
+        }
         let part = Part { index: large.next, is_last: ranges_left.is_empty() };
         let bytes = events.iter().map(bytes_of).sum();
         let transaction = Transaction { id: large.transaction, events, ends: large.ends };
@@ -277,6 +287,11 @@ impl Sender {
         !self.on_the_way.is_empty()
     }
 
+    /// Returns whether a page was asked for and has not come yet.
+    pub(super) fn is_reading(&self) -> bool {
+        self.reading.is_some()
+    }
+
     /// Removes the events from a page that the receiver has got elsewhere since the page was read.
     pub fn remove_held(&self, page: &mut Page) {
         if let Page::Transactions { transactions, .. } = page {
@@ -290,6 +305,11 @@ impl Sender {
     /// Returns the first event that the receiver refused in this session. Whatever depends on it is not sent.
     pub fn refusal(&self) -> Option<&Refused> {
         self.refusal.as_ref()
+    }
+
+    /// Returns the first event that is [withheld] from the receiver, with the reason.
+    pub fn withheld(&self) -> Option<Refused> {
+        self.withheld.map(|dot| Refused { dot, reason: withheld::reason(&self.theirs) })
     }
 
     /// Returns whether events are held back, since the receiver probably gets them from another peer.

@@ -70,7 +70,7 @@ impl Server {
 
     /// Takes a page that was read.
     pub fn read(&mut self, page: Page, now_ms: u64) -> Pulled {
-        let is_large = matches!(page, Page::Large { .. });
+        let is_large = matches!(page, Page::Large { .. } | Page::Part { .. });
         match self.sender.page(page, now_ms) {
             None if is_large => self.turn(now_ms),
             None => self.later(now_ms),

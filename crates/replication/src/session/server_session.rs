@@ -4,15 +4,19 @@
 
 use std::cell::{OnceCell, RefCell};
 
+use crate::scope::{Page, Query};
+use crate::session::handshake::{Arrival, Guard};
 use crate::session::receiver::{Check, LocalState};
+use crate::session::sender::BUNDLE_BYTES;
 use crate::session::server::{Pulled, Server};
-use crate::{LinkConfiguration, Origin, SessionError, Store};
+use crate::{LinkConfiguration, Origin, SessionError, Store, withheld};
 use gundb_core::apply::{Refusal, Verdict};
 use gundb_core::bundle::{
-    Bundle, WireLimits, decode_bundle, decode_hello, decode_receipt, encode_bundle, encode_hello, encode_receipt,
+    Bundle, WireLimits, decode_bundle, decode_receipt, encode_bundle, encode_hello, encode_receipt,
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
 use gundb_core::{Clock, StreamId};
+use gundb_trust::Way;
 
 /// The server end of one connection.
 #[derive(Debug)]
@@ -20,7 +24,9 @@ pub struct ServerSession {
     configuration: LinkConfiguration,
     limits: WireLimits,
     origin: Origin,
+    way: Way,
     session: Option<OpenSession>,
+    guard: Guard,
     exchanged: Exchanged,
 }
 
@@ -94,7 +100,23 @@ impl ServerSession {
     /// Returns an end without a session, for a connection that `peer` has opened.
     pub fn new(peer: &str, configuration: LinkConfiguration, limits: WireLimits) -> ServerSession {
         let origin = Origin { peer: peer.to_owned(), accept: configuration.accept };
-        ServerSession { configuration, limits, origin, session: None, exchanged: Exchanged::default() }
+        let (way, guard) = (Way::Grant(peer.to_owned()), Guard::default());
+        ServerSession { configuration, limits, origin, way, session: None, guard, exchanged: Exchanged::default() }
+    }
+
+    /// Returns an end for a connection without a grant. It lets in only invited sites, on the terms of their codes.
+    pub fn for_invited(limits: WireLimits) -> ServerSession {
+        ServerSession { way: Way::Key, ..ServerSession::new("", LinkConfiguration::all(), limits) }
+    }
+
+    /// Returns the name of the grant or of the invited site.
+    pub fn name(&self) -> &str {
+        &self.origin.peer
+    }
+
+    /// Returns the session's guard: to set it after [`ServerSession::begin`], and for messages beside the session's.
+    pub fn guard(&mut self) -> &mut Guard {
+        &mut self.guard
     }
 
     /// Begins a session, and ends the one before. Takes the client's hello and returns the server's.
@@ -105,11 +127,33 @@ impl ServerSession {
         now_ms: u64,
     ) -> Result<Vec<u8>, SessionError<S::Error>> {
         self.session = None;
-        let theirs = decode_hello(hello, &self.limits)?;
+        let arrival = Arrival::new(store, hello, self.way.clone(), self.origin.accept, &self.limits)?;
+        if let Some(terms) = arrival.terms() {
+            self.configuration = LinkConfiguration::of_terms(terms)?;
+            self.origin = Origin { peer: terms.name.clone(), accept: self.configuration.accept };
+        }
+        let theirs = arrival.hello.clone();
         let mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
         // Two sites may connect under one name.
         let origin = Origin { peer: format!("{}/{}", self.origin.peer, theirs.site), ..self.origin.clone() };
         self.begin_as(origin, &mine, theirs)?;
+        let answer =
+            self.answer_hello(store, mine).map_err(SessionError::Store).and_then(|mine| Ok(arrival.answer(mine)?));
+        let answer = answer.inspect_err(|_| self.session = None)?;
+        self.guard = answer.1;
+        Ok(answer.0)
+    }
+
+    /// Encodes this site's hello for the session that has just begun, with a notice if events are [withheld].
+    pub fn answer_hello<S: Store + ?Sized>(&self, store: &S, mut mine: Hello) -> Result<Vec<u8>, S::Error> {
+        if let Some(session) = self.session.as_ref().filter(|session| !session.theirs.reads_shortened()) {
+            let sender = session.server.sender();
+            let query =
+                Query::Next { after: sender.receiver_has(), scope: sender.scope().clone(), bytes_max: BUNDLE_BYTES };
+            if let Page::Transactions { withheld: Some(_), .. } = store.read(&query)? {
+                mine = withheld::with_notice(mine);
+            }
+        }
         Ok(encode_hello(&mine))
     }
 
@@ -129,11 +173,15 @@ impl ServerSession {
     /// Takes a bundle and returns the receipt.
     pub fn push<S: Store + ?Sized>(&mut self, store: &S, bundle: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
-        let bundle = decode_bundle(bundle, &self.limits)?;
+        self.guard.check(store)?;
+        let bundle = decode_bundle(&self.guard.open(bundle.to_vec())?, &self.limits)?;
+        self.guard.allow(&bundle)?;
         self.exchanged.received += bundle.event_count();
-        let receipt = session.push(store, bundle, &mut self.exchanged)?;
+        let mut receipt = session.push(store, bundle, &mut self.exchanged)?;
+        // The client lacks that event, so refusing it stops nothing; but the client shows the reason.
+        receipt.refusals.extend(session.server.sender().withheld());
         self.session = Some(session);
-        Ok(encode_receipt(&receipt))
+        Ok(self.guard.seal(encode_receipt(&receipt)))
     }
 
     /// Returns a bundle, or nothing. Takes a receipt for earlier bundles.
@@ -144,11 +192,13 @@ impl ServerSession {
         now_ms: u64,
     ) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
-        let receipt = receipt.map(|bytes| decode_receipt(bytes, &self.limits)).transpose()?;
-        let bundle = session.pull(store, receipt.as_ref(), now_ms)?;
+        self.guard.check(store)?;
+        let receipt =
+            receipt.map(|bytes| decode_receipt(&self.guard.open(bytes.to_vec())?, &self.limits)).transpose()?;
+        let bundle = if self.guard.is_mute() { None } else { session.pull(store, receipt.as_ref(), now_ms)? };
         self.session = Some(session);
         self.exchanged.sent += bundle.as_ref().map_or(0, Bundle::event_count);
-        Ok(bundle.map(|bundle| encode_bundle(&bundle, self.configuration.compression)))
+        Ok(bundle.map(|bundle| self.guard.seal(encode_bundle(&bundle, self.configuration.compression))))
     }
 
     /// Returns the link configuration of the session.
@@ -164,6 +214,12 @@ impl ServerSession {
     /// Returns the events that the client has, by all that it said, while there is a session.
     pub fn peer_has(&self) -> Option<Clock> {
         self.session.as_ref().map(|session| session.server.sender().receiver_has())
+    }
+
+    /// Returns the reason why events are [withheld] from the client, or held up by a lost key, if any are.
+    pub fn withheld(&self) -> Option<String> {
+        let withheld = self.session.as_ref()?.server.sender().withheld();
+        withheld.map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
     }
 
     /// Returns the events exchanged since the last call.

@@ -9,3 +9,4 @@ mod sessions;
 mod sites;
 #[path = "../../../core/tests/strategies/mod.rs"]
 mod strategies;
+mod versions;

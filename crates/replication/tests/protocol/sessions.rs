@@ -380,10 +380,10 @@ fn bundle_names_its_base_and_sends_epochs_as_deltas() {
 fn incompatible_versions_are_reported() {
     let sites = two();
     let (mine, theirs) = (sites[0].hello(), sites[1].hello());
-    let newer = message(&theirs, (2, 3));
+    let newer = message(&theirs, (3, 4));
     let mismatch = mine.agree(&newer).unwrap_err().to_string();
-    assert!(mismatch.contains("versions 1 to 1") && mismatch.contains("versions 2 to 3"), "{mismatch}");
-    assert_eq!(message(&mine, (1, 4)).agree(&newer), Ok(3));
+    assert!(mismatch.contains("versions 1 to 2") && mismatch.contains("versions 3 to 4"), "{mismatch}");
+    assert_eq!(message(&mine, (1, 5)).agree(&newer), Ok(4));
     assert!(Problem::Cause.is_gap());
 }
 

@@ -3,6 +3,7 @@
 //! Invariants: an answer belongs to the oldest unanswered call. When the stream ends, every waiting call gets an error.
 
 use crate::fault::{Fault, source_text};
+use crate::grpc::credentials::BY_KEY;
 use crate::grpc::refusal::fault;
 use crate::grpc::wire::peer_client::PeerClient;
 use crate::grpc::wire::{Pull, SessionAnswer, SessionCall, session_answer::Answer, session_call::Call as Asked};
@@ -167,6 +168,8 @@ async fn begin(
     let mut request = Request::new(ReceiverStream::new(called));
     if let Some(token) = token {
         request.metadata_mut().insert("authorization", token);
+    } else if target.by_key && target.tls.as_ref().is_none_or(|tls| tls.certificate.is_none()) {
+        request.metadata_mut().insert(BY_KEY, MetadataValue::from_static("yes"));
     }
     let unanswered = |status: Status| match fault(&status, place) {
         Fault::Lost { why } if target.tls.is_none() => Fault::Unanswered { place: place.to_owned(), why },

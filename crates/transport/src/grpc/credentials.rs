@@ -17,6 +17,9 @@ const TOKEN_BYTES_MAX: usize = 4_096;
 /// Minimum bytes of a token. A shorter one could be guessed.
 const TOKEN_BYTES_LEAST: usize = 16;
 
+/// Header by which a caller says that its hello will prove who it is.
+pub(super) const BY_KEY: &str = "gundb-login-by-key";
+
 /// Hash of a token.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token(blake3::Hash);
@@ -27,6 +30,8 @@ pub struct Credentials {
     pub token: Option<Token>,
     /// Names in the certificate: the subject's common name, and DNS names.
     pub names: Vec<String>,
+    /// True if the caller has no token, and says that its hello will prove who it is.
+    pub by_key: bool,
     /// Address that the caller connects from.
     pub address: Option<SocketAddr>,
 }

@@ -3,7 +3,7 @@
 use crate::fault::{Fault, source_text};
 use crate::grpc::application::{Application, ApplicationService};
 use crate::grpc::connection_limits::{ConnectionInfo, accept_limited};
-use crate::grpc::credentials::{Credentials, names_of, token_of};
+use crate::grpc::credentials::{BY_KEY, Credentials, names_of, token_of};
 use crate::grpc::refusal::{Refusal, RefusalKind, SizeLimited};
 use crate::grpc::session_service::{self, SessionService, SessionTimeouts};
 use crate::grpc::wire::application_server::ApplicationServer;
@@ -25,6 +25,8 @@ const STREAM_WINDOW: u32 = 2 << 20;
 const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum number of concurrent streams per connection.
 const STREAMS_MAX: u32 = 64;
+/// Maximum number of callers that log in by key and have not sent their hello. Further ones wait.
+const UNPROVEN_MAX: usize = 8;
 const HEADERS_BYTES_MAX: u32 = 16 << 10;
 /// Time for connections to end when this site stops.
 const FAREWELL: Duration = Duration::from_secs(2);
@@ -100,6 +102,7 @@ impl ServerContext {
             request.extensions().get::<TlsConnectInfo<ConnectionInfo>>().and_then(TlsConnectInfo::peer_certs);
         Credentials {
             token: token_of(request.metadata()),
+            by_key: request.metadata().contains_key(BY_KEY) && !request.metadata().contains_key("authorization"),
             names: certificates.and_then(|all| all.first().map(|own| names_of(own))).unwrap_or_default(),
             address: self.connection_info(request).and_then(|connection_info| connection_info.address),
         }
@@ -118,6 +121,7 @@ struct Host<S> {
     sessions: Arc<S>,
     context: ServerContext,
     places: Arc<Semaphore>,
+    unproven: Arc<Semaphore>,
 }
 
 #[tonic::async_trait]
@@ -126,22 +130,35 @@ impl<S: SessionService> Peer for Host<S> {
 
     async fn session(&self, request: Request<Streaming<SessionCall>>) -> Result<Response<Self::SessionStream>, Status> {
         let shown = self.context.shown(&request);
+        let settings = &self.context.settings;
+        let full = || Refusal::new(RefusalKind::NotReady, "too many sessions are open");
+        let mut unproven = None;
+        if shown.by_key {
+            let waited = tokio::time::timeout(settings.login, Arc::clone(&self.unproven).acquire_owned()).await;
+            unproven = Some(waited.ok().and_then(Result::ok).ok_or_else(full)?);
+        }
         let sessions = Arc::clone(&self.sessions);
         let admitted = tokio::task::spawn_blocking(move || sessions.admit(&shown)).await;
         let failed = |_| Refusal::new(RefusalKind::Failed, "internal error: the call panicked");
         let session = admitted.map_err(failed)??;
         // Acquired after authentication, so that unknown callers cannot use up the sessions.
-        let place = Arc::clone(&self.places).try_acquire_owned();
-        let place = place.map_err(|_| Refusal::new(RefusalKind::NotReady, "too many sessions are open"))?;
-        self.context.mark_authenticated(&request);
-        let settings = &self.context.settings;
+        let (places, connection_info) = (Arc::clone(&self.places), self.context.connection_info(&request));
+        let authenticated = move || {
+            let place = Arc::clone(&places).try_acquire_owned().map_err(|_| full())?;
+            connection_info.iter().for_each(ConnectionInfo::mark_authenticated);
+            Ok::<_, Refusal>(place)
+        };
+        let mut place = if unproven.is_none() { Some(authenticated()?) } else { None };
+        let greeted = move || {
+            if unproven.take().is_some() {
+                place.replace(authenticated()?);
+            }
+            Ok(())
+        };
         let timeouts = SessionTimeouts { hello: settings.login, stall: settings.stall };
         let stop = self.context.stop.clone();
         let (answers, stream) = mpsc::channel(1);
-        tokio::spawn(async move {
-            session_service::converse(session, request.into_inner(), answers, timeouts, stop).await;
-            drop(place);
-        });
+        tokio::spawn(session_service::converse(session, request.into_inner(), answers, timeouts, stop, greeted));
         Ok(Response::new(ReceiverStream::new(stream)))
     }
 }
@@ -179,7 +196,8 @@ pub async fn serve<S: SessionService, A: Application>(
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .build_v1()
         .map_err(|error| broken(error.to_string()))?;
-    let host = Host { sessions, context: context.clone(), places: Arc::new(Semaphore::new(settings.sessions_max)) };
+    let [places, unproven] = [settings.sessions_max, UNPROVEN_MAX].map(|count| Arc::new(Semaphore::new(count)));
+    let host = Host { sessions, context: context.clone(), places, unproven };
     let peers = PeerServer::new(host)
         .max_decoding_message_size(settings.message_bytes_max)
         .max_encoding_message_size(settings.message_bytes_max);

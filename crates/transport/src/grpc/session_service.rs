@@ -42,13 +42,15 @@ pub(super) struct SessionTimeouts {
     pub(super) stall: Duration,
 }
 
-/// Answers calls until the caller or this site ends the session.
+/// Answers calls until the caller or this site ends the session. `on_hello` runs after each hello that was accepted,
+/// and is dropped when the session ends.
 pub(super) async fn converse<S: SessionHandler>(
     mut session: S,
     mut calls: Streaming<SessionCall>,
     answers: mpsc::Sender<Result<SessionAnswer, Status>>,
     timeouts: SessionTimeouts,
     mut stop: watch::Receiver<bool>,
+    mut on_hello: impl FnMut() -> Result<(), Refusal>,
 ) {
     let mut news = session.news();
     let mut greeted = false;
@@ -96,7 +98,12 @@ pub(super) async fn converse<S: SessionHandler>(
             return;
         };
         session = back;
-        let answered = answered.and_then(|bytes| answer(function, bytes));
+        let answered = answered.and_then(|bytes| {
+            if function == Function::Hello {
+                on_hello()?;
+            }
+            answer(function, bytes)
+        });
         let is_over = answered.is_err();
         room.send(answered.map_err(Status::from));
         if is_over {

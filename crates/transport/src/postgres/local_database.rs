@@ -10,6 +10,7 @@ use crate::postgres::url::Target;
 use futures_util::TryStreamExt;
 use std::pin::Pin;
 use std::sync::Arc;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{FromSql, ToSql, Type};
 use tokio_postgres::{Row, RowStream};
 
@@ -63,6 +64,28 @@ pub struct Imported {
     pub refused: u64,
     /// Reason for the first rejection.
     pub reason: Option<String>,
+}
+
+/// Work on a courier's parcels that needs the site's key.
+#[derive(Debug, Clone, Copy)]
+pub enum EnvelopeStep<'a> {
+    /// Find out how parcels go to the peer.
+    Address,
+    /// Make the parcel for this message.
+    Seal(&'a [u8]),
+    /// Open this parcel from the peer.
+    Open(&'a [u8]),
+    /// Examine this parcel for the peer.
+    Reopen(&'a [u8]),
+}
+
+/// Result of an [`EnvelopeStep`]. `sql/190-trust.sql` says what each one returns.
+#[derive(Debug, Clone, Default)]
+pub struct Enveloped {
+    pub result: Option<Vec<u8>>,
+    pub state: Option<String>,
+    /// Reason why the step is refused.
+    pub denial: Option<String>,
 }
 
 /// A stream of bundles. A large transaction takes many.
@@ -122,6 +145,37 @@ impl Caller {
         value(&self.ask_one("SELECT gundb.session_greet($1)", &[(&peer, Type::TEXT)]).await?, 0)
     }
 
+    /// Like [`Caller::greet`], with this site's key. Returns None if the extension is too old for keys.
+    pub async fn offer(&self, peer: &str) -> Result<Option<Vec<u8>>, Fault> {
+        let row = if_defined(self.ask_one("SELECT gundb.session_offer($1)", &[(&peer, Type::TEXT)]).await)?;
+        row.map(|row| value(&row, 0)).transpose()
+    }
+
+    /// Begins the session with the peer's answer to [`Caller::offer`]. Returns the secret of the session's encryption,
+    /// unless the peer is too old for keys.
+    pub async fn accept(&self, hello: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        value(&self.ask_one("SELECT gundb.session_accept($1)", &[(&hello, Type::BYTEA)]).await?, 0)
+    }
+
+    /// Answers the hello of a site that has nothing but its key.
+    pub async fn admit(&self, hello: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        value(&self.ask_one("SELECT gundb.session_admit($1)", &[(&hello, Type::BYTEA)]).await?, 0)
+    }
+
+    /// Calls one of the functions `gundb.courier_…` for parcels. Returns None if the extension is too old for keys.
+    pub async fn envelope(&self, step: EnvelopeStep<'_>, peer: &str) -> Result<Option<Enveloped>, Fault> {
+        let (call, bytes) = match step {
+            EnvelopeStep::Address => ("courier_addressing($1) WHERE $2 IS NOT NULL", [].as_slice()),
+            EnvelopeStep::Seal(message) => ("courier_seal($1, $2)", message),
+            EnvelopeStep::Open(parcel) => ("courier_open($1, $2)", parcel),
+            EnvelopeStep::Reopen(parcel) => ("courier_reopen($1, $2)", parcel),
+        };
+        let statement = format!("SELECT result, state, denial FROM gundb.{call}");
+        let row = if_defined(self.ask_one(&statement, &[(&peer, Type::TEXT), (&bytes, Type::BYTEA)]).await)?;
+        row.map(|row| Ok(Enveloped { result: value(&row, 0)?, state: value(&row, 1)?, denial: value(&row, 2)? }))
+            .transpose()
+    }
+
     /// Updates a peer's status.
     pub async fn note(&self, peer: &str, note: &PeerStatusUpdate) -> Result<(), Fault> {
         let bytes = [note.bytes_sent, note.bytes_received].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
@@ -179,6 +233,14 @@ impl Caller {
             refused: count(3)?,
             reason: value(&row, 4)?,
         })
+    }
+}
+
+/// Returns None in place of the error for a function that does not exist.
+fn if_defined<T>(result: Result<T, Fault>) -> Result<Option<T>, Fault> {
+    match result {
+        Err(Fault::Peer { sqlstate, .. }) if sqlstate == SqlState::UNDEFINED_FUNCTION.code() => Ok(None),
+        result => result.map(Some),
     }
 }
 

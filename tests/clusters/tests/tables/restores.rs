@@ -9,6 +9,17 @@ async fn insert(site: &Session) -> i64 {
     site.number("INSERT INTO t DEFAULT VALUES RETURNING id").await
 }
 
+/// Inserts at a restored site, where a transaction that began before the sequences skipped ahead fails.
+async fn insert_retrying(site: &Session) -> i64 {
+    match site.try_value("INSERT INTO t DEFAULT VALUES RETURNING id").await {
+        Ok(key) => key.parse().expect("a key"),
+        Err(failure) => {
+            assert_eq!(failure.sqlstate(), "40001");
+            insert(site).await
+        }
+    }
+}
+
 /// Case 25.
 #[tokio::test]
 async fn restored_table_gets_its_rows_back_and_skips_their_keys() {
@@ -20,14 +31,22 @@ async fn restored_table_gets_its_rows_back_and_skips_their_keys() {
     tokyo.run("SELECT gundb.track_table('t')").await;
     assert_eq!(tokyo.refusal("INSERT INTO t DEFAULT VALUES").await, "2200H", "it has no keys yet");
     meet_for_keys(&[&paris, &tokyo]).await;
-    let backup = server.base_backup(&[]);
+    let (backup, eager) = (server.base_backup(&[]), server.base_backup(&[]));
     let lost = insert(&paris).await;
     carry(&paris, &tokyo).await;
+
+    // Without a worker, the first INSERT finds that the site was restored.
+    let settings = eager.data().join("postgresql.auto.conf");
+    std::fs::write(&settings, "max_worker_processes = 0\n").expect("the copy's settings");
+    eager.launch();
+    let early = eager.connect("paris").await;
+    assert_eq!(early.refusal("INSERT INTO t DEFAULT VALUES").await, "40001");
+    assert!(insert(&early).await > 100_000);
 
     backup.launch();
     let restored = backup.connect("paris").await;
     until(&restored, "SELECT last_value > 100000 FROM t_id_seq").await;
-    let new = insert(&restored).await;
+    let new = insert_retrying(&restored).await;
     restored.run("SELECT gundb.take_over()").await;
     meet(&[&restored, &tokyo]).await;
     for site in [&restored, &tokyo] {

@@ -8,6 +8,7 @@ use crate::peers::state::Phase;
 use gundb_core::sync::filter::Filter;
 use gundb_transport::file::prepare;
 use gundb_transport::url::PeerUrl;
+use gundb_trust::Expected;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -20,13 +21,47 @@ pub fn add(
     pull: &[String],
     accept: Option<&str>,
 ) -> Result<&'static str, CommandError> {
+    put(configuration, &NewPeer { name, url, push, pull, accept, key: None }, Existing::Refuse)
+}
+
+/// A peer to add. Empty lists mean the defaults.
+#[derive(Debug, Clone, Copy)]
+pub struct NewPeer<'a> {
+    pub name: &'a str,
+    pub url: &'a str,
+    pub push: &'a [String],
+    pub pull: &'a [String],
+    pub accept: Option<&'a str>,
+    /// The key that it must have.
+    pub key: Option<Expected>,
+}
+
+/// Treatment of a peer that has the name of a new one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Existing {
+    Refuse,
+    Replace,
+    /// Change only its URL and its key.
+    Redirect,
+}
+
+/// Like [`add`], with a key.
+pub fn put(configuration: &Path, peer: &NewPeer<'_>, existing: Existing) -> Result<&'static str, CommandError> {
+    let NewPeer { name, url, push, pull, accept, key } = *peer;
     check_name(name)?;
     let parsed = PeerUrl::parse(url).map_err(|error| ConfigError::Url { name: name.to_owned(), error })?;
     for patterns in [push, pull] {
         Filter::parse(patterns).map_err(|error| ConfigError::Filter { name: name.to_owned(), error })?;
     }
     let mut edit = Edit::open(configuration)?;
-    edit.add(name, url, push, pull, accept)?;
+    let exists = existing != Existing::Refuse && edit.set_url(name, url);
+    if exists && existing == Existing::Replace {
+        edit.drop_peer(name)?;
+    }
+    if !exists || existing == Existing::Replace {
+        edit.add(name, url, push, pull, accept)?;
+    }
+    key.map(|key| edit.set_key(name, key)).transpose()?;
     let prepared = match &parsed {
         PeerUrl::File(target) => prepare(&target.root)?,
         _ => false,
@@ -58,6 +93,14 @@ pub fn pause(configuration: &Path, name: &str, paused: bool) -> Result<(), Comma
     Ok(())
 }
 
+/// Sets the key that a peer must have.
+pub fn set_key(configuration: &Path, name: &str, key: Expected) -> Result<(), CommandError> {
+    let mut edit = Edit::open(configuration)?;
+    edit.set_key(name, key)?;
+    edit.save()?;
+    Ok(())
+}
+
 /// Drops a peer. Its events remain.
 pub fn drop_peer(configuration: &Path, name: &str) -> Result<(), CommandError> {
     let mut edit = Edit::open(configuration)?;
@@ -73,7 +116,7 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<Value>, CommandEr
     let state_of =
         |name: &str| told.as_ref().and_then(|told| told.get("peers")?.get(name).cloned()).unwrap_or(Value::Null);
     let peers = config.peers.iter().map(|peer| {
-        json!({
+        let mut listed = json!({
             "name": peer.name,
             "url": peer.url,
             "push": peer.push,
@@ -81,7 +124,11 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<Value>, CommandEr
             "accept": format!("{:?}", peer.accept).to_lowercase(),
             "paused": peer.paused,
             "now": state_of(&peer.name),
-        })
+        });
+        if let Some(key) = peer.key {
+            listed["key"] = key.to_string().into();
+        }
+        listed
     });
     // Persons of the console do not exchange anything.
     let grants = config.grants.iter().filter(|grant| grant.is_peer() || grant.console.is_none()).map(|grant| {
@@ -99,5 +146,9 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<Value>, CommandEr
             "now": now,
         })
     });
-    Ok(peers.chain(grants).collect())
+    // Invited sites need no grant. They are known here once they have connected.
+    let states = told.as_ref().and_then(|told| told.get("peers")?.as_object()).into_iter().flatten();
+    let invited = states.filter(|(name, now)| config.link_configuration_of(name).is_none() && now["site"].is_string());
+    let invited = invited.map(|(name, now)| json!({ "name": name, "invited": true, "peer": true, "now": now }));
+    Ok(peers.chain(grants).chain(invited).collect())
 }

@@ -88,6 +88,8 @@ pub fn run<A: Application>(
 ) -> Result<(), CommandError> {
     let mut signals = Signals::new(configuration)?;
     let config = Config::read(configuration)?;
+    // Other processes can then invite, though they cannot write to the store.
+    store.own_keys()?;
     let mut daemon = Daemon::new(store, limits)?;
     daemon.apply(config)?;
     let application = serve(&daemon);

@@ -54,7 +54,8 @@ pub fn sync_once(
             continue;
         };
         let courier_sync =
-            CourierSync::new(&peer.name, courier, config.link_configuration(peer)?, limits, peer.resend());
+            CourierSync::new(&peer.name, courier, config.link_configuration(peer)?, limits, peer.resend())
+                .expecting(peer.key);
         let (is_medium, mut courier_sync) = (peer.url.starts_with("file:"), courier_sync);
         let outcome = carried(&peer.name, is_medium, || courier_sync.round(&**store, now_ms()));
         tell(&outcome);
@@ -117,6 +118,7 @@ pub(in crate::peers) fn carried(
             unconfirmed: round.unconfirmed,
             useless: round.useless,
             wrong_name: round.wrong_name,
+            withheld: round.withheld,
             stopped: round.stopped,
             synced: round.synced,
             ..all
@@ -125,7 +127,7 @@ pub(in crate::peers) fn carried(
             break;
         }
     }
-    let is_done = all.stopped.is_none();
+    let is_done = all.stopped.is_none() && all.withheld.is_none();
     let mut said = format!(
         "received {}; wrote {} ({} kB); {} not confirmed yet",
         quantity(all.counts.new, "new event"),
@@ -148,12 +150,14 @@ pub(in crate::peers) fn carried(
             quantity(all.useless.len() as u64, "file")
         ));
     }
-    if let Some(wrong_name) = &all.wrong_name {
-        said.push_str(&format!("; {wrong_name}"));
+    let waits = all.wrong_name.as_ref().or(all.withheld.as_ref());
+    if let Some(waits) = waits {
+        said.push_str(&format!("; {waits}"));
     }
     match &all.stopped {
         Some(fault) => said.push_str(&format!("; not everything was written: {fault}")),
         None if is_medium && all.synced => said.push_str(". Everything is written and confirmed: safe to remove"),
+        None if is_medium && !is_done => said.push_str(". The rest is written: safe to remove"),
         None if is_medium => said.push_str(". Everything is written: safe to remove"),
         None => {}
     }
@@ -169,9 +173,9 @@ pub(in crate::peers) fn carried(
         "on_the_way": all.unconfirmed,
         "synced": all.synced,
         "unreadable": all.useless,
-        "waits": all.wrong_name,
+        "waits": waits,
         "error": all.stopped.as_ref().map(ToString::to_string),
-        "safe_to_remove": is_medium && is_done,
+        "safe_to_remove": is_medium && all.stopped.is_none(),
     });
     Outcome { peer: peer.to_owned(), is_done, said, details }
 }

@@ -100,8 +100,8 @@ impl BridgedPeer {
             Ok(there) => there,
             Err(fault) => return Ended::Failed(End::There, fault),
         };
-        let round_trip_ms = match begin(&self.name, session, &there).await {
-            Ok(round_trip_ms) => round_trip_ms,
+        let (round_trip_ms, line) = match begin(&self.name, session, &there).await {
+            Ok(begun) => begun,
             Err(ended) => return ended,
         };
         self.said.clear();
@@ -114,6 +114,7 @@ impl BridgedPeer {
             peer: name,
             database: session,
             there: &mut there,
+            line,
             limits,
             keep_alive: self.database.keep_alive,
             round_trip_ms,

@@ -6,10 +6,12 @@ use crate::peers::courier_store::{Bundles, CourierStore};
 use gundb_core::bundle::{Bundle, WireLimits, decode_bundle, decode_hello, encode_hello};
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, StreamId};
+use gundb_replication::courier::envelope::{Addressing, Sent};
 use gundb_replication::{Counts, SessionError, StoreError};
 use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::Caller;
-use gundb_transport::postgres::local_database::Exported;
+use gundb_transport::postgres::local_database::{EnvelopeStep, Enveloped, Exported};
+use gundb_trust::Denial;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
@@ -25,6 +27,14 @@ pub(super) struct DatabaseCourierStore {
 impl DatabaseCourierStore {
     fn ask<T>(&self, asked: impl Future<Output = Result<T, Fault>>) -> Result<T, StoreError> {
         self.network.block_on(asked).map_err(|fault| StoreError::Unavailable(fault.into()))
+    }
+
+    /// Lets the database do what needs its key. Returns the result and its state; None if the extension has no keys.
+    fn envelope(&self, step: EnvelopeStep<'_>) -> Result<Option<Enveloped>, SessionError> {
+        match self.ask(self.caller.envelope(step, &self.peer))? {
+            Some(Enveloped { denial: Some(why), .. }) => Err(Denial::denied(why).into()),
+            done => Ok(done),
+        }
     }
 }
 
@@ -77,6 +87,34 @@ impl CourierStore for DatabaseCourierStore {
     ) -> Result<Box<dyn Bundles + 'a>, StoreError> {
         let theirs = theirs.map(encode_hello);
         Ok(Box::new(DatabaseBundles { store: self, theirs, in_flight: presumed.clone(), bytes_max, ready: None }))
+    }
+
+    fn addressing(&self) -> Result<Addressing, SessionError> {
+        let Enveloped { result, state, .. } = self.envelope(EnvelopeStep::Address)?.unwrap_or_default();
+        let (keys, is) = (String::from_utf8(result.unwrap_or_default()), |word| state.as_deref() == Some(word));
+        Ok(Addressing { keys: keys.map_err(broken)?, is_awaited: is("awaited"), is_invited: is("invited") })
+    }
+
+    fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError> {
+        let sealed =
+            self.envelope(EnvelopeStep::Seal(message))?.map_or_else(|| Some(message.to_vec()), |done| done.result);
+        Ok(sealed.ok_or_else(|| broken("the database returned no parcel"))?)
+    }
+
+    fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError> {
+        Ok(self.envelope(EnvelopeStep::Open(parcel))?.map_or_else(|| Some(parcel.to_vec()), |done| done.result))
+    }
+
+    fn reopen(&self, parcel: &[u8]) -> Result<Sent, SessionError> {
+        let Some(done) = self.envelope(EnvelopeStep::Reopen(parcel))? else {
+            return Ok(Sent::Current(parcel.to_vec()));
+        };
+        Ok(match (done.state.as_deref(), done.result) {
+            (Some("current"), Some(message)) => Sent::Current(message),
+            (_, Some(message)) => Sent::Outdated(message),
+            (Some("damaged"), None) => Sent::Damaged,
+            (_, None) => Sent::Foreign,
+        })
     }
 }
 

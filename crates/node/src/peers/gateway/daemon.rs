@@ -17,7 +17,7 @@ use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};
 use gundb_transport::session::{self as transport, Caller};
 use gundb_transport::supervisor::Redial;
-use gundb_transport::url::PeerUrl;
+use gundb_transport::url::{GrpcTarget, PeerUrl};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -191,6 +191,7 @@ impl Gateway {
 
     /// Starts to serve a peer. Fails if its URL is invalid here, which the server does not check completely.
     pub async fn begin(&mut self, peer: ServedPeer, session: &Session) -> Result<(), String> {
+        let configured = configured(&peer)?;
         let url = PeerUrl::parse(&peer.url).map_err(|error| error.to_string())?;
         let (stops, stopped) = watch::channel(false);
         let commands = Commands { stops: stopped, sync_now: Arc::new(Notify::new()) };
@@ -199,11 +200,10 @@ impl Gateway {
         database.states.note(&name, |state| state.url.clone_from(&peer.url));
         let builder = std::thread::Builder::new().name(format!("gundb {}", name.chars().take(8).collect::<String>()));
         let began = if let PeerUrl::Grpc(url) = url {
-            let network = database.network.clone();
+            let (network, url) = (database.network.clone(), GrpcTarget { by_key: configured.key.is_some(), ..url });
             let bridged = BridgedPeer { name, url, database, commands, redial, said };
             builder.spawn(move || network.block_on(bridged.run()))
         } else {
-            let configured = configured(&peer)?;
             let courier_sync = self.courier_sync(&peer, &configured, url, session).await?;
             let is_prompt = peer.url.starts_with("file:");
             let interval = configured.interval();
@@ -256,11 +256,11 @@ impl Gateway {
     }
 }
 
-/// Converts a courier peer of the database to the form of the configuration file.
+/// Converts a peer of the database to the form of the configuration file.
 pub(super) fn configured(peer: &ServedPeer) -> Result<Peer, String> {
     let options: serde_json::Value = serde_json::from_str(&peer.options).map_err(|error| error.to_string())?;
     let seconds = |name: &str| options.get(name).and_then(serde_json::Value::as_u64);
-    let document = serde_json::json!({ "name": peer.name, "url": peer.url });
+    let document = serde_json::json!({ "name": peer.name, "url": peer.url, "key": options.get("key") });
     let configured: Peer = serde_json::from_value(document).map_err(|error| error.to_string())?;
     Ok(Peer { interval: seconds("interval"), timeout: seconds("timeout"), resend: seconds("resend"), ..configured })
 }

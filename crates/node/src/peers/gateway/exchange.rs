@@ -13,6 +13,8 @@ use gundb_transport::postgres::link;
 use gundb_transport::postgres::local_database::PeerStatusUpdate;
 use gundb_transport::session::{Call, Caller, Function, Session, Told, converse};
 use gundb_transport::supervisor::{ANSWER_MAX, Settle};
+use gundb_trust::Secret;
+use gundb_trust::line::Line;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -37,6 +39,8 @@ pub(super) struct Exchange<'a> {
     pub(super) peer: &'a str,
     pub(super) database: &'a mut link::Session,
     pub(super) there: &'a mut grpc::client::Session,
+    /// The encryption of the session with the peer, unless one of the two has no keys.
+    pub(super) line: Option<Line>,
     pub(super) limits: WireLimits,
     pub(super) keep_alive: Duration,
     /// Time that the peer took to answer the hello.
@@ -63,7 +67,7 @@ impl Exchange<'_> {
     /// Runs until something ends the session. `tell` gets the sync status: true once a complete exchange was recorded,
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
-        let Exchange { peer, database, there, limits, keep_alive, round_trip_ms, sync_now } = self;
+        let Exchange { peer, database, there, mut line, limits, keep_alive, round_trip_ms, sync_now } = self;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -92,7 +96,11 @@ impl Exchange<'_> {
             }
             while let Some((end, ask)) = bridge.poll(now_ms()) {
                 let calls = if end == End::Here { &to_here } else { &to_there };
-                if calls.try_send(call(ask)).is_err() {
+                let mut call = call(ask);
+                if let Some(line) = line.as_mut().filter(|_| end == End::There) {
+                    call.argument = call.argument.map(|message| line.seal(message));
+                }
+                if calls.try_send(call).is_err() {
                     return Ended::Failed(end, Fault::Lost { why: "too many calls are queued".to_owned() });
                 }
                 progress.asked += 1;
@@ -135,6 +143,13 @@ impl Exchange<'_> {
                     Told::Reply { function, bytes, .. } => {
                         progress.asked = progress.asked.saturating_sub(1);
                         progress.heard = Instant::now();
+                        let bytes = match (bytes, line.as_mut().filter(|_| end == End::There)) {
+                            (Some(bytes), Some(line)) => match line.open(bytes) {
+                                Ok(bytes) => Some(bytes),
+                                Err(why) => return Ended::Failed(end, rubbish(&why.to_string())),
+                            },
+                            (bytes, _) => bytes,
+                        };
                         match (function, bytes) {
                             (Function::Pull, bundle) => bridge.pulled(end, bundle, now_ms()),
                             (Function::Push, Some(receipt)) => {
@@ -245,13 +260,26 @@ async fn sleep_until(until: Option<Instant>) {
     }
 }
 
-/// Begins a session by passing each end the other's hello. Returns the milliseconds that the peer took to answer.
-pub(super) async fn begin(peer: &str, database: &link::Session, there: &grpc::client::Session) -> Result<f64, Ended> {
+/// Begins a session by passing each end the other's hello. Returns the milliseconds that the peer took to answer, and
+/// the session's encryption.
+pub(super) async fn begin(
+    peer: &str,
+    database: &link::Session,
+    there: &grpc::client::Session,
+) -> Result<(f64, Option<Line>), Ended> {
     let at = |end| move |fault| Ended::Failed(end, fault);
-    let mine = database.caller.greet(peer).await.map_err(at(End::Here))?;
+    let (mine, is_signed) = match database.caller.offer(peer).await.map_err(at(End::Here))? {
+        Some(signed) => (signed, true),
+        None => (database.caller.greet(peer).await.map_err(at(End::Here))?, false),
+    };
     let begun = Instant::now();
     let theirs = there.caller().call(Function::Hello, Some(mine)).await.map_err(at(End::There))?;
     let round_trip_ms = begun.elapsed().as_secs_f64() * 1_000.0;
-    database.caller.call(Function::Hello, theirs).await.map_err(at(End::Here))?;
-    Ok(round_trip_ms)
+    let secret = match is_signed {
+        true => database.caller.accept(&theirs.unwrap_or_default()).await,
+        false => database.caller.call(Function::Hello, theirs).await.map(|_| None),
+    };
+    let secret = secret.map_err(at(End::Here))?.map(<[u8; 32]>::try_from).transpose();
+    let secret = secret.map_err(|_| Ended::Failed(End::Here, rubbish("a secret of another length")))?;
+    Ok((round_trip_ms, secret.map(|secret| Line::new(Secret::new(secret), true))))
 }

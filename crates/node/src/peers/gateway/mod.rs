@@ -74,6 +74,8 @@ impl Commands {
 /// Describes a failure of this site's own database.
 fn database_error(fault: &Fault) -> String {
     match fault {
+        // The database has refused the peer.
+        Fault::NotGranted { said, .. } if !said.starts_with("permission denied") => said.clone(),
         Fault::NotGranted { user, .. } => format!("the role {user} may not serve peers. {}", grant(user)),
         _ => format!("this site's own database: {}", sentence(fault)),
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gundb_core::Clock;
-use gundb_core::bundle::{Bundle, decode_bundle};
+use gundb_core::bundle::{Bundle, decode_bundle, sealed_file};
 use gundb_core::sync::filter::Filter;
 use gundb_replication::Counts;
 
@@ -28,14 +28,19 @@ pub fn export(
     })
 }
 
-pub fn import(connection: &Connection, bundle: &[u8]) -> Result<Counts> {
+/// Imports a bundle, which must be sealed if its sender is given.
+pub fn import(connection: &Connection, bundle: &[u8], sender: Option<&str>) -> Result<Counts> {
     // Report a malformed bundle as damaged, which the database's error would not.
-    decode_bundle(bundle, &Edge::limits())
-        .map_err(|why| Error::new(Kind::Damaged, format!("invalid bundle: {why}")))?;
+    if sealed_file(bundle, &Edge::limits()).is_err() {
+        decode_bundle(bundle, &Edge::limits())
+            .map_err(|why| Error::new(Kind::Damaged, format!("invalid bundle: {why}")))?;
+    }
     connection.transaction(|| {
         let before = refused(connection)?;
-        let statement = "SELECT i.new::text, i.known::text, i.pending::text FROM gundb.import_bundle($1) i";
-        let row = connection.row(statement, &[Value::Bytes(bundle)])?;
+        let call = if sender.is_some() { "import_sealed_bundle($2, $1)" } else { "import_bundle($1)" };
+        let values: Vec<Value> = [Value::Bytes(bundle)].into_iter().chain(sender.map(Value::Text)).collect();
+        let row = connection
+            .row(&format!("SELECT i.new::text, i.known::text, i.pending::text FROM gundb.{call} i"), &values)?;
         let after = refused(connection)?;
         let is_new = |(dot, (_, tries)): &(&String, &(String, i64))| {
             before.get(*dot).is_none_or(|(_, tries_before)| tries_before < tries)

@@ -45,6 +45,12 @@ pub fn stream_name(connection: &Connection, stream: StreamId) -> Result<Option<S
     Ok(names.into_iter().find(|name| StreamId::of_name(name) == stream))
 }
 
+pub fn define_upcast(connection: &Connection, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
+    let version = version.to_string();
+    let values = [stream, kind, &version, mapping].map(Value::Text);
+    connection.row("SELECT gundb.define_upcast($1, $2, $3::integer, $4::jsonb)", &values).map(drop)
+}
+
 pub fn define_event(connection: &Connection, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32> {
     let values = [Value::Text(stream), Value::Text(kind), Value::Maybe(schema)];
     connection.value("SELECT gundb.define_event($1, $2, $3::jsonb)::text", &values)

@@ -16,7 +16,7 @@
 //! | [`peers`] | the site's peers |
 //! | [`init`] | turns a database into a site |
 
-mod bundles;
+pub(super) mod bundles;
 pub mod connection;
 mod events;
 mod fault;
@@ -120,6 +120,10 @@ impl Site for Database {
 
     fn site_name(&self, site: SiteId) -> Result<String> {
         Ok(self.site_names()?.get(&site).cloned().unwrap_or_else(|| site.to_string()))
+    }
+
+    fn define_upcast(&self, stream: &str, kind: &str, version: i32, mapping: &str) -> Result<()> {
+        events::define_upcast(&self.connection, stream, kind, version, mapping)
     }
 
     fn define_event(&self, stream: &str, kind: &str, schema: Option<&str>) -> Result<u32> {
@@ -246,7 +250,7 @@ impl Site for Database {
     }
 
     fn import(&self, bundle: &[u8]) -> Result<Counts> {
-        bundles::import(&self.connection, bundle)
+        bundles::import(&self.connection, bundle, None)
     }
 
     fn now_ms(&self) -> Result<u64> {

@@ -1,8 +1,10 @@
 //! Peers of a database, managed with `gundb.add_peer` and related functions.
 
+use gundb_trust::Expected;
 use serde_json::{Value as Json, json};
 
 use crate::error::Result;
+use crate::peers::command::peer::NewPeer;
 use crate::site::postgres::Database;
 use crate::site::postgres::connection::{Record, Value};
 use crate::site::postgres::figures::millis;
@@ -22,6 +24,21 @@ impl Database {
         let some = |patterns| Value::Texts(Some(patterns).filter(|patterns: &&[String]| !patterns.is_empty()));
         let values = [Value::Text(name), Value::Text(url), some(push), some(pull), Value::Maybe(accept)];
         self.connection.row(statement, &values).map(|_| ())
+    }
+
+    /// Sets the key that a peer must have.
+    pub fn set_peer_key(&self, name: &str, key: Expected) -> Result<()> {
+        let statement = "SELECT gundb.alter_peer($1, options => (SELECT p.options FROM gundb.peer p WHERE p.name = $1)
+                                                                 || pg_catalog.jsonb_build_object('key', $2))";
+        self.connection.row(statement, &[Value::Text(name), Value::Text(&key.to_string())]).map(|_| ())
+    }
+
+    /// Like [`Database::add_peer`], with a key. No parcel goes before the key is set.
+    pub fn add_peer_with_key(&self, NewPeer { name, url, push, pull, accept, key }: NewPeer<'_>) -> Result<()> {
+        self.connection.transaction(|| {
+            self.add_peer(name, url, push, pull, accept)?;
+            key.map_or(Ok(()), |key| self.set_peer_key(name, key))
+        })
     }
 
     /// Pauses or resumes a peer.

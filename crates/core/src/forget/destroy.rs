@@ -1,0 +1,109 @@
+//! Removes the originals of an order's events, and in the end the key from the order.
+//!
+//! Invariant: an order destroys only what it takes itself. Content that another order takes stays aside until that
+//! order's own time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use super::hide::Naming;
+use super::{Content, Keep, Log, LogMut, Order, Progress, Record, Request, is_order, is_shortened, originals_of};
+use crate::{Dot, Event};
+
+/// The events that an order names, the orders that name them, and the originals of both.
+pub(super) struct Concerned {
+    naming: Naming,
+    records: Vec<Record>,
+    pub events: Vec<Event>,
+    pub originals: BTreeMap<Dot, Event>,
+}
+
+impl Concerned {
+    pub fn read<L: Log>(log: &L, record: &Record) -> Result<Concerned, L::Error> {
+        let naming = Naming::read(log, record.dot.stream, &record.ids(log)?)?;
+        let events = naming.events(log, record.dot.stream)?;
+        let originals = originals_of(log, events.iter().chain(naming.orders.iter().map(|(event, _)| event)))?;
+        Ok(Concerned { records: naming.records(log, record.dot.stream)?, naming, events, originals })
+    }
+
+    /// Returns the ids that those of the orders name for which `is_wanted` holds.
+    pub fn named_by(&self, records: &[Record], is_wanted: impl Fn(&Record) -> bool) -> BTreeSet<Uuid> {
+        let is_of = |event: &Event, record: &Record| (record.id, record.dot.site) == (event.id, event.dot.site);
+        let counts = |event: &Event| records.iter().any(|record| is_of(event, record) && is_wanted(record));
+        self.naming.orders.iter().filter(|(event, _)| counts(event)).flat_map(|(_, order)| order.ids()).collect()
+    }
+
+    /// Returns the reason why the order needs the owner's approval, if it does.
+    pub fn doubt(&self, request: &Request, record: &Record) -> Option<Progress> {
+        let mut is_true_to = BTreeMap::<Uuid, bool>::new();
+        for event in &self.events {
+            let whole = self.originals.get(&event.dot).filter(|original| !is_shortened(original));
+            let both = whole.zip(self.naming.left.get(&event.id));
+            *is_true_to.entry(event.id).or_default() |=
+                both.is_none_or(|(original, left)| left.meet(&Content::of(original)) == *left);
+        }
+        if is_true_to.values().any(|is_true| !is_true) {
+            return Some(Progress::Altered);
+        }
+        if self.has_smuggled(request) {
+            return Some(Progress::Untrusted);
+        }
+        let suspect = request.suspect(record)?;
+        let trusted =
+            self.named_by(&request.records, |other| request.suspect(other).is_none() && other.keep == record.keep);
+        let is_of_other = |event: &Event| event.dot.site != suspect && !is_order(event) && !trusted.contains(&event.id);
+        self.originals.values().any(is_of_other).then_some(Progress::Untrusted)
+    }
+
+    /// Returns true if a request for a key names an event of another key that an untrusted order has hidden. Sites that
+    /// got that order from a trusted peer may have taken it at its word, and named the event again.
+    fn has_smuggled(&self, request: &Request) -> bool {
+        let untrusted = self.named_by(&self.records, |other| !other.has_authority());
+        let is_of_other_key = |event: &Event| event.key.is_some() && event.key != request.first.key;
+        request.first.key.is_some()
+            && self.originals.values().any(|event| is_of_other_key(event) && untrusted.contains(&event.id))
+    }
+
+    /// Cuts the originals down to what the order keeps, and deletes those that have no more than readers see.
+    pub fn destroy<L: LogMut>(self, log: &mut L, record: &Record) -> Result<(), L::Error> {
+        let waiting = self.named_by(&self.records, |other| !other.is_destroyed && other.dot != record.dot);
+        let keep = Keep::read(&record.keep);
+        let rest = |id: &Uuid, original: &Content| match self.naming.left.get(id) {
+            // Peers are sent the original, so it must not have less than readers see, whatever the paths say.
+            Some(left) if waiting.contains(id) => keep.of(original).join(left),
+            left => left.unwrap_or(original).clone(),
+        };
+        let mut remaining = Vec::new();
+        for shown in self.events.iter().chain(self.naming.orders.iter().map(|(event, _)| event)) {
+            let Some(original) = self.originals.get(&shown.dot) else { continue };
+            let after = if is_order(shown) {
+                let mut order = Order::read(original);
+                order.events.iter_mut().for_each(|(id, left)| *left = rest(id, left));
+                if order == Order::read(original) { original.clone() } else { order.in_place_of(original) }
+            } else {
+                rest(&shown.id, &Content::of(original)).in_place_of(original)
+            };
+            remaining.extend((after != *shown).then_some(after));
+        }
+        log.discard(&self.originals.keys().copied().collect::<Vec<_>>())?;
+        log.set_aside(&remaining.iter().collect::<Vec<_>>())
+    }
+}
+
+/// Removes the key from the orders of a request that all members have carried out.
+pub fn drop_keys<L: LogMut>(log: &mut L, request: &Request) -> Result<(), L::Error> {
+    let keyless = |event: &Event| Order { key: None, ..Order::read(event) }.in_place_of(event);
+    for record in request.records.iter().filter(|record| record.key.is_some()) {
+        for event in record.events(log)? {
+            if let Some(original) = originals_of(log, [&event])?.get(&event.dot) {
+                log.discard(&[event.dot])?;
+                log.set_aside(&[&keyless(original)])?;
+            }
+            let after = keyless(&event);
+            log.replace(&record.dot, &[(event, after)])?;
+        }
+        log.put_record(&Record { key: None, ..record.clone() })?;
+    }
+    Ok(())
+}

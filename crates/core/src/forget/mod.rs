@@ -1,0 +1,144 @@
+//! Forgetting: orders that say what is left of events, and how a site carries them out.
+//!
+//! An order hides content at once: the site stores the event *shortened*, and sets the *original* aside. Peers are sent
+//! the original until the site destroys it. A *request* is an order that a person gave, with the orders that follow
+//! from it.
+//!
+//! Invariants: an event says what all orders that name it leave, in whatever sequence they came. Destroying changes
+//! nothing that readers see.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `content` | the content of an event; shortened events |
+//! | `keep` | the parts of events that stay |
+//! | `order` | an order as the data of an event |
+//! | `record` | a site's notes about orders |
+//! | `hide` | hiding of events that orders name |
+//! | `request` | the owner's actions: forget, stop, approve, restore |
+//! | `upkeep` | late events, and the way to destruction |
+//! | `destroy` | removal of originals, and of keys from orders |
+
+mod content;
+mod destroy;
+mod hide;
+mod keep;
+mod order;
+mod record;
+mod request;
+#[cfg(test)]
+mod tests;
+mod upkeep;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use crate::{Clock, Dot, Epoch, Event, SiteId, StreamId, happened_before};
+
+pub use content::{Content, NO_SALT, is_shortened, stated_hash};
+pub use destroy::drop_keys;
+pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
+pub use keep::Keep;
+pub use order::{Order, is_order};
+pub use record::{Decision, Progress, Record, Request, requests};
+pub use request::{EVENTS_MAX, ForgetError, Forgotten, Target, decide, forget, restore};
+pub use upkeep::{Situation, attend};
+
+/// Type of orders.
+pub const FORGOTTEN: &str = "gundb.Forgotten";
+/// Member of a shortened event's meta that has the hash of its original content.
+pub const HASH: &str = "gundb.forgotten";
+/// Milliseconds of a day.
+pub const DAY_MS: u64 = 86_400_000;
+/// Default time between the arrival of an order and the destruction of the originals.
+pub const FORGET_AFTER_MS: u64 = 7 * DAY_MS;
+
+/// An event to append. Data and meta are JSON texts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each is the event's field of that name")]
+pub struct NewEvent {
+    pub id: Uuid,
+    pub kind: String,
+    pub key: Option<String>,
+    pub data: String,
+    pub meta: String,
+}
+
+/// A site's events as readers see them, and its notes about orders.
+pub trait Log {
+    /// Error of the store.
+    type Error;
+
+    /// Returns this site.
+    fn site(&self) -> SiteId;
+    /// Returns the clock of all events held.
+    fn clock(&self) -> Result<Clock, Self::Error>;
+    /// Returns the clock of an epoch.
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, Self::Error>;
+    /// Returns the event at a dot.
+    fn event(&self, dot: &Dot) -> Result<Option<Event>, Self::Error>;
+    /// Returns the events with these ids.
+    fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>, Self::Error>;
+    /// Returns events of a key, in any order. If there are too many in the system stream, the latest.
+    fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>, Self::Error>;
+    /// Returns the records of all orders.
+    fn records(&self) -> Result<Vec<Record>, Self::Error>;
+    /// Returns the records of the orders with these ids.
+    fn records_of(&self, stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>, Self::Error>;
+    /// Returns each pair of one of these ids and the id of an order that names it.
+    fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Self::Error>;
+    /// Returns the originals that are set aside for these dots.
+    fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Self::Error>;
+}
+
+/// Changes of a [`Log`]. One transaction at a time makes them for a stream.
+pub trait LogMut: Log + Sized {
+    /// Appends events, and updates views.
+    fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<(), Self::Error>;
+    /// Replaces the first event of each pair by the second, because of the order at a dot, and updates views.
+    fn replace(&mut self, order: &Dot, changes: &[(Event, Event)]) -> Result<(), Self::Error>;
+    /// Stores a record, in place of one with the same stream, id and site.
+    fn put_record(&mut self, record: &Record) -> Result<(), Self::Error>;
+    /// Notes that an order names these ids.
+    fn add_names(&mut self, stream: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<(), Self::Error>;
+    /// Sets originals aside, for dots that have none.
+    fn set_aside(&mut self, originals: &[&Event]) -> Result<(), Self::Error>;
+    /// Deletes originals.
+    fn discard(&mut self, dots: &[Dot]) -> Result<(), Self::Error>;
+
+    /// Calls [`hide`]. A store that can refuse shortened events lists them as pending instead of failing.
+    fn hide(&mut self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<(), Self::Error> {
+        hide(self, stream, ids)
+    }
+}
+
+/// Puts the originals that are still set aside in the place of shortened events, before these are sent.
+pub fn for_sending<E>(events: &mut [Event], originals: impl FnOnce(&[Dot]) -> Result<Vec<Event>, E>) -> Result<(), E> {
+    let dots: Vec<Dot> = events.iter().filter(|event| is_shortened(event)).map(|event| event.dot).collect();
+    if !dots.is_empty() {
+        let mut originals = by_dot(originals(&dots)?);
+        for event in events {
+            if let Some(original) = originals.remove(&event.dot) {
+                *event = original;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns true if the author of an event had seen the one with this dot and stamp.
+pub(crate) fn has_seen(event: &Event, context: &Clock, dot: &Dot, hlc: crate::Hlc) -> bool {
+    happened_before(dot, hlc, event.dot.site, event.dot.lane.run(), event.hlc, context)
+}
+
+fn by_dot(events: Vec<Event>) -> BTreeMap<Dot, Event> {
+    events.into_iter().map(|event| (event.dot, event)).collect()
+}
+
+fn originals_of<'a, L: Log>(
+    log: &L,
+    events: impl IntoIterator<Item = &'a Event>,
+) -> Result<BTreeMap<Dot, Event>, L::Error> {
+    let dots: Vec<Dot> = events.into_iter().filter(|event| is_shortened(event)).map(|event| event.dot).collect();
+    if dots.is_empty() { Ok(BTreeMap::new()) } else { log.originals(&dots).map(by_dot) }
+}

@@ -1,0 +1,311 @@
+//! The actions of a stream's owner: to forget, to stop or approve the destruction, and to append the content anew.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use super::content::{object, without};
+use super::{
+    Content, Decision, HASH, Keep, Log, LogMut, NewEvent, Order, Progress, Record, Request, by_dot, is_order, learn,
+    originals_of, requests,
+};
+use crate::fold::{REVERTED, revert_id, reverts_of};
+use crate::limits::KEY_BYTES_MAX;
+use crate::sync::filter::system_stream;
+use crate::tracked::LATE;
+use crate::{Event, Json, StreamId};
+
+/// Maximum events of one request. They are held in memory.
+pub const EVENTS_MAX: usize = 100_000;
+
+/// The events to forget.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Target {
+    /// All events of a key, also those that are yet to arrive.
+    Key(String),
+    /// Events by their ids. The id of a request stands for the events that it names.
+    Ids(BTreeSet<Uuid>),
+}
+
+/// Result of [`forget`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Forgotten {
+    /// Id of the request.
+    pub id: Uuid,
+    /// Number of ids that it names.
+    pub events: u64,
+    /// Paths to keep that lead nowhere in any of the events.
+    pub unused: Vec<String>,
+}
+
+/// Reason why an owner's action is refused. Nothing was done.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum ForgetError {
+    #[error("cannot keep \"{path}\": {why}")]
+    Path { path: String, why: String },
+    #[error("cannot keep \"{path}\": none of the events has it")]
+    Misspelt { path: String, similar: String },
+    #[error("cannot keep \"{path}\" as a whole: old events have \"{part}\" in it, which an upcast takes out")]
+    Upcast { path: String, part: String },
+    #[error("cannot forget definitions")]
+    Definitions,
+    #[error("a row of a tracked table can only be forgotten as a whole, with its key")]
+    WholeRows,
+    #[error("either a key or ids must be given")]
+    Target,
+    #[error("a key can have at most {KEY_BYTES_MAX} bytes")]
+    LongKey,
+    #[error("cannot forget more than {EVENTS_MAX} events at once")]
+    TooMany,
+    #[error("the stream has no event with id {0}")]
+    NoEvent(Uuid),
+    #[error("there is no order to forget with id {0}")]
+    NoRequest(Uuid),
+    #[error("the content of order {0} is no longer at this site")]
+    Gone(Uuid),
+    #[error("cannot restore the events, because order {0} forgets them too")]
+    InForce(Uuid),
+}
+
+impl Forgotten {
+    /// Returns the messages and hints for a result that may surprise.
+    pub fn warnings(&self) -> Vec<(String, &'static str)> {
+        let unused = self.unused.iter().map(|path| {
+            (format!("none of the events has \"{path}\""), "The path applies only to events that are yet to arrive.")
+        });
+        let hint = "Check the key. The order stands for events that other sites have written.";
+        unused.chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint))).collect()
+    }
+}
+
+impl ForgetError {
+    /// Returns the next step for a person.
+    pub fn hint(&self) -> Option<String> {
+        Some(match self {
+            ForgetError::Path { .. } => "Write paths such as qty, address.city, @key or @meta.till.".to_owned(),
+            ForgetError::Misspelt { similar, .. } => format!("Did you mean \"{similar}\"?"),
+            ForgetError::Upcast { .. } => "Name each of its members that may stay.".to_owned(),
+            ForgetError::InForce(_) => "If that order is wrong too, stop it first. Then restore both.".to_owned(),
+            ForgetError::TooMany => "Forget them by their ids, in several transactions, and the key last.".to_owned(),
+            ForgetError::Gone(_) => "A site that has not destroyed it yet may have it, or a backup.".to_owned(),
+            _ => return None,
+        })
+    }
+}
+
+impl Target {
+    /// Returns the target for arguments of which exactly one must be given.
+    pub fn of(key: Option<&str>, ids: Vec<Uuid>) -> Result<Target, ForgetError> {
+        match (key, ids.len()) {
+            (Some(key), 0) if key.len() > KEY_BYTES_MAX => Err(ForgetError::LongKey),
+            (Some(key), 0) => Ok(Target::Key(key.to_owned())),
+            (None, 1..=EVENTS_MAX) => Ok(Target::Ids(ids.into_iter().collect())),
+            (None, 1..) => Err(ForgetError::TooMany),
+            _ => Err(ForgetError::Target),
+        }
+    }
+}
+
+/// Gives an order with a new id, and carries it out here.
+pub fn forget<L: LogMut<Error: From<ForgetError>>>(
+    log: &mut L,
+    stream: StreamId,
+    target: &Target,
+    keep: &Keep,
+    id: Uuid,
+    now_ms: u64,
+) -> Result<Forgotten, L::Error> {
+    if stream == system_stream() {
+        return Err(ForgetError::Definitions.into());
+    }
+    let earlier = requests(log.records()?);
+    let earlier = earlier.iter().filter(|request| request.first.dot.stream == stream);
+    let (key, events) = match target {
+        Target::Key(key) => {
+            let (mut events, mut by_ids) = (events_about(log, stream, key, earlier.clone())?, Vec::new());
+            for request in earlier {
+                let is_trusted = request.records.iter().all(|record| record.is_trusted);
+                if is_trusted { &mut by_ids } else { &mut events }.extend(hidden_with_key(log, request, key)?);
+            }
+            // A key with too many events is forgotten by ids first.
+            if events.len() + by_ids.len() <= EVENTS_MAX {
+                events.append(&mut by_ids);
+            }
+            (Some(key.clone()), by_dot(events).into_values().collect())
+        }
+        Target::Ids(ids) => {
+            let mut ids = ids.clone();
+            for request in earlier {
+                if ids.remove(&request.first.request) {
+                    ids.extend(named_by(log, &request.records)?.iter().map(|event| event.id));
+                }
+            }
+            let mut events = log.events_of_ids(stream, &ids)?;
+            events.retain(|event| !is_order(event));
+            if let Some(missing) = ids.difference(&events.iter().map(|event| event.id).collect()).next() {
+                return Err(ForgetError::NoEvent(*missing).into());
+            }
+            (None, events)
+        }
+    };
+    if events.len() > EVENTS_MAX {
+        return Err(ForgetError::TooMany.into());
+    }
+    let order = Order { of: None, key, keep: keep.texts(), events: left_of(&events, keep) };
+    let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
+    refuse_misspelt(&unused, &order.keep, &events)?;
+    let events = order.events.len() as u64;
+    give(log, stream, order, id, now_ms)?;
+    Ok(Forgotten { id, events, unused })
+}
+
+/// Refuses a path that leads nowhere but resembles a property that would be lost.
+fn refuse_misspelt(unused: &[String], kept: &[String], events: &[Event]) -> Result<(), ForgetError> {
+    let mut names = BTreeSet::new();
+    for event in events.iter().filter(|_| !unused.is_empty()) {
+        names.extend(object(&event.data).entries().iter().map(|(name, _)| name.clone()));
+    }
+    for path in unused {
+        let is_slip = |name: &&String| strsim::osa_distance(&name.to_lowercase(), &path.to_lowercase()) <= 1;
+        if let Some(similar) = names.iter().filter(|name| name.len() > 2 && !kept.contains(name)).find(is_slip) {
+            return Err(ForgetError::Misspelt { path: path.clone(), similar: similar.clone() });
+        }
+    }
+    Ok(())
+}
+
+/// Returns the events that have a key, and those from which one of these requests has taken it.
+pub(super) fn events_about<'a, L: Log>(
+    log: &L,
+    stream: StreamId,
+    key: &str,
+    requests: impl Iterator<Item = &'a Request>,
+) -> Result<Vec<Event>, L::Error> {
+    let mut events = log.events_of_key(stream, key, EVENTS_MAX + 1)?;
+    events.retain(|event| !is_order(event));
+    for request in requests.filter(|request| request.first.key.as_deref() == Some(key)) {
+        for record in &request.records {
+            let suspect = request.suspect(record);
+            let named = named_by(log, std::slice::from_ref(record))?.into_iter();
+            events.extend(named.filter(|event| suspect.is_none_or(|site| site == event.dot.site)));
+        }
+    }
+    events.sort_by(Event::cmp_total);
+    events.dedup_by_key(|event| event.dot);
+    Ok(events)
+}
+
+/// Returns the events whose originals have a key, if the request is by ids or not trusted. Restoring it would bring
+/// them back.
+fn hidden_with_key<L: Log>(log: &L, request: &Request, key: &str) -> Result<Vec<Event>, L::Error> {
+    let mut events = Vec::new();
+    for record in &request.records {
+        if !record.is_destroyed && (request.first.key.is_none() || !record.is_trusted) {
+            let named = named_by(log, std::slice::from_ref(record))?;
+            let originals = originals_of(log, &named)?;
+            let had_key = |event: &Event| originals.get(&event.dot).and_then(|whole| whole.key.as_deref()) == Some(key);
+            events.extend(named.into_iter().filter(had_key));
+        }
+    }
+    Ok(events)
+}
+
+fn named_by<L: Log>(log: &L, records: &[Record]) -> Result<Vec<Event>, L::Error> {
+    let mut events = Vec::new();
+    for record in records {
+        events.extend(log.events_of_ids(record.dot.stream, &record.ids(log)?)?);
+    }
+    events.retain(|event| !is_order(event));
+    Ok(events)
+}
+
+/// Returns the content that stays of each id: that of its first event, which is the one that views count.
+pub(super) fn left_of(events: &[Event], keep: &Keep) -> BTreeMap<Uuid, Content> {
+    let mut events: Vec<&Event> = events.iter().collect();
+    events.sort_by(|a, b| Event::cmp_total(b, a));
+    events.into_iter().map(|event| (event.id, keep.of_event(event))).collect()
+}
+
+/// Appends an order of a request, and carries it out.
+pub(super) fn give<L: LogMut>(
+    log: &mut L,
+    stream: StreamId,
+    order: Order,
+    request: Uuid,
+    now_ms: u64,
+) -> Result<(), L::Error> {
+    let parts = order.split(request, log.site(), now_ms);
+    let (orders, mut ids) = (parts.iter().map(|part| part.id).collect(), BTreeSet::new());
+    log.append(stream, parts)?;
+    for event in log.events_of_ids(stream, &orders)? {
+        ids.append(&mut learn(log, &event, true, now_ms)?);
+    }
+    log.hide(stream, &ids)
+}
+
+/// Stops or approves the destruction of a request's content at this site.
+pub fn decide<L: LogMut<Error: From<ForgetError>>>(
+    log: &mut L,
+    request: &Request,
+    decision: Decision,
+) -> Result<(), L::Error> {
+    if decision == Decision::Stop && request.records.iter().all(|record| record.is_destroyed) {
+        return Err(ForgetError::Gone(request.first.request).into());
+    }
+    for record in &request.records {
+        let mut record = Record { decision: Some(decision), reviewed_ms: None, ..record.clone() };
+        record.progress = record.hindrance().unwrap_or(Progress::Waiting);
+        log.put_record(&record)?;
+    }
+    Ok(())
+}
+
+/// Appends the originals of a request's events as new events, and reverts the shortened ones, so that kept values count
+/// once. The new ids follow from the old, so several sites may do this. Returns the new events.
+///
+/// Events are left alone if they are reverted, or if another request that is in force here names them. If such a
+/// request leaves nothing to restore, that is an error.
+pub fn restore<L: LogMut<Error: From<ForgetError>>>(log: &mut L, request: &Request) -> Result<Vec<NewEvent>, L::Error> {
+    let stream = request.first.dot.stream;
+    let mut originals: Vec<Event> = originals_of(log, &named_by(log, &request.records)?)?.into_values().collect();
+    if originals.is_empty() {
+        return Err(ForgetError::Gone(request.first.request).into());
+    }
+    originals.sort_by(Event::cmp_total);
+    let mut in_force = BTreeMap::new();
+    for other in requests(log.records()?).iter().filter(|other| other.first.request != request.first.request) {
+        let records = other.records.iter().filter(|one| other.suspect(one).is_none() && one.hindrance().is_none());
+        in_force.extend(records.filter(|one| !one.is_destroyed).map(|one| (one.id, one.request)));
+    }
+    let names = log.names(stream, &originals.iter().map(|event| event.id).collect())?;
+    let forgotten_by: BTreeMap<Uuid, Uuid> =
+        names.iter().filter_map(|(id, order)| Some((*id, *in_force.get(order)?))).collect();
+    let is_held = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id])).map(|events| !events.is_empty());
+    let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
+    for Event { id, kind, key, data, meta, .. } in originals {
+        let (held, new_id) = (reverts_of(&id, is_held)?, Uuid::new_v5(&id, b"restored"));
+        if kind == REVERTED || !done.insert(id) || held.len() % 2 == 1 || is_held(&new_id)? {
+            continue;
+        }
+        if let Some(other) = forgotten_by.get(&id) {
+            obstacle = Some(*other);
+            continue;
+        }
+        let meta = Json::Object(without(&without(&object(&meta), HASH), LATE)).to_string();
+        anew.push(NewEvent { id: new_id, kind, key, data, meta });
+        let last = held.last().unwrap_or(&id);
+        let (data, meta) = ("{}".to_owned(), format!(r#"{{"reverts": ["{last}"]}}"#));
+        reverts.push(NewEvent { id: revert_id(last), kind: REVERTED.to_owned(), key: None, data, meta });
+    }
+    if !anew.is_empty() {
+        let ids = reverts.iter().chain(&anew).map(|event| event.id).collect();
+        log.append(stream, reverts.into_iter().chain(anew.iter().cloned()).collect())?;
+        // Another site may have appended the same ids, and only the order that names them may have come here.
+        log.hide(stream, &ids)?;
+    } else if let Some(other) = obstacle {
+        return Err(ForgetError::InForce(other).into());
+    }
+    decide(log, request, Decision::Approve)?;
+    Ok(anew)
+}

@@ -1,0 +1,159 @@
+//! An acknowledgement: an event of the system stream whose context says which events its site holds, and whose data
+//! says which orders to forget it has carried out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::Members;
+use crate::forget::{DAY_MS, Log, NewEvent, Progress, Record, Situation, has_seen};
+use crate::sync::filter::system_stream;
+use crate::{Clock, Event, Run, SiteId, StreamId, as_text};
+
+/// Type of acknowledgements.
+pub const ACKNOWLEDGED: &str = "Acknowledged";
+/// Maximum orders with a problem that an acknowledgement lists. The others count as waiting.
+const PROBLEMS_MAX: usize = 100;
+/// Age of the latest event from which on a site acknowledges no events by itself. Its system clock may have jumped, and
+/// one stamp in the future would drag all later ones along.
+const SILENCE_MAX_MS: u64 = 90 * DAY_MS;
+
+/// The data of an acknowledgement. Its clocks cover the dots of orders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Statement {
+    /// Orders that the site holds.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub(super) heard: Clock,
+    /// Orders whose content the site has destroyed, except those with a problem.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    destroyed: Clock,
+    /// Orders that others have acknowledged, in streams of which the site has no event.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub(super) absent: Clock,
+    /// State of orders that wait for more than time, by their ids.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    problems: BTreeMap<String, Progress>,
+}
+
+/// An acknowledgement that is held.
+#[derive(Debug, Clone)]
+pub struct Acknowledgement {
+    pub(super) event: Event,
+    pub(super) context: Clock,
+    pub(super) statement: Statement,
+}
+
+/// The time for this site's next acknowledgement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Due {
+    /// Time at which news about orders is to be acknowledged.
+    pub orders_ms: Option<u64>,
+    /// Time at which events are to be acknowledged.
+    pub events_ms: Option<u64>,
+}
+
+fn key_of(site: SiteId) -> String {
+    format!("acknowledged/{site}")
+}
+
+impl Statement {
+    /// Returns the state of an order at the site, if it holds the order.
+    pub(super) fn progress(&self, record: &Record) -> Option<Progress> {
+        let usual = if self.destroyed.covers(&record.dot) { Progress::Destroyed } else { Progress::Waiting };
+        self.heard.covers(&record.dot).then(|| self.problems.get(&record.id.to_string()).copied().unwrap_or(usual))
+    }
+
+    /// Returns a site's acknowledgement, with a new id.
+    pub fn event(&self, site: SiteId, id: Uuid) -> NewEvent {
+        let data = serde_json::to_string(self).unwrap_or_default();
+        NewEvent { id, kind: ACKNOWLEDGED.to_owned(), key: Some(key_of(site)), data, meta: "{}".to_owned() }
+    }
+}
+
+impl Acknowledgement {
+    /// Returns the last two acknowledgements of a site, the last one first; only one if a restore lies between them.
+    pub(super) fn last_of<L: Log>(log: &L, site: SiteId) -> Result<Vec<Acknowledgement>, L::Error> {
+        let is_own = |event: &Event| event.dot.site == site && event.kind == ACKNOWLEDGED;
+        let mut events = log.events_of_key(system_stream(), &key_of(site), 2)?;
+        if !events.iter().all(is_own) {
+            events = log.events_of_key(system_stream(), &key_of(site), usize::MAX)?;
+            events.retain(is_own);
+        }
+        events.sort_by(|a, b| Event::cmp_total(b, a));
+        let read = |event: Event| {
+            let context = log.epoch_clock(&event.epoch_id())?.unwrap_or_default();
+            Ok(Acknowledgement { statement: serde_json::from_str(&event.data).unwrap_or_default(), event, context })
+        };
+        let mut found: Vec<Acknowledgement> = events.into_iter().take(2).map(read).collect::<Result<_, L::Error>>()?;
+        if matches!(found.as_slice(), [last, before] if !last.confirms(before)) {
+            found.pop();
+        }
+        Ok(found)
+    }
+
+    /// Returns true if the site still held an earlier acknowledgement, and all that this vouches for.
+    fn confirms(&self, earlier: &Acknowledgement) -> bool {
+        has_seen(&self.event, &self.context, &earlier.event.dot, earlier.event.hlc) && earlier.context <= self.context
+    }
+}
+
+impl Members {
+    /// Returns the data of an acknowledgement that this site would append now.
+    pub fn statement(&self, records: &[Record]) -> Statement {
+        let mut records: Vec<&Record> = records.iter().collect();
+        records.sort_by_key(|record| record.dot);
+        let (mut statement, mut waiting) = (Statement::default(), BTreeSet::new());
+        for &Record { id, dot, progress, .. } in records {
+            statement.heard.advance(&dot);
+            let lane = (dot.site, dot.stream, dot.lane);
+            if progress > Progress::Waiting && statement.problems.len() < PROBLEMS_MAX {
+                statement.problems.insert(id.to_string(), progress);
+            } else if progress != Progress::Destroyed {
+                waiting.insert(lane);
+            } else if !waiting.contains(&lane) {
+                statement.destroyed.advance(&dot);
+            }
+        }
+        let held: BTreeSet<StreamId> = self.clock.iter().map(|head| head.stream).collect();
+        let heard = self.sites.values().filter_map(|last| last.first()).flat_map(|last| last.statement.heard.iter());
+        statement.absent = heard.filter(|order| !held.contains(&order.stream)).collect();
+        statement
+    }
+
+    /// Returns when this site should acknowledge. `run` is its present run, if it has one.
+    pub fn due<L: Log>(
+        &self,
+        log: &L,
+        statement: &Statement,
+        run: Option<Run>,
+        situation: &Situation,
+    ) -> Result<Due, L::Error> {
+        let own = self.sites.get(&self.own).map_or(&[][..], Vec::as_slice);
+        let last_ms = self.acknowledged_ms();
+        let said = own.first().map(|last| last.statement.clone()).unwrap_or_default();
+        // A restored site has content again that it has said to be destroyed. That cannot wait for a day.
+        let is_of_earlier_run = own.first().is_some_and(|last| Some(last.event.dot.lane.run()) != run);
+        let retracts = is_of_earlier_run && !said.destroyed.difference(&statement.destroyed).is_empty();
+        let has_news = said != *statement || self.was_restored && said != Statement::default();
+        let orders_ms = has_news.then(|| if retracts { 0 } else { last_ms + situation.day_ms() });
+        // An acknowledgement vouches that the transactions have ended that were open at the one before.
+        if !situation.has_none_open_since(last_ms) {
+            return Ok(Due { orders_ms: orders_ms.map(|at_ms| at_ms.max(situation.now_ms + 1_000)), events_ms: None });
+        }
+        let is_wanted =
+            self.sites.len() > 1 && self.has_event_since(log, situation.now_ms.saturating_sub(SILENCE_MAX_MS))?;
+        let oldest = if is_wanted { self.first_unacknowledged(log, self.own)? } else { None };
+        Ok(Due { orders_ms, events_ms: oldest.map(|oldest| oldest.millis().max(last_ms) + DAY_MS) })
+    }
+
+    fn has_event_since<L: Log>(&self, log: &L, since_ms: u64) -> Result<bool, L::Error> {
+        for head in self.clock.iter() {
+            if log.event(&head)?.is_some_and(|event| event.hlc.millis() >= since_ms) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

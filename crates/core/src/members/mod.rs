@@ -1,0 +1,93 @@
+//! Members, which are the sites whose events come here, and their acknowledgements: of the events that they hold, and
+//! of the content that they have destroyed.
+//!
+//! Invariant: a site counts as done only by its own word, and not by one that a restore has undone.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `acknowledgement` | the event, and when one is due |
+//! | `retirement` | the end of a membership |
+//! | `standing` | state of a request at each site |
+//! | `stability` | the time up to which all members hold all events |
+
+mod acknowledgement;
+mod retirement;
+mod stability;
+mod standing;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::forget::{Log, has_seen};
+use crate::{Clock, Dot, SiteId};
+
+pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
+pub use retirement::retired;
+pub use stability::Stability;
+pub use standing::Standing;
+
+/// Facts about other sites that are not in their events.
+#[derive(Debug, Clone, Default)]
+pub struct Roll {
+    /// Sites that were retired.
+    pub retired: BTreeSet<SiteId>,
+    /// Direct peers, which may hold events without having written any, each with its software.
+    pub peers: BTreeMap<SiteId, String>,
+}
+
+/// All known sites, with their last acknowledgements.
+#[derive(Debug, Clone)]
+pub struct Members {
+    own: SiteId,
+    clock: Clock,
+    roll: Roll,
+    /// Up to two acknowledgements of each site, the last one first.
+    sites: BTreeMap<SiteId, Vec<Acknowledgement>>,
+    /// True if other sites do not count this site's last acknowledgement.
+    was_restored: bool,
+}
+
+impl Members {
+    /// Reads the acknowledgements that count.
+    pub fn read<L: Log>(log: &L, roll: Roll) -> Result<Members, L::Error> {
+        let (own, clock) = (log.site(), log.clock()?);
+        let mut heads: BTreeMap<SiteId, Vec<Dot>> =
+            roll.peers.keys().chain([&own]).map(|site| (*site, Vec::new())).collect();
+        clock.iter().for_each(|head| heads.entry(head.site).or_default().push(head));
+        let (mut sites, mut restored) = (BTreeMap::new(), false);
+        for (site, heads) in heads {
+            let mut last = Acknowledgement::last_of(log, site)?;
+            if let Some(newest) = last.first()
+                && was_restored(log, newest, &heads)?
+            {
+                restored |= site == own;
+                last.truncate(usize::from(site == own));
+            }
+            sites.insert(site, last);
+        }
+        Ok(Members { own, clock, roll, sites, was_restored: restored })
+    }
+
+    /// Returns all known sites, also the retired ones.
+    pub fn sites(&self) -> impl Iterator<Item = SiteId> {
+        self.sites.keys().copied()
+    }
+
+    /// Returns the time of this site's last acknowledgement, or 0.
+    pub fn acknowledged_ms(&self) -> u64 {
+        self.sites.get(&self.own).and_then(|last| last.first()).map_or(0, |last| last.event.hlc.millis())
+    }
+}
+
+/// Returns true if a site has written something later than an acknowledgement without knowing of it.
+fn was_restored<L: Log>(log: &L, last: &Acknowledgement, heads: &[Dot]) -> Result<bool, L::Error> {
+    let heads = heads.iter().filter(|head| !last.context.covers(head) && head.lane.run() != last.event.dot.lane.run());
+    // By the end of a lane, the site may have got the acknowledgement back.
+    for dot in heads.flat_map(|head| [Dot { seq: 1, ..*head }, *head]) {
+        let Some(event) = log.event(&dot)?.filter(|event| event.hlc > last.event.hlc) else { continue };
+        let context = log.epoch_clock(&event.epoch_id())?.unwrap_or_default();
+        if !has_seen(&event, &context, &last.event.dot, last.event.hlc) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,116 @@
+//! `gundb invite`
+
+use std::time::Duration;
+
+use gundb_transport::url::PeerUrl;
+use gundb_trust::{Code, Expected, Invitation, Terms};
+use qrcodegen::{QrCode, QrCodeEcc};
+use serde_json::json;
+
+use crate::command::Context;
+use crate::command::forget::parse_duration;
+use crate::command::peers::file;
+use crate::error::{Error, Kind, Result};
+use crate::peers::command::CommandError;
+use crate::peers::command::peer::{self, Existing, NewPeer};
+use crate::peers::config::{Accepts, Config, ConfigError, Peer};
+use crate::site::postgres::connection::{Connection, Value};
+
+/// Modules of white around a QR code, which readers need.
+const QUIET_ZONE: i32 = 4;
+
+#[derive(Debug, clap::Args)]
+pub struct Invite {
+    /// Name of the device
+    name: String,
+    /// Address of this site for the device: grpc://host:port, postgres://host/database, file:///directory or
+    /// exec:command [default: none, for a site that is a peer already]
+    #[arg(long, value_name = "URL")]
+    address: Option<String>,
+    /// Streams that the device may send: patterns such as '*,!audit*' [default: as before, or all]
+    #[arg(long, value_delimiter = ',')]
+    push: Option<Vec<String>>,
+    /// Streams that the device may get [default: as before, or all]
+    #[arg(long, value_delimiter = ',')]
+    pull: Option<Vec<String>>,
+    /// Accept only the device's own events from it, or those of any site [default: as before, or own]
+    #[arg(long, value_parser = ["any", "own"])]
+    accept: Option<String>,
+    /// Time for which the code is valid: a number with s, min, h or d [default: 1d, for a courier 90d]
+    #[arg(long, value_parser = parse_duration, value_name = "TIME")]
+    valid: Option<Duration>,
+    /// Print a QR code too, although the output is not a terminal
+    #[arg(long)]
+    qr: bool,
+}
+
+impl Invite {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let code = match context.url() {
+            Some(url) => self.at_database(url)?,
+            None => self.at_edge(context)?,
+        };
+        if !context.out.is_json() && (self.qr || context.out.is_terminal()) {
+            picture(&code).iter().try_for_each(|line| context.out.line(line))?;
+        }
+        context.out.tell(json!({ "name": self.name, "code": code }), &code)
+    }
+
+    fn at_database(&self, url: &str) -> Result<String> {
+        self.address.as_deref().map(peer::prepare_here).transpose()?;
+        let valid = self.valid.map(|valid| format!("{} s", valid.as_secs()));
+        let values = [
+            Value::Text(&self.name),
+            Value::Maybe(self.address.as_deref()),
+            Value::Texts(self.push.as_deref()),
+            Value::Texts(self.pull.as_deref()),
+            Value::Maybe(self.accept.as_deref()),
+            Value::Maybe(valid.as_deref()),
+        ];
+        Connection::dial(url, None)?.value("SELECT gundb.invite($1, $2, $3, $4, $5, $6::interval)", &values)
+    }
+
+    fn at_edge(&self, context: &Context) -> Result<String> {
+        let (edge, configuration) = (context.open_beside_daemon()?, file(context, None));
+        let own = edge.shown().definitions.site_name(edge.site());
+        let peers = Config::read(&configuration).map_err(CommandError::from)?.peers;
+        let present = peers.iter().find(|peer| peer.name == self.name && peer.is_courier());
+        let address = self.address.as_deref().or(present.map(|peer| peer.url.as_str())).filter(|_| self.name != own);
+        let url = address.map(PeerUrl::parse).transpose();
+        let url = url.map_err(|error| CommandError::from(ConfigError::Url { name: self.name.clone(), error }))?;
+        if matches!(url, Some(PeerUrl::Postgres(_))) {
+            let hint = "Give the address at which gundb run listens, such as grpc://host:4862.";
+            return Err(Error::new(Kind::Invalid, "an edge node cannot be reached by a postgres: URL").hint(hint));
+        }
+        let is_courier = url.is_some_and(|url| !url.is_session());
+        let usual_ms = if is_courier { Invitation::VALID_BY_COURIER_MS } else { Invitation::VALID_MS };
+        let valid_ms = self.valid.map_or(usual_ms, |valid| valid.as_secs() * 1_000);
+        let usual = match present.cloned() {
+            Some(Peer { name, push, pull, accept, .. }) => {
+                Terms { name, push: pull, pull: push, accepts_any: accept == Accepts::Any }
+            }
+            None => edge.read_keys(|keys| gundb_trust::usual_terms(keys, &self.name, address.is_some()))?.0,
+        };
+        let terms = usual.with(self.push.clone(), self.pull.clone(), self.accept.as_ref().map(|word| word == "any"));
+        let line = address.filter(|_| !is_courier);
+        let invite = edge.decide(|keys| gundb_trust::invite(keys, &own, &terms, line, None, valid_ms))?;
+        if let Some(url) = address.filter(|_| is_courier) {
+            let accept = Some(if terms.accepts_any { "any" } else { "own" });
+            let key = Some(Expected::Key(invite.one_time().key()));
+            let peer = NewPeer { name: &self.name, url, push: &terms.pull, pull: &terms.push, accept, key };
+            peer::put(&configuration, &peer, Existing::Replace)?;
+        }
+        edge.close()?;
+        Ok(Code::Invite(invite).reveal())
+    }
+}
+
+/// Draws a QR code in black on white, two rows in each line.
+fn picture(text: &str) -> Vec<String> {
+    // No code is too long for it.
+    let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Medium) else { return Vec::new() };
+    let all = || -QUIET_ZONE..code.size() + QUIET_ZONE;
+    let cell =
+        |x, y| [[' ', '▄'], ['▀', '█']][usize::from(code.get_module(x, y))][usize::from(code.get_module(x, y + 1))];
+    all().step_by(2).map(|y| format!("\x1b[30;107m{}\x1b[0m", all().map(|x| cell(x, y)).collect::<String>())).collect()
+}

@@ -1,0 +1,116 @@
+//! `gundb key`, `gundb sites`, `gundb revoke` and `gundb revoked`
+
+use bech32::{Bech32, Hrp};
+use gundb_core::quantity;
+use gundb_trust::Code;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use crate::command::{Context, time};
+use crate::error::{Error, Kind, Result};
+use crate::site::postgres::connection::Connection;
+use crate::site::trust::{EVENT_COLUMNS, REVOCATION_COLUMNS, Rows, SITE_COLUMNS, Trust};
+use crate::store::Edge;
+
+#[derive(Debug, clap::Args)]
+pub struct Key {
+    /// Print the secret key instead, as the code with which gundb join restores it; keep it in a safe
+    #[arg(long)]
+    recovery: bool,
+    /// Print it as the program age reads it: the recipient, or with --recovery the identity
+    #[arg(long)]
+    age: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Sites {}
+
+#[derive(Debug, clap::Args)]
+pub struct Revoke {
+    /// Name or UUID of the site
+    site: String,
+    /// Take this site's revocation back, with its reverts
+    #[arg(long)]
+    undo: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Revoked {
+    /// List the events of this site that were reverted because of its revocation
+    site: Option<String>,
+    /// Bring these events back
+    #[arg(long, requires = "site")]
+    restore: bool,
+    /// Only those with an earlier time, by that site's clock
+    #[arg(long, requires = "restore", value_name = "TIME", value_parser = time::parse_time)]
+    before: Option<u64>,
+    /// Only those with these ids
+    #[arg(long, requires = "restore", value_delimiter = ',')]
+    ids: Option<Vec<Uuid>>,
+}
+
+impl Key {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let site = open(context, Context::open_beside_daemon)?;
+        let for_age = |prefix, bytes: [u8; 32]| {
+            let text = bech32::encode::<Bech32>(Hrp::parse_unchecked(prefix), &bytes);
+            text.map_err(|why| Error::new(Kind::Invalid, why.to_string()))
+        };
+        if self.recovery {
+            let mut text = site.recovery_code()?;
+            if self.age
+                && let Code::Recovery(_, secret) = text.parse()?
+            {
+                text = for_age("age-secret-key-", secret.opener())?.to_uppercase();
+            }
+            return context.out.tell(json!({ "secret": text }), &text);
+        }
+        let key = site.site_key()?;
+        let text = if self.age { for_age("age", key.recipient().unwrap_or_default())? } else { key.to_string() };
+        context.out.tell(json!({ "key": text, "fingerprint": key.fingerprint().to_string() }), &text)
+    }
+}
+
+impl Sites {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        show(context, &SITE_COLUMNS, read(context)?.sites()?)
+    }
+}
+
+impl Revoke {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let site = open(context, Context::open)?;
+        site.revoke_site(&self.site, self.undo)?;
+        show(context, &REVOCATION_COLUMNS, site.revocations()?)
+    }
+}
+
+impl Revoked {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        match self.site {
+            None => show(context, &REVOCATION_COLUMNS, read(context)?.revocations()?),
+            Some(site) if !self.restore => show(context, &EVENT_COLUMNS, read(context)?.revoked_events(&site)?),
+            Some(site) => {
+                let events = open(context, Context::open)?.restore_revoked(&site, self.before, self.ids.as_deref())?;
+                context.out.tell(json!({ "events": events }), format!("{} brought back", quantity(events, "event")))
+            }
+        }
+    }
+}
+
+fn show(context: &mut Context, columns: &[&str], rows: Rows) -> Result<()> {
+    let rows = rows.into_iter().map(|row| row.into_iter().map(Value::from).collect());
+    context.out.table(columns, &rows.collect::<Vec<_>>())
+}
+
+/// Connects to a PostgreSQL site, or opens an edge store in the given way.
+pub(super) fn open(context: &Context, open_edge: fn(&Context) -> Result<Edge>) -> Result<Box<dyn Trust>> {
+    Ok(match context.url() {
+        Some(url) => Box::new(Connection::dial(url, None)?),
+        None => Box::new(open_edge(context)?),
+    })
+}
+
+fn read(context: &Context) -> Result<Box<dyn Trust>> {
+    open(context, |context| Edge::open_to_read(&context.store, context.options))
+}

@@ -1,0 +1,126 @@
+//! Orders to forget and acknowledgements, at either kind of site.
+
+use std::time::Duration;
+
+use gundb_core::forget::{Decision, Log, Target, requests};
+use uuid::Uuid;
+
+use crate::error::{Error, Kind, Result};
+use crate::site::postgres::connection::{Connection, Record, Value};
+use crate::store::Edge;
+
+/// Columns of [`Forgetting::orders`], as in `gundb.forgotten`.
+pub const ORDER_COLUMNS: [&str; 7] = ["id", "stream", "key", "ordered_by", "site", "state", "reason"];
+
+/// An order that was given.
+pub struct Ordered {
+    pub id: Uuid,
+    /// Number of its events at this site.
+    pub events: u64,
+    pub warnings: Vec<String>,
+}
+
+/// The functions of the same names in SQL.
+pub trait Forgetting {
+    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered>;
+    fn decide(&self, id: Uuid, decision: Decision) -> Result<()>;
+    fn restore(&self, id: Uuid) -> Result<u64>;
+    /// Returns a row for each order and site.
+    fn orders(&self) -> Result<Vec<Vec<Option<String>>>>;
+    fn set_forget_after(&self, time: Duration) -> Result<()>;
+    fn acknowledge(&self) -> Result<()>;
+    fn retire_site(&self, name: &str) -> Result<()>;
+}
+
+impl Forgetting for Edge {
+    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
+        let forgotten = Edge::forget(self, stream, target, keep)?;
+        let warnings = forgotten.warnings().into_iter().map(|(message, _)| message).collect();
+        Ok(Ordered { id: forgotten.id, events: forgotten.events, warnings })
+    }
+
+    fn decide(&self, id: Uuid, decision: Decision) -> Result<()> {
+        self.decide_forgetting(id, decision)
+    }
+
+    fn restore(&self, id: Uuid) -> Result<u64> {
+        self.restore_forgotten(id)
+    }
+
+    fn orders(&self) -> Result<Vec<Vec<Option<String>>>> {
+        let (log, definitions, mut rows) = (self.log()?, self.shown().definitions, Vec::new());
+        let members = log.members()?;
+        for request in requests(log.records()?) {
+            let (first, from) = (&request.first, rows.len());
+            rows.extend(members.standings(&request).map(|(site, standing, _)| {
+                vec![
+                    Some(first.request.to_string()),
+                    definitions.name(first.dot.stream).map(str::to_owned),
+                    first.key.clone(),
+                    Some(definitions.site_name(first.dot.site)),
+                    Some(definitions.site_name(site)),
+                    Some(standing.state().to_owned()),
+                    standing.reason(),
+                ]
+            }));
+            rows[from..].sort();
+        }
+        Ok(rows)
+    }
+
+    fn set_forget_after(&self, time: Duration) -> Result<()> {
+        Edge::set_forget_after(self, time)
+    }
+
+    fn acknowledge(&self) -> Result<()> {
+        Edge::acknowledge(self)
+    }
+
+    fn retire_site(&self, name: &str) -> Result<()> {
+        Edge::retire_site(self, name)
+    }
+}
+
+impl Forgetting for Connection {
+    fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
+        let (key, ids) = match target {
+            Target::Key(key) => (Some(key.as_str()), Vec::new()),
+            Target::Ids(ids) => (None, ids.iter().map(Uuid::to_string).collect()),
+        };
+        let values = [Value::Text(stream), Value::Maybe(key), Value::Texts(Some(keep)), Value::Texts(Some(&ids))];
+        let row = self.row("SELECT id::text, events::text FROM gundb.forget($1, $2, $3, $4::uuid[])", &values)?;
+        Ok(Ordered { id: row.parsed(0)?, events: row.parsed(1)?, warnings: self.warnings() })
+    }
+
+    fn decide(&self, id: Uuid, decision: Decision) -> Result<()> {
+        let statement = match decision {
+            Decision::Stop => "SELECT FROM gundb.stop_forgetting($1::uuid)",
+            Decision::Approve => "SELECT FROM gundb.approve_forgetting($1::uuid)",
+        };
+        self.rows(statement, &[Value::Text(&id.to_string())]).map(drop)
+    }
+
+    fn restore(&self, id: Uuid) -> Result<u64> {
+        self.value("SELECT gundb.restore_forgotten($1::uuid)::text", &[Value::Text(&id.to_string())])
+    }
+
+    fn orders(&self) -> Result<Vec<Vec<Option<String>>>> {
+        let columns = ORDER_COLUMNS.map(|column| format!("{column}::text")).join(", ");
+        let statement = format!("SELECT {columns} FROM gundb.forgotten ORDER BY ordered, id, site COLLATE \"C\"");
+        let row = |row: &Record| (0..ORDER_COLUMNS.len()).map(|at| Ok(row.optional(at)?.map(str::to_owned))).collect();
+        self.rows(&statement, &[])?.iter().map(row).collect()
+    }
+
+    fn set_forget_after(&self, time: Duration) -> Result<()> {
+        Err(Error::new(Kind::Usage, "at a PostgreSQL site the waiting time is a setting of the server")
+            .hint(format!("ALTER SYSTEM SET gundb.forget_after = '{}s'; SELECT pg_reload_conf();", time.as_secs())))
+    }
+
+    fn acknowledge(&self) -> Result<()> {
+        self.run("SELECT gundb.acknowledge()")
+    }
+
+    fn retire_site(&self, name: &str) -> Result<()> {
+        self.rows("SELECT FROM gundb.retire_site($1)", &[Value::Text(name)]).map(drop)
+    }
+}

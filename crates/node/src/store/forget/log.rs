@@ -1,0 +1,217 @@
+//! The store as the [`Log`] of core. Its notes about orders are in the table `meta`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gundb_core::bundle::decode_hello;
+use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record};
+use gundb_core::members::{self, Members, Roll};
+use gundb_core::record::{decode_event, encode_event};
+use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, SiteId, StreamId};
+use uuid::Uuid;
+
+use crate::error::{Error, Kind, Result};
+use crate::store::keys::distrust;
+use crate::store::reader::{ReadSnapshot, Reader};
+use crate::store::tables::{Place, hash, keyed_bytes};
+use crate::store::transaction::StoreTransaction;
+use crate::store::{Definitions, Shown, append, apply, meta_keys};
+use crate::view;
+
+/// A snapshot of the store.
+pub struct ReadLog {
+    pub(super) shown: Shown,
+    pub(super) snapshot: ReadSnapshot,
+}
+
+/// Access to what a snapshot and the write transaction both have.
+pub trait Parts {
+    fn parts(&self) -> (&dyn Reader, SiteId, &Definitions);
+}
+
+impl Parts for ReadLog {
+    fn parts(&self) -> (&dyn Reader, SiteId, &Definitions) {
+        (&self.snapshot, self.shown.site, &self.shown.definitions)
+    }
+}
+
+impl Parts for StoreTransaction<'_, '_> {
+    fn parts(&self) -> (&dyn Reader, SiteId, &Definitions) {
+        (self.tables, self.state.site, &self.state.definitions)
+    }
+}
+
+impl From<ForgetError> for Error {
+    fn from(error: ForgetError) -> Error {
+        let kind = match error {
+            ForgetError::NoEvent(_) | ForgetError::NoRequest(_) => Kind::NotFound,
+            ForgetError::Gone(_) | ForgetError::InForce(_) => Kind::Conflict,
+            _ => Kind::Invalid,
+        };
+        error.hint().into_iter().fold(Error::new(kind, error.to_string()), Error::hint)
+    }
+}
+
+macro_rules! log {
+    ($store:ty) => {
+        impl Log for $store {
+            type Error = Error;
+
+            fn site(&self) -> SiteId {
+                self.parts().1
+            }
+
+            fn clock(&self) -> Result<Clock> {
+                self.parts().0.clock()
+            }
+
+            fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>> {
+                self.parts().0.epoch_clock(epoch)
+            }
+
+            fn event(&self, dot: &Dot) -> Result<Option<Event>> {
+                place_of(self.parts().0, dot)?.map_or(Ok(None), |place| self.parts().0.event(place))
+            }
+
+            fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>> {
+                let found = all(ids, |id| self.parts().0.events_of_id(stream, id))?;
+                Ok(found.into_iter().map(|(_, event)| event).collect())
+            }
+
+            fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
+                let (reader, _, definitions) = self.parts();
+                let stream = definitions.name(stream).and_then(|name| definitions.streams.get(name));
+                stream.map_or(Ok(Vec::new()), |stream| last_of_key(reader, stream.group, key, count_max))
+            }
+
+            fn records(&self) -> Result<Vec<Record>> {
+                distrust(self, records(self.parts().0, meta_keys::ORDERS)?)
+            }
+
+            fn records_of(&self, stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>> {
+                distrust(self, all(orders, |order| records(self.parts().0, &meta_keys::order(stream, order)))?)
+            }
+
+            fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
+                all(ids, |id| {
+                    let orders = self.parts().0.meta(&meta_keys::naming(stream, id))?.unwrap_or_default();
+                    Ok(orders.as_chunks().0.iter().map(|order| (*id, Uuid::from_bytes(*order))).collect())
+                })
+            }
+
+            fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>> {
+                originals(self.parts().0, dots)
+            }
+        }
+    };
+}
+
+log!(ReadLog);
+log!(StoreTransaction<'_, '_>);
+
+impl LogMut for StoreTransaction<'_, '_> {
+    fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<()> {
+        append::append_own(self, stream, events)
+    }
+
+    fn replace(&mut self, order: &Dot, changes: &[(Event, Event)]) -> Result<()> {
+        self.change();
+        let (group, mut placed) = (self.group_of(order.stream), Vec::new());
+        for (before, after) in changes {
+            let place = place_of(self.tables, &before.dot)?.ok_or_else(|| Error::damaged("an event has no lane"))?;
+            let entry = |event: &Event| Some(keyed_bytes(group?, hash(event.key.as_ref()?.as_bytes()), place));
+            self.tables.event.insert(place.0, encode_event(after).as_slice())?;
+            if let Some(entry) = entry(before) {
+                self.tables.keyed.remove(&entry)?;
+            }
+            if let Some(entry) = entry(after) {
+                self.tables.keyed.insert(&entry, ())?;
+            }
+            placed.push((place, before, after));
+        }
+        view::replace(self, order.stream, &placed)
+    }
+
+    fn put_record(&mut self, record: &Record) -> Result<()> {
+        self.state.forgetting.insert(record.dot.stream);
+        self.state.needs_upkeep = true;
+        let key = format!("{} {}", meta_keys::order(record.dot.stream, &record.id), record.dot.site);
+        self.put_meta(&key, &serde_json::to_vec(record).map_err(Error::damaged)?)
+    }
+
+    fn add_names(&mut self, stream: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<()> {
+        for key in ids.iter().map(|id| meta_keys::naming(stream, id)) {
+            let orders = self.tables.meta(&key)?.unwrap_or_default();
+            self.put_meta(&key, &[orders.as_slice(), order.as_bytes()].concat())?;
+        }
+        ids.iter().try_for_each(|id| self.remove_meta(&meta_keys::unexplained(stream, id)))
+    }
+
+    fn set_aside(&mut self, originals: &[&Event]) -> Result<()> {
+        originals.iter().try_for_each(|event| self.put_meta(&meta_keys::original(&event.dot), &encode_event(event)))
+    }
+
+    fn discard(&mut self, dots: &[Dot]) -> Result<()> {
+        dots.iter().try_for_each(|dot| self.remove_meta(&meta_keys::original(dot)))
+    }
+}
+
+impl ReadLog {
+    /// Returns the events that came shortened, and whose order has not come.
+    pub fn unexplained(&self) -> Result<Vec<Event>> {
+        let dots = self.snapshot.metas(meta_keys::UNEXPLAINED)?;
+        all(&dots, |dot| Ok(Vec::from_iter(Log::event(self, &Dot::from_bytes(dot).map_err(Error::damaged)?)?)))
+    }
+
+    /// Returns the ids of those of these events that are shortened otherwise than the orders say.
+    pub fn verify(&self, stream: StreamId, ids: &[Uuid]) -> Result<Vec<Uuid>> {
+        all(ids.chunks(1_000), |ids| {
+            let events = self.events_of_ids(stream, &ids.iter().copied().collect())?;
+            Ok(forget::unexplained(self, stream, events)?.iter().map(|event| event.id).collect())
+        })
+    }
+}
+
+pub fn members(log: &(impl Log<Error = Error> + Parts)) -> Result<Members> {
+    let reader = log.parts().0;
+    let hellos = reader.metas(&meta_keys::hello_key(""))?;
+    let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &apply::limits()).ok());
+    let peers = hellos.map(|hello| (hello.site, hello.software)).collect();
+    Members::read(log, Roll { retired: members::retired(log, |site| reader.is_definer(&site.0))?, peers })
+}
+
+/// Returns the originals that are set aside for these dots.
+pub fn originals(reader: &dyn Reader, dots: &[Dot]) -> Result<Vec<Event>> {
+    all(dots, |dot| {
+        reader.meta(&meta_keys::original(dot))?.iter().map(|bytes| Ok(decode_event(*dot, bytes)?)).collect()
+    })
+}
+
+fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {
+    reader.metas(prefix)?.iter().map(|bytes| serde_json::from_slice(bytes).map_err(Error::damaged)).collect()
+}
+
+fn last_of_key(reader: &dyn Reader, group: u32, key: &str, count_max: usize) -> Result<Vec<Event>> {
+    let mut lanes = BTreeMap::<u32, Vec<Place>>::new();
+    reader.each_keyed(group, Some(hash(key.as_bytes())), &mut |_, place| {
+        lanes.entry(place.lane()).or_default().push(place);
+        Ok(true)
+    })?;
+    let last = lanes.values().flat_map(|places| places.iter().rev().take(count_max));
+    let mut events = all(last, |place| Ok(Vec::from_iter(reader.event(*place)?)))?;
+    events.retain(|event| event.key.as_deref() == Some(key));
+    events.sort_by(Event::cmp_total);
+    Ok(events.split_off(events.len().saturating_sub(count_max)))
+}
+
+fn place_of(reader: &dyn Reader, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Place>> {
+    Ok(reader.lane(&LaneKey { site, stream, lane })?.and_then(|(number, _)| Place::new(number, seq)))
+}
+
+/// Returns everything that is found for each of some things.
+fn all<A, T>(things: impl IntoIterator<Item = A>, find: impl Fn(A) -> Result<Vec<T>>) -> Result<Vec<T>> {
+    let mut found = Vec::new();
+    for thing in things {
+        found.append(&mut find(thing)?);
+    }
+    Ok(found)
+}

@@ -1,0 +1,224 @@
+//! The store as the [`Keyring`] of `gundb-trust`.
+//!
+//! Notes are in the table `meta`. The secret key is a file beside the store's, which only its owner can read.
+//! Invitations are files too, so that a site can invite while its daemon runs.
+//!
+//! Invariants: one operation at a time makes changes. A secret is on disk before the note that goes with it.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::PoisonError;
+
+use gundb_core::forget::{Log, NewEvent, Record};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
+use gundb_trust::{
+    Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, late, revocation,
+};
+use uuid::Uuid;
+
+use crate::durable::{create_directories, keep_owner, write_private};
+use crate::error::{Error, Kind, Result};
+use crate::store::forget::{Parts, ReadLog};
+use crate::store::transaction::{StoreTransaction, now_ms, random, uuid_v7};
+use crate::store::{Edge, New, append, declare, meta_keys};
+
+/// Names within the store's directory.
+const SECRET_FILE: &str = "secret.key";
+const INVITATIONS: &str = "invitations";
+
+/// A snapshot or a transaction of the store, with its directory if it has one.
+pub struct Keys<'a, L = ReadLog> {
+    pub log: &'a L,
+    directory: Option<&'a Path>,
+}
+
+impl From<Denial> for Error {
+    fn from(denial: Denial) -> Error {
+        let kind = match denial.kind {
+            DenialKind::Denied | DenialKind::OtherKey(..) => Kind::Differs,
+            DenialKind::Invalid => Kind::Invalid,
+            DenialKind::NotFound => Kind::NotFound,
+            DenialKind::Conflict => Kind::Conflict,
+            DenialKind::Damaged => Kind::Damaged,
+        };
+        Error { hint: denial.hint, ..Error::new(kind, denial.message) }
+    }
+}
+
+fn at(path: &Path) -> impl Fn(std::io::Error) -> Error {
+    move |why| Error { message: format!("{}: {why}", path.display()), ..why.into() }
+}
+
+fn read_if_any(path: Option<PathBuf>) -> Result<Option<String>> {
+    let Some(path) = path else { return Ok(None) };
+    match fs::read_to_string(&path) {
+        Err(why) if why.kind() == ErrorKind::NotFound => Ok(None),
+        read => read.map(Some).map_err(at(&path)),
+    }
+}
+
+fn parse_invitation(text: &str) -> Result<Invitation> {
+    serde_json::from_str(text).map_err(|why| Error::damaged(format!("an invitation: {why}")))
+}
+
+impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
+    type Error = Error;
+
+    fn site(&self) -> SiteId {
+        self.log.site()
+    }
+
+    fn now_ms(&self) -> u64 {
+        now_ms()
+    }
+
+    fn random(&self) -> Result<[u8; 32]> {
+        random()
+    }
+
+    fn secrets(&self) -> Result<Option<String>> {
+        read_if_any(self.directory.map(|directory| directory.join(SECRET_FILE)))
+    }
+
+    fn note(&self, name: &str) -> Result<Option<String>> {
+        self.log.parts().0.meta(&meta_keys::trust(name))?.map(String::from_utf8).transpose().map_err(Error::damaged)
+    }
+
+    fn notes(&self, prefix: &str) -> Result<Vec<String>> {
+        let notes = self.log.parts().0.metas(&meta_keys::trust(prefix))?;
+        notes.into_iter().map(|note| String::from_utf8(note).map_err(Error::damaged)).collect()
+    }
+
+    fn invitation(&self, fingerprint: Fingerprint) -> Result<Option<Invitation>> {
+        let path = self.directory.map(|directory| directory.join(INVITATIONS).join(format!("{fingerprint}.json")));
+        read_if_any(path)?.as_deref().map(parse_invitation).transpose()
+    }
+
+    fn name_of(&self, site: SiteId) -> Result<Option<String>> {
+        Ok(self.log.parts().2.sites.get(&site).cloned())
+    }
+
+    fn sites_named(&self, name: &str) -> Result<Vec<SiteId>> {
+        Ok(self.log.parts().2.sites.iter().filter(|(_, other)| *other == name).map(|(site, _)| *site).collect())
+    }
+
+    fn clock(&self) -> Result<Clock> {
+        self.log.clock()
+    }
+
+    fn definitions(&self) -> Result<Vec<Event>> {
+        self.log.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
+    }
+
+    fn event(&self, dot: &Dot) -> Result<Option<Event>> {
+        self.log.event(dot)
+    }
+
+    fn events_of_id(&self, stream: StreamId, id: Uuid) -> Result<Vec<Event>> {
+        self.log.events_of_ids(stream, &[id].into())
+    }
+}
+
+impl Edge {
+    /// Returns the store's directory. A store that has none has no key.
+    pub(super) fn directory(&self) -> Option<&Path> {
+        self.file.as_deref()?.parent()
+    }
+
+    /// Reads the keyring.
+    pub fn read_keys<T>(&self, read: impl FnOnce(&Keys<'_>) -> Result<T>) -> Result<T> {
+        read(&Keys { log: &self.log()?, directory: self.directory() })
+    }
+
+    /// Runs an operation of `gundb-trust`, and makes its changes.
+    pub fn decide<T>(&self, operation: impl for<'a> Fn(&Keys<'a>) -> Decided<T, Keys<'a>>) -> Result<T> {
+        let _only_one = self.deciding.lock().unwrap_or_else(PoisonError::into_inner);
+        let (value, mut changes) = self.read_keys(operation)?;
+        let directory = || self.directory().ok_or_else(|| Error::new(Kind::Invalid, "a store in memory has no key"));
+        for change in changes.extract_if(.., |change| matches!(change, Change::Secrets(_) | Change::Invite(_))) {
+            match change {
+                Change::Secrets(text) => write(&directory()?.join(SECRET_FILE), &text)?,
+                Change::Invite(invitation) => put_invitation(&directory()?.join(INVITATIONS), &invitation)?,
+                _ => {}
+            }
+        }
+        if !changes.is_empty() {
+            self.writer.call(true, move |writing| apply(writing, changes.clone()))?;
+        }
+        Ok(value)
+    }
+
+    /// Makes the next hello of a peer that is added under this name its first.
+    pub fn forget_peer(&self, name: &str) -> Result<()> {
+        self.decide(|_| Ok(((), vec![gundb_trust::forget_peer(name)])))
+    }
+}
+
+fn write(path: &Path, text: &str) -> Result<()> {
+    write_private(path, text.as_bytes()).map_err(at(path))
+}
+
+fn put_invitation(folder: &Path, invitation: &Invitation) -> Result<()> {
+    if !folder.exists() {
+        create_directories(folder).map_err(at(folder))?;
+        keep_owner(&folder.with_file_name(SECRET_FILE), &fs::File::open(folder)?);
+    }
+    for entry in fs::read_dir(folder).map_err(at(folder))? {
+        let path = entry?.path();
+        let other = fs::read_to_string(&path).ok().and_then(|text| parse_invitation(&text).ok());
+        if other.is_some_and(|other| other.terms.name == invitation.terms.name) {
+            fs::remove_file(&path).map_err(at(&path))?;
+        }
+    }
+    let text = serde_json::to_string(invitation).map_err(Error::damaged)?;
+    write(&folder.join(format!("{}.json", invitation.key.fingerprint())), &text)
+}
+
+fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>) -> Result<()> {
+    changes.into_iter().try_for_each(|change| match change {
+        Change::Note(name, Some(note)) => writing.put_meta(&meta_keys::trust(&name), note.as_bytes()),
+        Change::Note(name, None) => writing.remove_meta(&meta_keys::trust(&name)),
+        Change::Define(kind, data) => {
+            let (kind, key, meta) = (kind.to_owned(), Some(DEFINITIONS_KEY.to_owned()), "{}".to_owned());
+            let event = NewEvent { id: uuid_v7(now_ms())?, kind, key, data, meta };
+            append::append_own(writing, system_stream(), vec![event])
+        }
+        Change::Name(name) => declare::name_site(writing, &name),
+        Change::Revert(stream, reverts) => {
+            let stream = writing.state.definitions.name(stream).unwrap_or_default().to_owned();
+            let new = |NewEvent { id, kind, key, data, meta }| New {
+                stream: stream.clone(),
+                kind,
+                key,
+                data,
+                meta: Some(meta),
+                id: Some(id),
+                expected_version: None,
+            };
+            append::append_reverts(writing, reverts.into_iter().map(new).collect()).map(drop)
+        }
+        // Files are written before the transaction, and an edge node has no roles.
+        Change::Secrets(_) | Change::Invite(_) | Change::Password { .. } | Change::Login { .. } => Ok(()),
+    })
+}
+
+/// Returns the records of orders to forget, of which those that are late events are not trusted.
+pub(super) fn distrust<L: Log<Error = Error> + Parts>(log: &L, mut records: Vec<Record>) -> Result<Vec<Record>> {
+    if log.parts().2.has_revocations {
+        revocation::distrust(&Keys { log, directory: None }, &mut records)?;
+    }
+    Ok(records)
+}
+
+/// Tells other sites which revocations count here, and reverts late events. Returns true if more may be due at once.
+pub(super) fn attend(writing: &mut StoreTransaction<'_, '_>) -> Result<bool> {
+    if !writing.state.definitions.has_revocations {
+        return Ok(false);
+    }
+    let keys = Keys { log: &*writing, directory: None };
+    let changes = [revocation::acknowledge(&keys)?.1, late::review(&keys)?.concat()].concat();
+    let has_changes = !changes.is_empty();
+    apply(writing, changes).map(|()| has_changes)
+}

@@ -1,0 +1,35 @@
+//! Rebuilds views when the upcasts of their streams change.
+//!
+//! Invariant: a view is maintained with the upcasts that it was built with. It is rebuilt in the transaction that
+//! stores others.
+
+use std::sync::Arc;
+
+use crate::error::Result;
+use crate::progress::Progress;
+use crate::store::definitions::Definitions;
+use crate::store::transaction::StoreTransaction;
+use crate::store::writer_state::Views;
+use crate::view::{View, fold_anew};
+
+impl View {
+    /// Returns whether the view was built with other upcasts than its stream has.
+    pub(crate) fn is_outdated(&self, definitions: &Definitions) -> bool {
+        definitions.streams.get(&self.definition.stream).is_some_and(|stream| stream.upcasts != self.upcasts)
+    }
+}
+
+/// Rebuilds the views that are outdated.
+pub fn rebuild_outdated(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
+    let (views, definitions) = (writing.state.views.clone(), writing.state.definitions.clone());
+    for old in views.0.values().filter(|view| view.is_outdated(&definitions)) {
+        let upcasts = definitions.stream(&old.definition.stream)?.upcasts.clone();
+        let view = View { upcasts, ..View::new(old.name.clone(), old.group, old.definition.clone())? };
+        fold_anew(writing, &view, &Progress::default())?;
+        writing.tables.view.insert(view.name.as_str(), view.kept()?.as_slice())?;
+        let mut views = writing.state.views.0.clone();
+        views.insert(view.name.clone(), Arc::new(view));
+        writing.state.views = Arc::new(Views(views));
+    }
+    Ok(())
+}

@@ -1,0 +1,142 @@
+//! Parcels between a store and one courier peer: sealed if the peer's key is known, else signed.
+//!
+//! Invariants: nothing goes in clear to a peer whose key is known or awaited, except the signed hello that asks for it.
+//! A sealed parcel that this site cannot open is never given up for removal.
+
+use gundb_core::bundle::{Frame, Kind, WireLimits, decode_bundle, decode_hello, sealed_file};
+use gundb_core::sync::message::Accept;
+use gundb_trust::parcel::{self, Opened};
+use gundb_trust::{Claim, Denial, Expected, Recipient, Visitor, Way};
+
+use crate::session::handshake::claim;
+use crate::{SessionError, Store};
+
+/// The keys between a store and one courier peer.
+#[derive(Debug)]
+pub struct Envelope<'a, S: ?Sized> {
+    /// The store.
+    pub store: &'a S,
+    /// Name of the peer.
+    pub peer: &'a str,
+    /// Authors whose events are accepted from the peer.
+    pub accept: Accept,
+    /// The key that the peer's configuration demands.
+    pub expected: Option<Expected>,
+    /// Limits of messages.
+    pub limits: WireLimits,
+}
+
+/// The form in which parcels go to a peer now. When it changes, those that are on their way are put anew.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Addressing {
+    /// The keys of both sites, as a text that is only compared.
+    pub keys: String,
+    /// True if nothing but a hello may go.
+    pub is_awaited: bool,
+    /// True if the peer was invited and has not answered. It will take the events of all sites.
+    pub is_invited: bool,
+}
+
+/// A parcel that this site has put for the peer earlier, or that lies in its place.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sent {
+    /// The peer can take it. Has the message.
+    Current(Vec<u8>),
+    /// A parcel from or for another key than the present ones. Has the message.
+    Outdated(Vec<u8>),
+    /// An intact parcel that is sealed for other keys. It may be the only copy of a lost device's events.
+    Foreign,
+    /// Nobody can read it.
+    Damaged,
+}
+
+impl<S: Store + ?Sized> Envelope<'_, S> {
+    fn recipient(&self) -> Result<Recipient, SessionError<S::Error>> {
+        Ok(self.store.recipient(self.peer, self.expected).map_err(SessionError::Store)??)
+    }
+
+    /// Returns the form in which parcels go now.
+    pub fn addressing(&self) -> Result<Addressing, SessionError<S::Error>> {
+        let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(Addressing::default()) };
+        let recipient = self.recipient()?;
+        if own.key().is_none() && recipient != Recipient::Unknown {
+            return Err(Denial::lost_key().into());
+        }
+        Ok(Addressing {
+            keys: format!("{:?} {recipient:?}", own.shown()),
+            is_awaited: recipient == Recipient::Awaited,
+            is_invited: matches!(recipient, Recipient::Invited(_)),
+        })
+    }
+
+    /// Returns the parcel for a framed hello or bundle.
+    pub fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
+        let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(message.to_vec()) };
+        Ok(match self.recipient()? {
+            Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(&own, &key, message)?,
+            Recipient::Awaited if Frame::read(message)?.kind != Kind::Hello => {
+                return Err(Denial::denied("the peer's key has not arrived").into());
+            }
+            _ if own.key().is_none() => message.to_vec(),
+            _ => parcel::sign(&own, message)?,
+        })
+    }
+
+    /// Returns the message in a parcel from the peer; None for a bundle that must wait for its sender's hello.
+    pub fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
+        let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(Some(parcel.to_vec())) };
+        let opened = parcel::receive(&own, parcel, &self.limits)?;
+        let visitor = visitor(&opened, Way::Courier(self.peer.to_owned()), self.accept, self.expected, &self.limits)?;
+        let admitted = self.store.admit(&visitor).map_err(SessionError::Store)??;
+        Ok((!admitted.is_unannounced).then_some(opened.message))
+    }
+
+    /// Examines a parcel that lies where this site puts its own.
+    pub fn reopen(&self, parcel: &[u8]) -> Result<Sent, SessionError<S::Error>> {
+        let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else {
+            return Ok(Sent::Current(parcel.to_vec()));
+        };
+        let Ok(Opened { message, signer, receiver }) = parcel::open(&own, parcel, &self.limits) else {
+            return Ok(if sealed_file(parcel, &self.limits).is_ok() { Sent::Foreign } else { Sent::Damaged });
+        };
+        let sender = signer.and_then(|signer| signer.key);
+        // Otherwise this would open parcels from any site, for whoever serves one peer.
+        if receiver.is_some() && !sender.is_some_and(|sender| own.has(&sender)) {
+            return Ok(Sent::Foreign);
+        }
+        let is_current = sender == own.key() && receiver == self.recipient()?.key();
+        Ok(if is_current { Sent::Current(message) } else { Sent::Outdated(message) })
+    }
+}
+
+fn visitor<E>(
+    opened: &Opened,
+    way: Way,
+    accept: Accept,
+    expected: Option<Expected>,
+    limits: &WireLimits,
+) -> Result<Visitor, SessionError<E>> {
+    let (site, name) = match Frame::read(&opened.message)?.kind {
+        Kind::Hello => decode_hello(&opened.message, limits).map(|hello| (hello.site, Some(hello.name)))?,
+        _ => (decode_bundle(&opened.message, limits)?.site, None),
+    };
+    let claim = claim(opened.signer.as_ref(), site)?;
+    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected })
+}
+
+/// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.
+pub fn open_imported<S: Store + ?Sized>(
+    store: &S,
+    bytes: &[u8],
+    expected: Option<Expected>,
+    limits: &WireLimits,
+) -> Result<Vec<u8>, SessionError<S::Error>> {
+    let own = store.own_keys().map_err(SessionError::Store)?;
+    let opened = parcel::receive(&own.ok_or_else(|| Denial::denied("this site has no key"))?, bytes, limits)?;
+    let visitor = visitor(&opened, Way::Import, Accept::Own, expected, limits)?;
+    if opened.receiver.is_none() || !matches!(visitor.claim, Claim::Proven(_)) {
+        return Err(Denial::denied("the bundle is not sealed").into());
+    }
+    store.admit(&visitor).map_err(SessionError::Store)??;
+    Ok(opened.message)
+}

@@ -1,0 +1,227 @@
+//! Orders to forget at 3 or 4 sites over some weeks, with few keys and ids, so that orders and events often meet.
+//!
+//! Core carries out the orders and makes the acknowledgements; the engine's sessions and couriers bring the events.
+//! In the end all sites are updated, connected and told to approve, and must come to rest with nothing left.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `site.rs` | a site: appends, arrivals, upkeep |
+//! | `store.rs` | core's and the engine's traits over a site, with the planted faults |
+//! | `exchange.rs` | sessions and sticks |
+//! | `users.rs` | events, orders, and forged orders |
+//! | `oracle.rs` | what really happened |
+//! | `check.rs` | the properties |
+
+mod check;
+mod exchange;
+mod oracle;
+mod site;
+mod store;
+mod users;
+
+use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS};
+use gundb_core::members::Roll;
+use gundb_core::sync::message::Accept;
+
+use crate::random::Random;
+use crate::{Counts, Failure};
+use oracle::Oracle;
+use site::Site;
+
+/// Lengths of runs. Most are short, since the cost of a step grows with the number of orders.
+const STEPS: [usize; 6] = [16, 20, 24, 28, 32, 50];
+/// Rounds of exchanges and upkeep within which the sites must come to rest.
+const ROUNDS_MAX: usize = 40;
+const MINUTE_MS: u64 = 60_000;
+/// Index of the only peer of a stolen device.
+const HUB: usize = 0;
+const RESTS: &str = "upkeep comes to rest";
+
+/// A fault that is planted to see whether the checks catch it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Mutation {
+    /// Originals are not set aside
+    DestroyedAtOnce,
+    /// Only the last order to arrive counts for an event
+    LastOrderCounts,
+    /// An order waits for the events that it names, and holds up what follows it
+    OrderBlocksItsRun,
+    /// Upkeep finds no late events
+    LateEventsNotNamed,
+    /// Orders keep what a later one took
+    OrdersNotCut,
+    /// The key stays in the order
+    KeyStays,
+    /// An acknowledgement from before a restore counts
+    RestoreUnnoticed,
+    /// Upkeep is not told of open transactions
+    OpenTransactionsIgnored,
+    /// Orders of peers with accept = own are trusted
+    EverybodyTrusted,
+}
+
+struct World {
+    random: Random,
+    /// The sites that are alive.
+    sites: Vec<Site>,
+    backups: Vec<Site>,
+    sticks: Vec<exchange::Stick>,
+    /// Pairs of a receiver and a sender whose own events alone it accepts.
+    own_only: Vec<(usize, usize)>,
+    /// Index of the stolen device, if there is one.
+    stolen: Option<usize>,
+    roll: Roll,
+    oracle: Oracle,
+    counts: Counts,
+    trace: bool,
+}
+
+/// Runs a seed. With `trace` it prints each step and each event.
+pub fn run(seed: u64, mutation: Option<Mutation>, trace: bool) -> Result<Counts, Failure> {
+    let mut world = World::new(Random::new(seed), mutation, trace);
+    for _ in 0..*world.random.pick(&STEPS) {
+        world.step()?;
+    }
+    world.come_to_rest()?;
+    world.check_at_rest()?;
+    Ok(world.counts)
+}
+
+impl World {
+    fn new(mut random: Random, mutation: Option<Mutation>, trace: bool) -> World {
+        let count = *random.pick(&[3, 3, 4]);
+        let mut sites: Vec<Site> = (0..count).map(|number| Site::new(number, &mut random, mutation)).collect();
+        sites[1].is_old = random.percent(25);
+        sites[HUB].shortens_without_order = random.percent(15);
+        let own_percent = *random.pick(&[0, 0, 30]);
+        let pairs = (0..count).flat_map(|to| (0..count).map(move |from| (to, from)));
+        World {
+            own_only: pairs.filter(|_| random.percent(own_percent)).collect(),
+            stolen: random.percent(40).then_some(2),
+            roll: Roll { peers: sites.iter().map(|site| (site.id, String::new())).collect(), ..Roll::default() },
+            counts: Counts { nodes: count as u64, ..Counts::default() },
+            backups: sites.clone(),
+            sticks: Vec::new(),
+            oracle: Oracle::default(),
+            sites,
+            random,
+            trace,
+        }
+    }
+
+    fn step(&mut self) -> Result<(), Failure> {
+        self.pass_random_time();
+        let count = self.sites.len();
+        let at = self.random.index(count);
+        let other = (at + 1 + self.random.index(count - 1)) % count;
+        match self.random.below(100) {
+            0..30 if self.are_linked(at, other) => {
+                let calls_max = if self.random.percent(25) { self.random.between(2, 6) } else { u64::MAX };
+                self.session(at, other, calls_max)?;
+            }
+            30..34 => self.write_stick(at)?,
+            34..39 => self.read_stick(at)?,
+            39..44 => self.backups[at] = self.sites[at].clone(),
+            44..47 => {
+                self.hit(at, "restore");
+                self.oracle.restored_ms.insert(self.sites[at].id, self.sites[at].now_ms);
+                self.sites[at] = Site { now_ms: self.sites[at].now_ms, ..self.backups[at].clone() };
+                self.sites[at].restart(&mut self.random);
+            }
+            47 => {
+                self.hit(at, "restart");
+                self.sites[at].restart(&mut self.random);
+            }
+            48 if at == 3 => {
+                self.hit(at, "retired");
+                self.roll.retired.extend(self.sites.pop().map(|site| site.id));
+                self.sites.iter_mut().for_each(Site::wake);
+            }
+            49..52 => self.update(at)?,
+            _ => self.act(at)?,
+        }
+        for at in 0..self.sites.len() {
+            if self.random.percent(60) {
+                self.upkeep(at)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn update(&mut self, at: usize) -> Result<(), Failure> {
+        if std::mem::take(&mut self.sites[at].is_old) {
+            self.hit(at, "update from protocol 1");
+            self.absorb(at)?;
+        }
+        Ok(())
+    }
+
+    /// Does a site's upkeep, if it has news or has asked to be woken by now.
+    fn upkeep(&mut self, at: usize) -> Result<(), Failure> {
+        let site = &mut self.sites[at];
+        if site.is_old || site.wakes_ms.is_none_or(|at_ms| at_ms > site.now_ms) {
+            return Ok(());
+        }
+        let members = site.upkeep(&self.roll, self.random.uuid())?;
+        self.observe(at)?;
+        self.check_reports(at, &members)
+    }
+
+    fn come_to_rest(&mut self) -> Result<(), Failure> {
+        (self.stolen, self.own_only) = (None, Vec::new());
+        for at in 0..self.sites.len() {
+            self.sites[at].shortens_without_order = false;
+            self.update(at)?;
+            self.commit(at)?;
+        }
+        for _ in 0..ROUNDS_MAX {
+            for at in (1..self.sites.len()).chain(1..self.sites.len()) {
+                if self.sites[at].holds() != self.sites[HUB].holds() {
+                    self.session(at, HUB, u64::MAX)?;
+                }
+            }
+            for at in 0..self.sites.len() {
+                self.upkeep(at)?;
+                for request in self.sites[at].hindered() {
+                    self.decide(at, &request, Decision::Approve)?;
+                }
+            }
+            let holds = self.sites[HUB].holds();
+            if self.sites.iter().all(|site| site.wakes_ms.is_none() && site.holds() == holds) {
+                return Ok(());
+            }
+            self.pass(FORGET_AFTER_MS);
+        }
+        Err(Failure::new(RESTS, format!("the sites still have work after {ROUNDS_MAX} rounds")))
+    }
+
+    fn pass_random_time(&mut self) {
+        let most_ms = *self.random.pick(&[MINUTE_MS, DAY_MS / 24, DAY_MS / 4, DAY_MS, 9 * DAY_MS]);
+        let ms = self.random.between(MINUTE_MS, most_ms);
+        self.pass(ms);
+    }
+
+    fn pass(&mut self, ms: u64) {
+        self.counts.simulated_ms += ms;
+        self.sites.iter_mut().for_each(|site| site.now_ms += ms);
+    }
+
+    fn are_linked(&self, a: usize, b: usize) -> bool {
+        a != b && ([a, b].contains(&HUB) || self.stolen.is_none_or(|stolen| ![a, b].contains(&stolen)))
+    }
+
+    fn accept(&self, to: usize, from: usize) -> Accept {
+        if self.stolen == Some(from) || self.own_only.contains(&(to, from)) { Accept::Own } else { Accept::Any }
+    }
+
+    fn hit(&mut self, at: usize, kind: &'static str) {
+        self.counts.hit(kind);
+        self.tell(at, format_args!("{kind}"));
+    }
+
+    fn tell(&self, at: usize, what: std::fmt::Arguments<'_>) {
+        if self.trace {
+            println!("day {:.3}, site {}: {what}", self.counts.simulated_ms as f64 / DAY_MS as f64, at + 1);
+        }
+    }
+}

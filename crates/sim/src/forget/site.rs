@@ -1,0 +1,228 @@
+//! A site, which calls core as a database does: after it has stored events, and for upkeep.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use gundb_core::forget::{
+    self, DAY_MS, FORGET_AFTER_MS, LogMut, NewEvent, Progress, Record, Request, Situation, is_order,
+};
+use gundb_core::members::{Members, Roll};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Chain, Clock, Dot, Event, Lane, Limits, Run, SiteId, StreamId, canonical_text};
+use gundb_replication::memory::MemoryStore;
+use gundb_replication::{Identity, Store};
+use uuid::Uuid;
+
+use super::{Mutation, RESTS};
+use crate::Failure;
+use crate::random::Random;
+
+const STREAM_NAME: &str = "patients";
+pub static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(STREAM_NAME));
+const SKEW_MS_MAX: u64 = 20_000;
+/// Calls of `attend` within which all that is due must be done.
+const CALLS_MAX: usize = 300;
+
+/// A site. A clone of it is a backup.
+#[derive(Clone)]
+pub struct Site {
+    pub id: SiteId,
+    /// The events as readers see them.
+    pub store: MemoryStore,
+    pub originals: BTreeMap<Dot, Event>,
+    pub records: BTreeMap<(Uuid, SiteId), Record>,
+    /// The orders that name each id, in the sequence of their arrival.
+    pub names: BTreeMap<Uuid, Vec<Uuid>>,
+    /// Events that were delivered and that core has not been told of.
+    pub arrivals: RefCell<Vec<Arrival>>,
+    /// Events that were committed and that the oracle has not been told of.
+    pub written: Vec<Event>,
+    /// Start and events of the open transaction.
+    pub open: Option<(u64, Vec<Event>)>,
+    pub now_ms: u64,
+    /// Time of the next upkeep.
+    pub wakes_ms: Option<u64>,
+    /// Time from which upkeep has to attend to the orders.
+    pub attends_ms: Option<u64>,
+    /// True if the stream or its originals have changed since they were checked.
+    pub has_changed: bool,
+    /// True if the site speaks protocol 1, and passes over orders.
+    pub is_old: bool,
+    pub shortens_without_order: bool,
+    pub is_in_upkeep: bool,
+    pub mutation: Option<Mutation>,
+    pub history: History,
+}
+
+/// An event that was delivered.
+#[derive(Clone)]
+pub struct Arrival {
+    pub event: Event,
+    pub is_new: bool,
+    pub is_trusted: bool,
+}
+
+/// Facts about a site's disk that only the checks read.
+#[derive(Clone, Default)]
+pub struct History {
+    pub came_shortened: BTreeSet<Dot>,
+    /// Ids of which an order had less when it arrived than when it was given.
+    pub came_cut: BTreeSet<Uuid>,
+    /// Time at which each id was first named here.
+    pub named_ms: BTreeMap<Uuid, u64>,
+    pub has_approved: bool,
+}
+
+impl Site {
+    pub fn new(number: usize, random: &mut Random, mutation: Option<Mutation>) -> Site {
+        let id = SiteId(Uuid::from_u128(number as u128 + 1));
+        Site {
+            id,
+            store: MemoryStore::new(Identity { site: id, run: run(random), name: String::new() }, &[STREAM_NAME]),
+            originals: BTreeMap::new(),
+            records: BTreeMap::new(),
+            names: BTreeMap::new(),
+            arrivals: RefCell::default(),
+            written: Vec::new(),
+            open: None,
+            now_ms: 100 * DAY_MS + random.below(SKEW_MS_MAX),
+            wakes_ms: None,
+            attends_ms: None,
+            has_changed: false,
+            is_old: false,
+            shortens_without_order: false,
+            is_in_upkeep: false,
+            mutation,
+            history: History::default(),
+        }
+    }
+
+    pub fn restart(&mut self, random: &mut Random) {
+        self.store.contents().identity.run = run(random);
+        self.open = None;
+        self.wake();
+    }
+
+    pub fn wake(&mut self) {
+        self.note_news(*STREAM);
+    }
+
+    fn note_news(&mut self, stream: StreamId) {
+        self.wakes_ms = Some(0);
+        if stream == *STREAM {
+            (self.attends_ms, self.has_changed) = (Some(0), true);
+        }
+    }
+
+    pub fn has(&self, mutation: Mutation) -> bool {
+        self.mutation == Some(mutation)
+    }
+
+    pub fn holds(&self) -> Clock {
+        self.store.clock().unwrap_or_default()
+    }
+
+    /// Returns some events of a stream, as readers see them.
+    pub fn select(&self, stream: StreamId, is_wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
+        let contents = self.store.contents();
+        contents.events.values().filter(|event| event.dot.stream == stream && is_wanted(event)).cloned().collect()
+    }
+
+    pub fn uncommitted(&self) -> impl Iterator<Item = &Event> {
+        self.open.iter().flat_map(|(_, events)| events)
+    }
+
+    pub fn requests(&self) -> Vec<Request> {
+        forget::requests(self.records.values().cloned().collect())
+    }
+
+    /// Returns the requests that wait for the owner.
+    pub fn hindered(&self) -> Vec<Request> {
+        self.requests().into_iter().filter(|request| request.progress() >= Progress::Stopped).collect()
+    }
+
+    /// Stamps the events of a transaction, without storing them.
+    pub fn stamp(&self, stream: StreamId, lane: u16, events: Vec<NewEvent>) -> Vec<Event> {
+        let mut contents = self.store.contents();
+        let (site, lane) = (self.id, Lane::new(contents.identity.run, lane));
+        let head = contents.head(site, stream, lane);
+        let (mut seq, mut chain) = head.map_or((0, Chain::genesis(site, stream, lane)), |head| (head.seq, head.chain));
+        let (epoch, mut first_stamp) = (contents.current_epoch().number, None);
+        let canonical = |text: String| canonical_text(&text, Limits { depth: 20, bytes: 1 << 20 }).expect("it is JSON");
+        let stamp = |NewEvent { id, kind, key, data, meta }| {
+            seq += 1;
+            let (dot, hlc) = (Dot { site, stream, lane, seq }, contents.tick(self.now_ms));
+            let (xact, data, meta) = (*first_stamp.get_or_insert(hlc), canonical(data), canonical(meta));
+            let event = Event { dot, hlc, xact, epoch, id, kind, key, data, meta, salt: id.into_bytes(), chain };
+            chain = event.chain_after(&chain);
+            Event { chain, ..event }
+        };
+        events.into_iter().map(stamp).collect()
+    }
+
+    pub fn commit(&mut self, events: Vec<Event>) {
+        for event in events {
+            self.note_news(event.dot.stream);
+            self.store.contents().insert(event.clone());
+            self.written.push(event);
+        }
+    }
+
+    /// Learns of the orders that have arrived, and hides what they name. Returns the number of events that were
+    /// shortened without an order and have now come whole.
+    pub fn absorb(&mut self) -> Result<usize, Failure> {
+        let (mut ids, mut filled, now_ms) = (BTreeSet::new(), 0, self.now_ms);
+        for Arrival { event, is_new, is_trusted } in self.arrivals.take() {
+            self.note_news(event.dot.stream);
+            ids.insert(event.id);
+            if is_new && is_order(&event) {
+                let is_trusted = is_trusted || self.has(Mutation::EverybodyTrusted);
+                ids.extend(forget::learn(self, &event, is_trusted, now_ms)?);
+            } else if !is_new {
+                filled += forget::fill_in(self, *STREAM, &[&event])?.len();
+            }
+        }
+        self.hide(*STREAM, &ids).map(|()| filled)
+    }
+
+    /// Does all that is due. `id` is for an acknowledgement.
+    pub fn upkeep(&mut self, roll: &Roll, id: Uuid) -> Result<Members, Failure> {
+        let now_ms = self.now_ms;
+        let open_since_ms =
+            self.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
+        let situation = Situation { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..Situation::default() };
+        self.is_in_upkeep = true;
+        if self.attends_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+            self.attends_ms = self.attend(&situation)?;
+        }
+        let members = Members::read(self, roll.clone())?;
+        self.is_in_upkeep = false;
+        for request in self.requests().iter().filter(|request| members.are_done_with_key(request)) {
+            forget::drop_keys(self, request)?;
+        }
+        let statement = members.statement(&self.records.values().cloned().collect::<Vec<_>>());
+        let run = self.store.contents().identity.run;
+        let due = members.due(self, &statement, Some(run), &situation)?;
+        let due_ms = due.orders_ms.into_iter().chain(due.events_ms).min();
+        self.wakes_ms = self.attends_ms.into_iter().chain(due_ms).min();
+        if due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
+            self.append(system_stream(), vec![statement.event(self.id, id)])?;
+        }
+        Ok(members)
+    }
+
+    fn attend(&mut self, situation: &Situation) -> Result<Option<u64>, Failure> {
+        for _ in 0..CALLS_MAX {
+            let next_ms = forget::attend(self, *STREAM, situation)?;
+            if next_ms.is_none_or(|next_ms| next_ms > situation.now_ms) {
+                return Ok(next_ms);
+            }
+        }
+        Err(Failure::new(RESTS, format!("{} is not done after {CALLS_MAX} calls", self.id)))
+    }
+}
+
+fn run(random: &mut Random) -> Run {
+    Run::new(random.between(1, 1 << 40)).expect("a run")
+}

@@ -1,0 +1,166 @@
+//! The signature on a message, with the vouchers for the signer's key (`Credentials` in `docs/format.md`).
+//!
+//! Invariant: a signature names its purpose and its context, so that it is valid nowhere else.
+
+use gundb_core::SiteId;
+use prost::Message;
+
+use crate::key::SIGNATURE_BYTES;
+use crate::{Denial, Fingerprint, Key, OwnKeys, Secret};
+
+/// Maximum bytes of credentials.
+const BYTES_MAX: usize = 4 << 10;
+
+/// Kinds of signed messages.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Purpose {
+    /// The hello of the site that dials.
+    Offer,
+    /// The hello that answers the one with this hash.
+    Answer([u8; 32]),
+    /// A parcel in clear, whose receiver has no known key.
+    Clear,
+    /// A parcel that is sealed for this key.
+    Sealed(Key),
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Body {
+    /// Empty if the site has lost its key.
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    /// The public X25519 key for one session.
+    #[prost(bytes = "vec", tag = "2")]
+    ephemeral: Vec<u8>,
+    #[prost(message, repeated, tag = "3")]
+    vouchers: Vec<Voucher>,
+}
+
+/// One key's statement that another belongs to a site. An earlier key of the site vouches for the next; the one-time
+/// key of a code vouches for the present one, which makes the voucher a request to join.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub(crate) struct Voucher {
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    signature: Vec<u8>,
+    /// In a request, the fingerprint of the site that made the code.
+    #[prost(bytes = "vec", tag = "3")]
+    inviter: Vec<u8>,
+    /// In a request, the SCRAM verifier of the password that replaces the code's.
+    #[prost(string, tag = "4")]
+    verifier: String,
+}
+
+/// Verified credentials of a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Signer {
+    /// The key that has signed; None if the site has lost its key.
+    pub key: Option<Key>,
+    pub(crate) ephemeral: Option<[u8; 32]>,
+    vouchers: Vec<Voucher>,
+}
+
+/// A key that a site has proven, with what vouches for it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Proof {
+    /// The key.
+    pub key: Key,
+    /// Earlier keys of the site that lead to it.
+    pub(crate) predecessors: Vec<Key>,
+    pub(crate) requests: Vec<Request>,
+}
+
+/// A request to join.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Request {
+    /// The one-time key of the code.
+    pub invitation: Key,
+    pub inviter: Fingerprint,
+    pub verifier: String,
+}
+
+impl Voucher {
+    pub fn succession(earlier: &Secret, site: SiteId, key: &Key) -> Voucher {
+        Voucher::default().signed(earlier, site, key)
+    }
+
+    pub fn request(one_time: &Secret, site: SiteId, key: &Key, inviter: Fingerprint, verifier: String) -> Voucher {
+        Voucher { inviter: inviter.0.to_vec(), verifier, ..Voucher::default() }.signed(one_time, site, key)
+    }
+
+    fn signed(self, by: &Secret, site: SiteId, key: &Key) -> Voucher {
+        Voucher { key: by.key().0.to_vec(), signature: by.sign(&self.statement(site, key)), ..self }
+    }
+
+    fn statement(&self, site: SiteId, key: &Key) -> Vec<u8> {
+        let purpose: &[u8] = if self.inviter.is_empty() { b"gundb successor\0" } else { b"gundb request\0" };
+        [purpose, site.0.as_bytes(), &key.0, &self.inviter, self.verifier.as_bytes()].concat()
+    }
+
+    /// Returns the key that vouches for `key`.
+    fn verify(&self, site: SiteId, key: &Key) -> Option<Key> {
+        let by = Key(self.key.as_slice().try_into().ok()?);
+        by.verifies(&self.statement(site, key), &self.signature).then_some(by)
+    }
+}
+
+impl Purpose {
+    fn statement(self, digest: &[u8; 32], body: &[u8]) -> Vec<u8> {
+        let (purpose, context): (&[u8], _) = match self {
+            Purpose::Offer => (b"gundb offer\0", [0; 32]),
+            Purpose::Answer(offer) => (b"gundb answer\0", offer),
+            Purpose::Clear => (b"gundb clear\0", [0; 32]),
+            Purpose::Sealed(receiver) => (b"gundb sealed\0", receiver.0),
+        };
+        [purpose, &context, digest, body].concat()
+    }
+
+    /// Returns the credentials for the message with this hash. Only hellos need vouchers.
+    pub fn sign(self, own: &OwnKeys, digest: &[u8; 32], ephemeral: Option<[u8; 32]>, is_hello: bool) -> Vec<u8> {
+        let body = Body {
+            key: own.key().map(|key| key.0.to_vec()).unwrap_or_default(),
+            ephemeral: ephemeral.map(Vec::from).unwrap_or_default(),
+            vouchers: if is_hello { own.vouchers.clone() } else { Vec::new() },
+        }
+        .encode_to_vec();
+        let signature = own.secret.as_ref().map(|secret| secret.sign(&self.statement(digest, &body)));
+        [signature.unwrap_or_else(|| vec![0; SIGNATURE_BYTES]), body].concat()
+    }
+
+    /// Verifies the credentials of the message with this hash.
+    pub fn verify(self, credentials: &[u8], digest: &[u8; 32]) -> Result<Signer, Denial> {
+        let malformed = || Denial::damaged("the signature is malformed");
+        let parts = credentials.split_at_checked(SIGNATURE_BYTES).filter(|_| credentials.len() <= BYTES_MAX);
+        let (signature, bytes) = parts.ok_or_else(malformed)?;
+        let Body { key, ephemeral, vouchers } = Body::decode(bytes).map_err(|_| malformed())?;
+        let optional = |bytes: Vec<u8>| (!bytes.is_empty()).then(|| bytes.try_into().map_err(|_| malformed()));
+        let (key, ephemeral) = (optional(key).transpose()?.map(Key), optional(ephemeral).transpose()?);
+        if key.is_some_and(|key| !key.verifies(&self.statement(digest, bytes), signature)) {
+            return Err(Denial::denied("the signature is not valid: the message was altered, or is not from that key"));
+        }
+        Ok(Signer { key, ephemeral, vouchers })
+    }
+}
+
+impl Signer {
+    /// Verifies the vouchers for the site that the message names. Returns None if the site has lost its key.
+    pub fn proof(&self, site: SiteId) -> Result<Option<Proof>, Denial> {
+        let Some(key) = self.key else { return Ok(None) };
+        let mut proof = Proof { key, predecessors: Vec::new(), requests: Vec::new() };
+        let invalid = || Denial::denied("a voucher for the site's key is not valid");
+        for voucher in self.vouchers.iter().rev() {
+            if voucher.inviter.is_empty() {
+                let earlier = voucher.verify(site, proof.predecessors.last().unwrap_or(&key)).ok_or_else(invalid)?;
+                proof.predecessors.push(earlier);
+            } else {
+                proof.requests.push(Request {
+                    invitation: voucher.verify(site, &key).ok_or_else(invalid)?,
+                    inviter: Fingerprint(voucher.inviter.as_slice().try_into().map_err(|_| invalid())?),
+                    verifier: voucher.verifier.clone(),
+                });
+            }
+        }
+        Ok(Some(proof))
+    }
+}

@@ -1,0 +1,215 @@
+//! Late events: those of a revoked site that no revocation names. Sites that had not heard have taken them and built on
+//! them, so they stay in the log, and each revoking site reverts them as they arrive.
+//!
+//! Invariants: a site takes back only its own automatic reverts, and never overrules a person. No event of another site
+//! is reverted, even if a late one has its id.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gundb_core::fold::{REVERTED, revert_id};
+use gundb_core::forget::{NewEvent, is_order};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Clock, Dot, Event, SiteId, StreamId, as_text};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use uuid::Uuid;
+
+use crate::keyring::{json, read_note};
+use crate::register::Register;
+use crate::{Change, Decided, Denial, DenialKind, Keyring};
+
+/// Maximum events of a stream that one review looks at.
+const EVENTS_AT_ONCE: usize = 2_000;
+
+/// The meta of a revert.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Meta {
+    reverts: Vec<String>,
+    /// Set in reverts that a site has written because of a revocation.
+    revoked_site: Option<String>,
+}
+
+/// This site's note about the events of a revoked site in one stream.
+#[derive(Default, Serialize, Deserialize)]
+struct Progress {
+    /// The events that the revocations named during the review; None if the site was not revoked.
+    named: Option<String>,
+    #[serde(with = "as_text")]
+    reviewed: Clock,
+}
+
+/// A late event.
+#[derive(Debug, Clone)]
+pub struct Late {
+    /// The event.
+    pub event: Event,
+    /// True if it is reverted.
+    pub is_reverted: bool,
+    /// Id of its last revert, or its own.
+    last: Uuid,
+}
+
+fn meta(event: &Event) -> Meta {
+    serde_json::from_str(&event.meta).unwrap_or_default()
+}
+
+fn revert(event: &Event, last: Uuid, revoked: Option<SiteId>) -> NewEvent {
+    let meta = match revoked {
+        Some(site) => json!({ "reverts": [last.to_string()], "revoked_site": site.to_string() }),
+        None => json!({ "reverts": [last.to_string()] }),
+    };
+    let (id, kind) = (revert_id(&last), REVERTED.to_owned());
+    NewEvent { id, kind, key: event.key.clone(), data: "{}".to_owned(), meta: meta.to_string() }
+}
+
+/// Returns the dots after `after` up to these heads.
+fn between<'a>(after: &'a Clock, heads: &'a [Dot]) -> impl Iterator<Item = Dot> + 'a {
+    heads
+        .iter()
+        .flat_map(|head| (after.get(head.site, head.stream, head.lane) + 1..=head.seq).map(|seq| Dot { seq, ..*head }))
+}
+
+/// Returns the heads of a site's lanes by stream, without definitions, which cannot be reverted.
+fn heads(clock: &Clock, site: SiteId) -> BTreeMap<StreamId, Vec<Dot>> {
+    let mut heads = BTreeMap::<StreamId, Vec<Dot>>::new();
+    for head in clock.iter().filter(|head| head.site == site && head.stream != system_stream()) {
+        heads.entry(head.stream).or_default().push(head);
+    }
+    heads
+}
+
+/// The events of one site after a clock.
+struct Suspects<'a, K> {
+    keyring: &'a K,
+    site: SiteId,
+    after: &'a Clock,
+}
+
+impl<K: Keyring> Suspects<'_, K> {
+    /// Returns the event with an id, if only suspects have it.
+    fn alone(&self, stream: StreamId, id: Uuid) -> Result<Option<Event>, K::Error> {
+        let events = self.keyring.events_of_id(stream, id)?;
+        let is_suspect = |event: &Event| event.dot.site == self.site && !self.after.covers(&event.dot);
+        Ok(if events.iter().all(is_suspect) { events.into_iter().next() } else { None })
+    }
+
+    /// Returns the event whose revert undoes the one at a dot. For a revert of another suspect, that is the other one.
+    fn root(&self, dot: &Dot) -> Result<Option<Event>, K::Error> {
+        let Some(event) = self.keyring.event(dot)? else { return Ok(None) };
+        let Some(mut root) = self.alone(dot.stream, event.id)? else { return Ok(None) };
+        while root.kind == REVERTED
+            && let Some(target) =
+                meta(&root).reverts.iter().flat_map(|id| id.parse()).find(|id| revert_id(id) == root.id)
+            && let Some(target) = self.alone(dot.stream, target)?
+        {
+            root = target;
+        }
+        Ok(Some(root))
+    }
+
+    /// Returns the state of an event, with the events that are its last revert.
+    fn state(&self, event: Event) -> Result<(Late, Vec<Event>), K::Error> {
+        let (mut late, mut last) = (Late { last: event.id, is_reverted: false, event }, Vec::new());
+        loop {
+            let mut reverts = self.keyring.events_of_id(late.event.dot.stream, revert_id(&late.last))?;
+            reverts.retain(|revert| revert.kind == REVERTED);
+            if reverts.is_empty() {
+                return Ok((late, last));
+            }
+            (late.last, late.is_reverted, last) = (revert_id(&late.last), !late.is_reverted, reverts);
+        }
+    }
+}
+
+/// Returns true if this site has ever revoked another, so that new events may need a review.
+pub fn needs_review<K: Keyring>(keyring: &K) -> Result<bool, K::Error> {
+    let register = Register::read(keyring)?;
+    Ok(register.revocations.iter().chain(&register.withdrawn).any(|revocation| revocation.dot.site == register.own))
+}
+
+/// Reverts late events that have arrived, and takes back reverts that are no longer due. Returns the changes in groups,
+/// each of which may be a transaction of its own. Call it again until there are none.
+pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
+    let (register, mut groups) = (Register::read(keyring)?, Vec::new());
+    // For each site, the events that this one can never have reverted.
+    let mut safe = BTreeMap::<SiteId, Clock>::new();
+    for own in register.revocations.iter().chain(&register.withdrawn).filter(|one| one.dot.site == register.own) {
+        let holds = &own.data.holds;
+        safe.entry(own.data.site).and_modify(|safe| *safe = safe.meet(holds)).or_insert_with(|| holds.clone());
+    }
+    let clock = if safe.is_empty() { Clock::new() } else { keyring.clock()? };
+    for (site, safe) in safe {
+        let named = register.in_force(site).map(|one| one.data.holds.clone()).reduce(|a, b| a.join(&b));
+        let suspects = Suspects { keyring, site, after: named.as_ref().unwrap_or(&safe) };
+        let former = Suspects { after: &safe, ..suspects };
+        for (stream, heads) in heads(&clock, site) {
+            let (name, named) = (format!("review/{site}/{stream}"), named.as_ref().map(Clock::to_string));
+            let progress = read_note::<_, Progress>(keyring, &name)?.filter(|progress| progress.named == named);
+            let mut reviewed = progress.unwrap_or_default().reviewed;
+            let dots: Vec<Dot> = between(&reviewed.join(&safe), &heads).take(EVENTS_AT_ONCE).collect();
+            let mut reverts = BTreeMap::new();
+            for dot in &dots {
+                reviewed.advance(dot);
+                let is_late = !register.stands(dot);
+                let root = if is_late { suspects.root(dot)? } else { former.root(dot)? };
+                let Some(root) = root.filter(|root| !is_order(root)) else { continue };
+                let (late, last) = suspects.state(root)?;
+                let is_automatic = |revert: &Event| meta(revert).revoked_site.is_some();
+                let is_due = match (is_late, late.is_reverted) {
+                    (true, false) => last.iter().all(|revert| revert.dot.site == site || is_automatic(revert)),
+                    (false, true) => last.iter().any(|revert| revert.dot.site == register.own && is_automatic(revert)),
+                    _ => false,
+                };
+                // A thief may have given that id to another event. Then this one stays, and is listed.
+                if is_due && keyring.events_of_id(stream, revert_id(&late.last))?.is_empty() {
+                    reverts.insert(late.last, revert(&late.event, late.last, Some(site)));
+                }
+            }
+            if !dots.is_empty() {
+                let reverts = (!reverts.is_empty()).then(|| Change::Revert(stream, reverts.into_values().collect()));
+                let note = Change::Note(name, Some(json(&Progress { named, reviewed })));
+                groups.push(reverts.into_iter().chain([note]).collect());
+            }
+        }
+    }
+    Ok(groups)
+}
+
+/// Returns the late events of a revoked site, in total order.
+pub fn list<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<Late>, K::Error> {
+    let register = Register::read(keyring)?;
+    let site = register.find(keyring, name)?;
+    let named = register.in_force(site).map(|one| one.data.holds.clone()).reduce(|a, b| a.join(&b));
+    let named = named.ok_or_else(|| Denial::conflict(format!("site \"{name}\" is not revoked")))?;
+    let (suspects, mut found) = (Suspects { keyring, site, after: &named }, Vec::new());
+    for heads in heads(&keyring.clock()?, site).values() {
+        for dot in between(&named, heads) {
+            if let Some(root) = suspects.root(&dot)?.filter(|root| root.dot == dot) {
+                found.push(suspects.state(root)?.0);
+            }
+        }
+    }
+    found.sort_by(|a, b| Event::cmp_total(&a.event, &b.event));
+    Ok(found)
+}
+
+/// Brings late events back: all, those with a time before `before_ms`, or those with these ids. Returns their number.
+pub fn restore<K: Keyring>(keyring: &K, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Decided<u64, K> {
+    let mut late = list(keyring, name)?;
+    if let Some(ids) = ids {
+        let (wanted, known): (BTreeSet<_>, BTreeSet<_>) =
+            (ids.iter().collect(), late.iter().map(|one| one.event.id).collect());
+        if let Some(id) = ids.iter().find(|id| !known.contains(id)) {
+            let why = format!("the revocation of \"{name}\" does not concern an event with id {id}");
+            return Err(Denial::new(DenialKind::NotFound, why).into());
+        }
+        late.retain(|late| wanted.contains(&late.event.id));
+    }
+    late.retain(|late| late.is_reverted && before_ms.is_none_or(|before_ms| late.event.hlc.millis() < before_ms));
+    let mut reverts = BTreeMap::<StreamId, Vec<NewEvent>>::new();
+    for late in &late {
+        reverts.entry(late.event.dot.stream).or_default().push(revert(&late.event, late.last, None));
+    }
+    Ok((late.len() as u64, reverts.into_iter().map(|(stream, reverts)| Change::Revert(stream, reverts)).collect()))
+}

@@ -1,0 +1,53 @@
+//! Keys of sites, and the decisions that follow from them. `docs/trust.md` says who can do what.
+//!
+//! A site implements [`Keyring`] for reading. Each operation returns its result with the [`Change`]s to make. If there
+//! are any, the site takes a lock, decides again, and makes them in one transaction. Nothing here does I/O; time and
+//! randomness come from the keyring.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `key` | secret keys, public keys, fingerprints |
+//! | [`age`] | the `age` file format |
+//! | `credentials` | the signature on a message, and vouchers for a key |
+//! | [`line`] | signed hellos, and the encryption of a session |
+//! | [`parcel`] | sealed and signed parcels |
+//! | `code` | codes that people pass on |
+//! | `keyring` | the interface of a site |
+//! | `own` | this site's keys |
+//! | `register` | the keys, admissions and revocations that count here |
+//! | `admission` | whether a peer is let in |
+//! | `invitation` | invite and join |
+//! | [`revocation`] | revoke, and who has heard of it |
+//! | [`late`] | events that a revocation does not name, and their reverts |
+//! | `health` | the health check `keys` |
+//! | `denial` | the error type |
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+#![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing))]
+
+mod admission;
+pub mod age;
+mod code;
+mod credentials;
+mod denial;
+mod health;
+mod invitation;
+mod key;
+mod keyring;
+pub mod late;
+pub mod line;
+mod own;
+pub mod parcel;
+mod register;
+pub mod revocation;
+
+pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};
+pub use code::{Code, Invite};
+pub use credentials::{Proof, Signer};
+pub use denial::{Denial, DenialKind};
+pub use health::{Tool, finding};
+pub use invitation::{Invitation, Terms, invite, join, password_verifier, usual_terms};
+pub use key::{Expected, Fingerprint, Key, Secret};
+pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, forget_peer};
+pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
+pub use register::known_keys;

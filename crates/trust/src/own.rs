@@ -1,0 +1,189 @@
+//! This site's keys.
+//!
+//! Invariant: a site that has shown a key never draws another by itself. Its note of the public key is in dumps, and
+//! the secret is not; so a site that has the one without the other knows that it has lost its key.
+
+use data_encoding::HEXLOWER;
+use gundb_core::{SiteId, as_text};
+use prost::Message;
+use serde::{Deserialize, Serialize};
+
+use crate::credentials::Voucher;
+use crate::key::hex;
+use crate::keyring::{json, parse};
+use crate::register::{Known, Register};
+use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, password_verifier};
+
+/// Maximum number of earlier keys by which a peer that was away recognises the site.
+const SUCCESSIONS_MAX: usize = 8;
+/// Maximum number of codes that wait for their admission.
+const CODES_MAX: usize = 4;
+
+/// The keys for one hello or one parcel.
+#[derive(Debug)]
+pub struct OwnKeys {
+    /// None if the site has lost its key.
+    pub(crate) secret: Option<Secret>,
+    /// The key before this one, and the one-time keys of `codes`. They only open parcels.
+    openers: Vec<Secret>,
+    /// Codes whose admission has not arrived.
+    pub codes: Vec<Invite>,
+    pub(crate) vouchers: Vec<Voucher>,
+    pub(crate) random: Secret,
+}
+
+impl OwnKeys {
+    /// Returns the keys of a site that has nothing but this one.
+    pub fn new(secret: Secret, random: [u8; 32]) -> OwnKeys {
+        OwnKeys { secret: Some(secret), ..OwnKeys::lost(random) }
+    }
+
+    fn lost(random: [u8; 32]) -> OwnKeys {
+        OwnKeys { secret: None, openers: Vec::new(), codes: Vec::new(), vouchers: Vec::new(), random: Secret(random) }
+    }
+
+    /// Returns the public key; None if the site has lost its key.
+    pub fn key(&self) -> Option<Key> {
+        self.secret.as_ref().map(Secret::key)
+    }
+
+    /// Returns the keys that a hello shows: the site's own, and the one-time keys of its codes.
+    pub fn shown(&self) -> Vec<Key> {
+        self.key().into_iter().chain(self.codes.iter().map(|invite| invite.one_time().key())).collect()
+    }
+
+    /// Returns true if this site has the secret of a key.
+    pub fn has(&self, key: &Key) -> bool {
+        self.secrets().any(|secret| secret.key() == *key)
+    }
+
+    pub(crate) fn secrets(&self) -> impl Iterator<Item = &Secret> {
+        self.secret.iter().chain(&self.openers)
+    }
+}
+
+/// The stored secrets. Keys and vouchers are hexadecimal.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Secrets {
+    #[serde(with = "as_text")]
+    site: SiteId,
+    key: String,
+    former: Option<String>,
+    /// Vouchers of each earlier key for the next, the oldest first.
+    successions: Vec<String>,
+    codes: Vec<String>,
+}
+
+impl Secrets {
+    pub fn new(site: SiteId, secret: &Secret) -> Secrets {
+        Secrets { site, key: HEXLOWER.encode(&secret.0), former: None, successions: Vec::new(), codes: Vec::new() }
+    }
+
+    /// Reads the secrets, unless they are those of another site, of which this one is a copy.
+    pub fn read<K: Keyring>(keyring: &K) -> Result<Option<Secrets>, K::Error> {
+        let secrets = keyring.secrets()?.as_deref().map(parse::<Secrets>).transpose()?;
+        Ok(secrets.filter(|secrets| secrets.site == keyring.site()))
+    }
+
+    pub fn secret(&self) -> Result<Secret, Denial> {
+        hex(&self.key).map(Secret).ok_or_else(|| Denial::damaged("this site's secret key is damaged"))
+    }
+
+    pub fn add_code(&mut self, invite: &Invite) {
+        self.codes.retain(|code| !matches!(code.parse(), Ok(Code::Invite(other)) if other.inviter == invite.inviter));
+        self.codes.push(Code::Invite(invite.clone()).reveal());
+        self.codes.drain(..self.codes.len().saturating_sub(CODES_MAX));
+    }
+
+    /// Replaces the key by one for which it vouches.
+    pub fn succeed(&mut self, next: &Secret) -> Result<(), Denial> {
+        let voucher = Voucher::succession(&self.secret()?, self.site, &next.key());
+        self.successions.push(HEXLOWER.encode(&voucher.encode_to_vec()));
+        self.successions.drain(..self.successions.len().saturating_sub(SUCCESSIONS_MAX));
+        self.former = Some(std::mem::replace(&mut self.key, HEXLOWER.encode(&next.0)));
+        Ok(())
+    }
+
+    pub fn change(&self) -> Change {
+        Change::Secrets(json(self))
+    }
+}
+
+/// Returns the secrets, which are drawn if the site never had any; None if they are lost.
+pub(crate) fn secrets<K: Keyring>(keyring: &K) -> Decided<Option<Secrets>, K> {
+    if let Some(secrets) = Secrets::read(keyring)? {
+        return Ok((Some(secrets), Vec::new()));
+    }
+    if Known::read(keyring, keyring.site())?.key.is_some() {
+        return Ok((None, Vec::new()));
+    }
+    let secrets = Secrets::new(keyring.site(), &Secret(keyring.random()?));
+    let changes = vec![secrets.change()];
+    Ok((Some(secrets), changes))
+}
+
+/// Draws the site's key if it never had one, so that all later backups have it.
+pub fn draw_key<K: Keyring>(keyring: &K) -> Decided<(), K> {
+    Ok(((), secrets(keyring)?.1))
+}
+
+/// Returns the change that notes that this key is shown to others from now on.
+pub(crate) fn shown<K: Keyring>(keyring: &K, key: Key) -> Result<Option<Change>, K::Error> {
+    let mut known = Known::read(keyring, keyring.site())?;
+    Ok((known.key != Some(key)).then(|| {
+        known.pin(key);
+        known.change()
+    }))
+}
+
+/// Returns the keys for one hello or one parcel.
+pub fn own_keys<K: Keyring>(keyring: &K) -> Decided<OwnKeys, K> {
+    let (secrets, mut changes) = secrets(keyring)?;
+    let mut own = OwnKeys::lost(keyring.random()?);
+    let Some(mut secrets) = secrets else { return Ok((own, changes)) };
+    let secret = secrets.secret()?;
+    let key = secret.key();
+    changes.extend(shown(keyring, key)?);
+    if !secrets.codes.is_empty() {
+        let register = Register::read(keyring)?;
+        own.codes.extend(secrets.codes.iter().filter_map(|code| match code.parse() {
+            Ok(Code::Invite(invite)) if !register.has_joined_by(&invite.one_time().key()) => Some(invite),
+            _ => None,
+        }));
+        if own.codes.len() < secrets.codes.len() {
+            secrets.codes = own.codes.iter().map(|invite| Code::Invite(invite.clone()).reveal()).collect();
+            changes.push(secrets.change());
+        }
+    }
+    let succession = |text: &String| Voucher::decode(HEXLOWER.decode(text.as_bytes()).ok()?.as_slice()).ok();
+    own.vouchers.extend(secrets.successions.iter().filter_map(succession));
+    own.openers.extend(secrets.former.as_deref().and_then(hex).map(Secret));
+    for invite in &own.codes {
+        let verifier = invite.has_password.then(|| password_verifier(&invite.own_password(&secret)));
+        let one_time = invite.one_time();
+        own.vouchers.push(Voucher::request(
+            &one_time,
+            secrets.site,
+            &key,
+            invite.inviter,
+            verifier.unwrap_or_default(),
+        ));
+        own.openers.push(one_time);
+    }
+    Ok((OwnKeys { secret: Some(secret), ..own }, changes))
+}
+
+/// Returns the code that gives a restored site its key back.
+pub fn recovery_code<K: Keyring>(keyring: &K) -> Decided<Code, K> {
+    let (own, changes) = own_keys(keyring)?;
+    Ok((Code::Recovery(keyring.site(), own.secret.ok_or_else(Denial::lost_key)?), changes))
+}
+
+/// Returns the changes by which a copy of this site becomes the site `new`, and forgets the secret key of the original.
+pub fn new_identity<K: Keyring>(keyring: &K, new: SiteId) -> Decided<(), K> {
+    let mut known = Known::read(keyring, keyring.site())?;
+    known.is_former_self = true;
+    // Others may not have seen the original's key yet.
+    known.key = Secrets::read(keyring)?.map(|secrets| secrets.secret()).transpose()?.map(|own| own.key()).or(known.key);
+    Ok(((), vec![known.change(), Secrets::new(new, &Secret(keyring.random()?)).change()]))
+}

@@ -1,0 +1,163 @@
+//! Revocations, and the sites that have heard of them.
+//!
+//! Invariant: a revocation names the events of the site that stay in force by their places in lanes, never by time.
+
+use std::collections::BTreeSet;
+
+use gundb_core::bundle::{WireLimits, decode_bundle};
+use gundb_core::forget::{Progress, Record};
+use gundb_core::{Clock, Dot, Event, Hlc, SiteId};
+
+use crate::admission::GRANT;
+use crate::keyring::json;
+use crate::register::{Defined, HEARD, REVOKED, Reference, Register, Revoked, WITHDRAWN};
+use crate::{Change, Decided, Denial, Keyring};
+
+/// A revocation as people see it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listed {
+    /// The revoked site.
+    pub site: SiteId,
+    /// Its name.
+    pub name: String,
+    /// Name of the site that revoked it.
+    pub revoked_by: String,
+    /// Time of the revocation.
+    pub revoked: Hlc,
+    /// True if this site refuses the revoked one.
+    pub counts: bool,
+    /// Names of the sites that have not said that they refuse it.
+    pub not_heard: Vec<String>,
+}
+
+/// Returns true if an event of the system stream is a revocation.
+pub fn is_revocation(event: &Event) -> bool {
+    event.kind == REVOKED
+}
+
+/// Revokes a site. Returns false if this site has done so already.
+pub fn revoke<K: Keyring>(keyring: &K, name: &str) -> Decided<bool, K> {
+    let register = Register::read(keyring)?;
+    let site = register.find(keyring, name)?;
+    if site == register.own {
+        let hint = "If a copy of this site was stolen, give this one a new identity, then revoke the old one.";
+        return Err(Denial::invalid("a site cannot revoke itself").hint(hint).into());
+    }
+    if register.in_force(site).any(|revocation| revocation.dot.site == register.own) {
+        return Ok((false, Vec::new()));
+    }
+    // By now this site may hold events of the thief, which it must not name if another site has named fewer.
+    let holds = match register.in_force(site).map(|other| other.data.holds.clone()).reduce(|a, b| a.join(&b)) {
+        Some(holds) => holds,
+        None => keyring.clock()?.iter().filter(|head| head.site == site).collect::<Clock>(),
+    };
+    let ways = register.known.get(&site).into_iter().flat_map(|known| &known.ways);
+    let grants = ways.filter(|way| way.starts_with(GRANT)).cloned().collect();
+    let revoked = Change::Define(REVOKED, json(&Revoked { site, holds, grants }));
+    Ok((true, [revoked].into_iter().chain(login(keyring, &register, site, false)?).collect()))
+}
+
+/// Returns the change for the role that this site has made for a device, if it has.
+fn login<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    site: SiteId,
+    is_allowed: bool,
+) -> Result<Option<Change>, K::Error> {
+    let Some(admission) = register.admitted().find(|admission| admission.data.site == site) else { return Ok(None) };
+    let role = keyring.invitation(admission.data.invitation)?.and_then(|invitation| invitation.role);
+    Ok(role.map(|role| Change::Login { role, is_allowed }))
+}
+
+/// Takes back this site's revocation of another. Returns the names of the sites whose revocations still shut it out.
+pub fn withdraw<K: Keyring>(keyring: &K, name: &str) -> Decided<Vec<String>, K> {
+    let register = Register::read(keyring)?;
+    let site = register.find(keyring, name)?;
+    let (own, others): (Vec<_>, Vec<_>) = register.in_force(site).partition(|one| one.dot.site == register.own);
+    let others = others.iter().map(|other| register.name_of(keyring, other.dot.site)).collect::<Result<Vec<_>, _>>()?;
+    if own.is_empty() {
+        let denial = Denial::conflict(format!("this site has not revoked \"{name}\""));
+        return Err(others
+            .iter()
+            .fold(denial, |denial, other| denial.hint(format!("Take it back at \"{other}\".")))
+            .into());
+    }
+    let withdrawals = own.iter().map(|revocation| refer(WITHDRAWN, revocation.dot));
+    Ok((others, withdrawals.chain(login(keyring, &register, site, true)?).collect()))
+}
+
+fn refer(kind: &'static str, revocation: Dot) -> Change {
+    Change::Define(kind, json(&Reference { revocation }))
+}
+
+/// Tells the other sites which revocations have newly come to count here.
+pub fn acknowledge<K: Keyring>(keyring: &K) -> Decided<(), K> {
+    let register = Register::read(keyring)?;
+    let is_new = |revocation: &&Defined<Revoked>| {
+        let is_own = [revocation.dot.site, revocation.data.site].contains(&register.own);
+        revocation.counts && !is_own && !register.who_heard(revocation.dot).any(|site| site == register.own)
+    };
+    Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(HEARD, revocation.dot)).collect()))
+}
+
+/// Takes the trust from orders to forget that are late events, so that they destroy nothing without approval.
+pub fn distrust<K: Keyring>(keyring: &K, records: &mut [Record]) -> Result<(), K::Error> {
+    let is_open = |record: &Record| {
+        record.is_trusted && record.progress != Progress::Destroyed && record.dot.site != keyring.site()
+    };
+    if records.iter().any(is_open) && keyring.definitions()?.iter().any(is_revocation) {
+        let register = Register::read(keyring)?;
+        for record in records.iter_mut().filter(|record| is_open(record)) {
+            record.is_trusted = register.stands(&record.dot);
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a bundle in clear that a revoked site has made. Bytes that are no bundle are left to the import.
+pub fn check_bundle<K: Keyring>(keyring: &K, bundle: &[u8], limits: &WireLimits) -> Result<(), K::Error> {
+    let register = Register::read(keyring)?;
+    let maker = (!register.revocations.is_empty()).then(|| decode_bundle(bundle, limits).ok()).flatten();
+    match maker.map(|bundle| bundle.site).filter(|site| *site != register.own && register.is_revoked(*site)) {
+        Some(site) => Err(Denial::denied(format!("site \"{}\" is revoked", register.name_of(keyring, site)?)).into()),
+        None => Ok(()),
+    }
+}
+
+/// Returns the revocations that were not taken back, whether or not they count here. Nobody waits for `retired` sites.
+pub fn list<K: Keyring>(keyring: &K, retired: &BTreeSet<SiteId>) -> Result<Vec<Listed>, K::Error> {
+    listed(keyring, &Register::read(keyring)?, retired)
+}
+
+pub(crate) fn listed<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    retired: &BTreeSet<SiteId>,
+) -> Result<Vec<Listed>, K::Error> {
+    if register.revocations.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut members = register.sites();
+    members.extend(keyring.clock()?.iter().map(|head| head.site).chain([register.own]));
+    members.retain(|site| !retired.contains(site) && !register.is_revoked(*site));
+    let row = |revocation: &Defined<Revoked>| {
+        let site = revocation.data.site;
+        let mut heard = BTreeSet::from([site]);
+        for other in register.revocations.iter().filter(|other| other.data.site == site) {
+            heard.extend(register.who_heard(other.dot).chain([other.dot.site]));
+        }
+        heard.extend(register.is_revoked(site).then_some(register.own));
+        let names = members.difference(&heard).map(|member| register.name_of(keyring, *member));
+        let mut not_heard = names.collect::<Result<Vec<_>, _>>()?;
+        not_heard.sort();
+        let (name, revoked_by) = (register.name_of(keyring, site)?, register.name_of(keyring, revocation.dot.site)?);
+        Ok(Listed { site, name, revoked_by, revoked: revocation.hlc, counts: register.is_revoked(site), not_heard })
+    };
+    register.revocations.iter().map(row).collect()
+}
+
+impl Register {
+    fn who_heard(&self, revocation: Dot) -> impl Iterator<Item = SiteId> {
+        self.heard.iter().filter(move |heard| heard.data.revocation == revocation).map(|heard| heard.dot.site)
+    }
+}

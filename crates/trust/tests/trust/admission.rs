@@ -1,0 +1,231 @@
+//! Pinned keys, lost and changed ones, and codes.
+
+use gundb_core::forget::DAY_MS;
+use gundb_trust::{Claim, Code, Expected, Recipient, Visitor, Way, recipient, usual_terms};
+
+use crate::site::{Site, grant, says, terms};
+
+fn stick(peer: &str) -> Way {
+    Way::Courier(peer.to_owned())
+}
+
+/// Returns a site that has the UUID and the name of another, and a key of its own.
+fn impostor(of: &Site) -> Site {
+    let mut impostor = Site::numbered(&of.name, 66);
+    impostor.id = of.id;
+    impostor
+}
+
+/// Cases 16 and 27.
+#[test]
+fn site_is_known_by_its_first_key() {
+    let (mut hub, mut clinic, mut tablet) = (Site::new("hub"), Site::new("clinic"), Site::new("tablet"));
+    assert_eq!([hub.refusal(&mut clinic, grant("shared")), hub.refusal(&mut tablet, grant("shared"))], ["", ""]);
+    let mut thief = impostor(&clinic);
+    for claim in [Claim::Absent, Claim::Lost] {
+        says(
+            hub.admit(&Visitor { claim, ..thief.visitor(grant("shared")) }).unwrap_err().message,
+            "not proven its key",
+        );
+    }
+    says(hub.refusal(&mut thief, grant("shared")), "shows the key");
+    let (known, shown) = (clinic.key().fingerprint(), thief.key().fingerprint());
+    says(hub.health(&[]), &format!("CRITICAL clinic has the key {known}, but showed {shown}."));
+    says(hub.health(&[]), "gundb.invite('clinic'); If it was stolen, run SELECT gundb.revoke_site('clinic');");
+    assert_eq!(hub.refusal(&mut clinic, grant("shared")), "");
+    says(hub.health(&[]), "OK");
+}
+
+/// Cases 4, 5 and 36.
+#[test]
+fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {
+    let (mut paris, mut tokyo) = (Site::new("paris"), Site::new("tokyo"));
+    let unsigned = |site: &mut Site| Visitor { claim: Claim::Absent, ..site.visitor(stick("tokyo")) };
+    assert!(paris.admit(&unsigned(&mut tokyo)).is_ok());
+    assert_eq!(recipient(&paris, "tokyo", None), Ok(Ok(Recipient::Unknown)));
+    says(
+        paris.health(&[("tokyo".to_owned(), None)]),
+        "WARNING Parcels go in clear to peers that have shown no key: tokyo.",
+    );
+    says(paris.health(&[]), "OK Peers of earlier releases, without keys: tokyo.");
+    assert_eq!(paris.refusal(&mut tokyo, stick("tokyo")), "");
+    let mut other = Site::numbered("tokyo", 1);
+    for site in [&mut tokyo.clone(), &mut other] {
+        says(paris.admit(&unsigned(site)).unwrap_err().message, "in clear and not signed");
+    }
+    says(paris.refusal(&mut other, stick("tokyo")), "but the parcel is from");
+    says(paris.refusal(&mut impostor(&tokyo), stick("tokyo")), "shows the key");
+    assert_eq!(recipient(&paris, "tokyo", None), Ok(Ok(Recipient::Known(tokyo.key()))));
+    // A person can say that the other one is the peer now.
+    let expected = Some(Expected::Key(other.key()));
+    assert!(paris.admit(&Visitor { expected, ..other.visitor(stick("tokyo")) }).is_ok());
+    assert_eq!(recipient(&paris, "tokyo", expected), Ok(Ok(Recipient::Known(other.key()))));
+}
+
+/// Case 14.
+#[test]
+fn site_without_its_key_receives_until_it_joins() {
+    let (mut hub, mut tokyo, mut paris) = (Site::new("hub"), Site::new("tokyo"), Site::new("paris"));
+    assert!(hub.take(&mut paris, false) && tokyo.take(&mut paris, false));
+    let recovery = paris.decide(gundb_trust::recovery_code).unwrap();
+    paris.secrets = None;
+    says(paris.health(&[]), "CRITICAL This site was restored without its key");
+    assert!(hub.admit(&paris.visitor(grant("paris"))).unwrap().only_receives);
+    says(hub.health(&[]), "WARNING paris has lost its key");
+
+    let mut recovered = paris.clone();
+    recovered.join(&recovery.reveal().parse().unwrap()).unwrap();
+    assert!(!hub.clone().admit(&recovered.visitor(grant("paris"))).unwrap().only_receives);
+    says(tokyo.join(&recovery).unwrap_err().message, "the recovery code is for site");
+
+    paris.join(&hub.invite(&terms("paris"))).unwrap();
+    assert!(!hub.admit(&paris.visitor(grant("paris"))).unwrap().only_receives);
+    says(tokyo.refusal(&mut paris, grant("paris")), "shows the key");
+    assert!(tokyo.take(&mut hub, true) && tokyo.take(&mut paris, false), "the admission has arrived");
+    says(tokyo.refusal(&mut recovered, grant("paris")), "a key that it has replaced");
+    [hub, tokyo, paris].iter().for_each(|site| says(site.health(&[]), "OK"));
+}
+
+/// Cases 15 and 33.
+#[test]
+fn old_key_vouches_for_the_new_one_and_is_then_refused() {
+    let mut hub = Site::new("hub");
+    let mut paris = hub.enrol("paris");
+    assert_eq!(hub.refusal(&mut paris, stick("paris")), "");
+    let (mut backup, expected) = (paris.clone(), Some(Expected::Fingerprint(paris.key().fingerprint())));
+    for _ in 0..3 {
+        let code = paris.invite(&terms("paris"));
+        paris.join(&code).unwrap();
+        says(paris.join(&code).unwrap_err().message, "has made the code itself");
+    }
+    assert_ne!(paris.key(), backup.key());
+    assert!(hub.admit(&Visitor { expected, ..paris.visitor(stick("paris")) }).is_ok());
+    assert_eq!(hub.refusal(&mut paris, Way::Key), "");
+    assert_eq!(recipient(&hub, "paris", expected), Ok(Ok(Recipient::Known(paris.key()))));
+    says(hub.refusal(&mut backup, Way::Key), "a key that it has replaced");
+}
+
+/// Cases 29, 30 and 32.
+#[test]
+fn code_admits_one_key_and_that_one_again() {
+    let (mut hub, mut tablet, mut stranger) = (Site::new("hub"), Site::new("tablet"), Site::numbered("tablet", 1));
+    let (earlier, code) = (hub.invite(&terms("tablet")), hub.invite(&terms("tablet")));
+    stranger.now_ms = 0;
+    stranger.join(&earlier).unwrap();
+    says(hub.refusal(&mut stranger, Way::Key), "does not know the code");
+    stranger.join(&code).unwrap();
+    for _ in 0..2 {
+        assert_eq!(hub.admit(&stranger.visitor(Way::Key)).unwrap().terms, Some(terms("tablet")));
+    }
+    assert_eq!(hub.events.len(), 1);
+    tablet.join(&code).unwrap();
+    says(
+        hub.refusal(&mut tablet, Way::Key),
+        &format!("used at 2027-01-15T08:00:00Z by {}", stranger.key().fingerprint()),
+    );
+    hub.revoke("tablet");
+    tablet.join(&hub.invite(&terms("tablet"))).unwrap();
+    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
+    says(hub.refusal(&mut stranger, Way::Key), "is revoked");
+}
+
+/// Case 31.
+#[test]
+fn code_is_refused_after_its_date_at_another_site_and_for_another_site() {
+    let (mut hub, mut other, mut tablet) = (Site::new("hub"), Site::new("other"), Site::new("tablet"));
+    let (clinic, code) = (hub.enrol("clinic"), hub.invite(&terms("tablet")));
+    tablet.join(&code).unwrap();
+    says(other.refusal(&mut tablet, Way::Key), "this is not the site that made the code");
+    let expected = Some(Expected::Fingerprint(hub.key().fingerprint()));
+    let answer = Visitor { expected, ..other.visitor(Way::Dialled("hub".to_owned())) };
+    says(tablet.admit(&answer).unwrap_err().message, "this is not the site that made the code");
+    says(other.join(&code).unwrap_err().message, "the code is for site \"tablet\"");
+    let mut thief = Site::numbered("tablet", 1);
+    thief.id = clinic.id;
+    thief.join(&code).unwrap();
+    says(hub.refusal(&mut thief, Way::Key), "not for site \"clinic\"");
+    hub.now_ms += 2 * DAY_MS;
+    says(hub.refusal(&mut tablet, Way::Key), "expired at 2027-01-16T08:00:00Z");
+}
+
+#[test]
+fn parcels_are_sealed_for_a_code_until_it_is_used() {
+    let (mut office, mut ship) = (Site::new("office"), Site::new("ship"));
+    let code = office.invite(&terms("ship"));
+    let Code::Invite(invite) = &code else { panic!() };
+    let (one_time, awaited) = (invite.one_time().key(), Some(Expected::Fingerprint(invite.inviter)));
+    let expected = Some(Expected::Key(one_time));
+    assert_eq!(recipient(&office, "ship", expected), Ok(Ok(Recipient::Invited(one_time))));
+    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_err(), "it has no code yet");
+    ship.join(&code).unwrap();
+    assert_eq!(recipient(&ship, "office", awaited), Ok(Ok(Recipient::Awaited)));
+    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_ok());
+    assert_eq!(recipient(&office, "ship", expected), Ok(Ok(Recipient::Known(ship.key()))));
+    let mut finder = Site::numbered("ship", 1);
+    finder.join(&Code::Recovery(finder.id, invite.one_time())).unwrap();
+    says(office.admit(&Visitor { expected, ..finder.visitor(stick("ship")) }).unwrap_err().message, "one-time key");
+}
+
+/// Returns the site that whoever has a secret can make: a new UUID, and a new key for which the secret vouches.
+fn heir(name: &str, code: impl FnOnce(&Site) -> Code) -> Site {
+    let mut heir = Site::numbered(name, 77);
+    heir.join(&code(&heir)).unwrap();
+    let change = heir.invite(&terms(name));
+    heir.join(&change).unwrap();
+    heir
+}
+
+#[test]
+fn old_secret_vouches_for_no_other_site() {
+    let (mut office, mut ship) = (Site::new("office"), Site::new("ship"));
+    let Code::Invite(invite) = office.invite(&terms("camp")) else { panic!() };
+    let mut finder = heir("camp", |site| Code::Recovery(site.id, invite.one_time()));
+    let expected = Some(Expected::Key(invite.one_time().key()));
+    says(office.admit(&Visitor { expected, ..finder.visitor(stick("camp")) }).unwrap_err().message, "one-time key");
+
+    let expected = Some(Expected::Key(ship.key()));
+    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_ok());
+    let Ok(Code::Recovery(_, secret)) = ship.decide(gundb_trust::recovery_code) else { panic!() };
+    let mut thief = heir("ship", |site| Code::Recovery(site.id, secret));
+    for _ in 0..2 {
+        let visitor = Visitor { expected, ..thief.visitor(stick("ship")) };
+        says(office.admit(&visitor).unwrap_err().message, "has the key of another site");
+        office.revoke("ship");
+    }
+}
+
+#[test]
+fn stranger_raises_no_alarm_and_a_bad_code_locks_nobody_out() {
+    let mut hub = Site::new("hub");
+    let mut tablet = hub.enrol("tablet");
+    says(hub.refusal(&mut impostor(&tablet), Way::Key), "shows the key");
+    says(hub.health(&[]), "OK");
+    tablet.join(&hub.invite(&terms("tablet"))).unwrap();
+    hub.now_ms += 2 * DAY_MS;
+    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
+}
+
+#[test]
+fn configured_key_follows_an_admission_elsewhere() {
+    let (mut hub, mut head) = (Site::new("hub"), Site::new("head"));
+    let (mut tablet, expected) = (hub.enrol("tablet"), Some(Expected::Fingerprint(hub.key().fingerprint())));
+    let answer = |hub: &mut Site| Visitor { expected, ..hub.visitor(Way::Dialled("hub".to_owned())) };
+    assert!(tablet.admit(&answer(&mut hub)).is_ok());
+    hub.secrets = None;
+    hub.join(&head.invite(&terms("hub"))).unwrap();
+    assert!(head.take(&mut hub, true) && tablet.take(&mut head, true));
+    assert!(tablet.admit(&answer(&mut hub)).is_ok());
+    assert_eq!(recipient(&tablet, "hub", expected), Ok(Ok(Recipient::Known(hub.key()))));
+}
+
+#[test]
+fn site_that_is_invited_again_gets_no_more_rights() {
+    let (mut hub, mut till, mut clinic) = (Site::new("hub"), Site::new("till"), Site::new("clinic"));
+    let narrow = terms("till").with(None, Some(vec!["prices".to_owned()]), None);
+    till.join(&hub.invite(&narrow)).unwrap();
+    assert!(hub.refusal(&mut till, Way::Key).is_empty() && hub.take(&mut clinic, false));
+    assert_eq!(usual_terms(&hub, "till", true), Ok((narrow, false)));
+    let nothing = terms("clinic").with(Some(Vec::new()), Some(Vec::new()), None);
+    assert_eq!(usual_terms(&hub, "clinic", false), Ok((nothing, true)));
+    assert_eq!(usual_terms(&hub, "new", false), Ok((terms("new"), false)));
+}

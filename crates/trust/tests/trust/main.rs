@@ -1,0 +1,6 @@
+//! The formats and the rules of trust, on sites in memory. Cases are those of `docs/trust.md`.
+
+mod admission;
+mod formats;
+mod revocation;
+mod site;

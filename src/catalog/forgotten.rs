@@ -1,0 +1,283 @@
+//! The tables of orders to forget. Queries use the active snapshot. An extension before 0.3.3 has no orders.
+
+use crate::catalog::argument::{dots, int8s, texts, uuids};
+use crate::catalog::{StreamTable, extension, own_table, table_label};
+use crate::error::{Result, internal};
+use crate::pg::attempt::AttemptError;
+use crate::pg::datum::{to_stored, varlena};
+use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner, as_table_owner};
+use gundb_core::forget::{NewEvent, Record};
+use gundb_core::record::{decode_event, encode_event};
+use gundb_core::{Dot, Event, SiteId, StreamId};
+use pgrx::pg_sys::{self, Datum};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Returns false for an extension before 0.3.3, which stores orders like other events.
+pub fn forgets() -> Result<bool> {
+    Ok(own_table("forget_searched")?.is_some())
+}
+
+/// Returns true if a stream has orders.
+pub fn has_orders(stream: StreamId) -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.forget_order WHERE stream = $1 LIMIT 1", &[stream_arg(stream)], |_| Some(()))?
+        .is_empty())
+}
+
+/// Returns the records of all orders, or of those of a stream with these ids.
+pub fn order_records(only: Option<(StreamId, &BTreeSet<Uuid>)>) -> Result<Vec<Record>> {
+    let (condition, args) = match only {
+        Some((stream, ids)) => ("WHERE stream = $1 AND id = ANY ($2)", vec![stream_arg(stream), ids_arg(ids)]),
+        None => ("", Vec::new()),
+    };
+    let texts = read(&format!("SELECT record::text FROM gundb.forget_order {condition}"), &args, |row| row.text(1))?;
+    texts.iter().map(|text| serde_json::from_str(text).map_err(damaged)).collect()
+}
+
+pub fn put_order_record(record: &Record) -> Result<()> {
+    let (id, site) = (arg::uuid(record.id.as_bytes()), arg::uuid(record.dot.site.0.as_bytes()));
+    let args = [stream_arg(record.dot.stream), id, site, arg::text(&serde_json::to_string(record).map_err(damaged)?)];
+    let statement = "INSERT INTO gundb.forget_order VALUES ($1, $2, $3, $4::jsonb)
+                     ON CONFLICT (stream, id, site) DO UPDATE SET record = excluded.record";
+    write(statement, &args)
+}
+
+/// Returns each pair of one of these ids and an order that names it.
+pub fn forgotten_names(stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
+    let statement = "SELECT id, \"order\" FROM gundb.forget_name WHERE stream = $1 AND id = ANY ($2)";
+    read(statement, &[stream_arg(stream), ids_arg(ids)], |row| uuid(row, 1).zip(uuid(row, 2)))
+}
+
+pub fn add_forgotten_names(stream: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<()> {
+    let args = [stream_arg(stream), arg::uuid(order.as_bytes()), ids_arg(ids)];
+    write("INSERT INTO gundb.forget_name SELECT unnest($3), $1, $2", &args)
+}
+
+/// Returns the originals that are set aside for these dots.
+pub fn originals(dots: &[Dot]) -> Result<Vec<Event>> {
+    let statement = "SELECT dot, event FROM gundb.forget_original WHERE dot = ANY ($1)";
+    let rows = read(statement, &[byteas(dots.iter().map(|dot| dot.to_bytes()))], |row| row.bytes(1).zip(row.bytes(2)))?;
+    rows.iter()
+        .map(|(dot, event)| decode_event(Dot::from_bytes(dot).map_err(damaged)?, event).map_err(damaged))
+        .collect()
+}
+
+pub fn set_aside(events: &[&Event]) -> Result<()> {
+    let dots = byteas(events.iter().map(|event| event.dot.to_bytes()));
+    let args = [dots, byteas(events.iter().map(|event| encode_event(event)))];
+    write("INSERT INTO gundb.forget_original SELECT * FROM unnest($1, $2)", &args)
+}
+
+/// Deletes originals, and the evidence of refused transactions that have another version of their events.
+pub fn discard_originals(all: &[Dot]) -> Result<()> {
+    write("UPDATE gundb.refused SET transaction = '{}' WHERE dot = ANY ($1)", &[dots(all.iter())?])?;
+    write("DELETE FROM gundb.forget_original WHERE dot = ANY ($1)", &[byteas(all.iter().map(|dot| dot.to_bytes()))])
+}
+
+/// Deletes all that is known of the orders of one stream, or of every stream.
+pub fn delete_orders(stream: Option<StreamId>) -> Result<()> {
+    let args = [stream.map_or(arg::of(pg_sys::UUIDOID, None), stream_arg)];
+    for table in ["forget_order", "forget_name", "forget_due", "forget_searched"] {
+        write(&format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR stream = $1"), &args)?;
+    }
+    write("DELETE FROM gundb.forget_original WHERE $1 IS NULL OR substr(dot, 17, 16) = uuid_send($1)", &args)
+}
+
+/// Gives stored events the salt and content of these. Returns the number of rows that have them afterwards.
+pub fn update_contents(label: &str, events: &[&Event]) -> Result<usize> {
+    let lanes = events.iter().map(|event| Some(Datum::from(to_stored(event.dot.lane.to_bits()))));
+    let args = [
+        uuids(events.iter().map(|event| event.dot.site.0.as_bytes())),
+        arg::array(extension()?.lane_type, lanes),
+        int8s(events.iter().map(|event| event.dot.seq)),
+        uuids(events.iter().map(|event| &event.salt)),
+        texts(events.iter().map(|event| event.key.as_deref())),
+        texts(events.iter().map(|event| Some(event.data.as_str()))),
+        texts(events.iter().map(|event| Some(event.meta.as_str()))),
+    ];
+    let statement = format!(
+        "UPDATE ONLY {label} e SET salt = n.salt, key = n.key, data = n.data, meta = n.meta
+           FROM unnest($1, $2, $3, $4, $5, $6::jsonb[], $7::jsonb[]) AS n (site, lane, seq, salt, key, data, meta)
+          WHERE e.site = n.site AND e.lane = n.lane AND e.seq = n.seq
+         RETURNING e.key IS NOT DISTINCT FROM n.key AND e.data = n.data AND e.meta = n.meta"
+    );
+    let is_written = |row: &Row| row.bool(1) == Some(true);
+    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Latest, 0)?.iter().filter(is_written).count()))
+}
+
+/// Appends events by a statement. Returns the number of inserted rows.
+pub fn append_events(spi: &Spi, label: &str, events: &[NewEvent]) -> Result<usize> {
+    let args = [
+        uuids(events.iter().map(|event| event.id.as_bytes())),
+        texts(events.iter().map(|event| Some(event.kind.as_str()))),
+        texts(events.iter().map(|event| event.key.as_deref())),
+        texts(events.iter().map(|event| Some(event.data.as_str()))),
+        texts(events.iter().map(|event| Some(event.meta.as_str()))),
+    ];
+    let statement = format!(
+        "INSERT INTO {label} (id, type, key, data, meta)
+         SELECT * FROM unnest($1, $2, $3, $4::pg_catalog.jsonb[], $5::pg_catalog.jsonb[])"
+    );
+    Ok(spi.run(&statement, &args, Mode::Write, 0)?.len())
+}
+
+/// Returns the dots of the last events of a key.
+pub fn last_of_key(stream: &StreamTable, key: &str, count: usize) -> Result<Vec<Dot>> {
+    let label = table_label(stream.table)?;
+    let statement = format!("SELECT site, lane, seq FROM ONLY {label} WHERE key = $1 ORDER BY hlc DESC LIMIT {count}");
+    let dot = |row: Row| Dot::new(SiteId(uuid(row, 1)?), stream.stream, row.lane(2)?, row.int8(3)? as u64);
+    let query = |spi: &Spi| Ok(spi.run(&statement, &[arg::text(key)], Mode::Read, 0)?.iter().filter_map(dot).collect());
+    as_table_owner(stream.table, || spi::connect(query))
+}
+
+/// An entry of `gundb.forget_due`.
+pub struct DueEvent {
+    pub dot: Dot,
+    pub id: Uuid,
+    pub is_order: bool,
+    /// True if the peer that brought it may bring any site's events; None if that is no longer known.
+    pub is_trusted: Option<bool>,
+}
+
+/// Lists events as due, with the reason why they stay so.
+pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>) -> Result<()> {
+    let flags =
+        |of: fn(&DueEvent) -> Option<bool>| arg::array(pg_sys::BOOLOID, all.iter().map(|due| of(due).map(Datum::from)));
+    let args = [
+        stream_arg(stream),
+        arg::text_or_null(why.map(|why| why.reason.as_str())),
+        arg::text_or_null(why.map(|why| why.sqlstate.as_str())),
+        dots(all.iter().map(|due| &due.dot))?,
+        uuids(all.iter().map(|due| due.id.as_bytes())),
+        flags(|due| Some(due.is_order)),
+        flags(|due| due.is_trusted),
+    ];
+    let statement = "
+        INSERT INTO gundb.forget_due AS d (stream, reason, sqlstate, dot, id, is_order, is_trusted)
+        SELECT $1, $2, $3, * FROM unnest($4, $5, $6, $7)
+            ON CONFLICT (dot) DO UPDATE SET reason = $2, sqlstate = $3, tries = d.tries + 1";
+    if all.is_empty() { Ok(()) } else { write(statement, &args) }
+}
+
+/// Returns the events of a stream that are due: the new ones, or also those that were tried in vain.
+pub fn due_events(stream: StreamId, tries_again: bool) -> Result<Vec<DueEvent>> {
+    let statement = "
+        SELECT dot, id, is_order, coalesce(is_trusted, EXISTS (SELECT FROM gundb.definer f WHERE f.site = gundb.site_of(dot)))
+          FROM gundb.forget_due WHERE stream = $1 AND sqlstate IS DISTINCT FROM 'GD007' AND ($2 OR reason IS NULL)";
+    read(statement, &[stream_arg(stream), arg::bool(tries_again)], |row| {
+        Some(DueEvent { dot: row.dot(1)?, id: uuid(row, 2)?, is_order: row.bool(3)?, is_trusted: row.bool(4) })
+    })
+}
+
+/// Returns the streams that have events that are due.
+pub fn streams_with_due_events() -> Result<Vec<StreamId>> {
+    let statement = "SELECT DISTINCT stream FROM gundb.forget_due WHERE sqlstate IS DISTINCT FROM 'GD007'";
+    read(statement, &[], |row| uuid(row, 1).map(StreamId))
+}
+
+/// Returns those of these dots whose events are shortened without an order.
+pub fn unexplained_among<'a>(all: impl Iterator<Item = &'a Dot>) -> Result<Vec<Dot>> {
+    read("SELECT dot FROM gundb.forget_due WHERE dot = ANY ($1) AND sqlstate = 'GD007'", &[dots(all)?], |row| {
+        row.dot(1)
+    })
+}
+
+/// Takes the events with these ids off the list, unless they are orders.
+pub fn delete_due_ids(stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
+    let statement = "DELETE FROM gundb.forget_due WHERE stream = $1 AND id = ANY ($2) AND NOT is_order";
+    write(statement, &[stream_arg(stream), ids_arg(ids)])
+}
+
+pub fn delete_due(all: &[Dot]) -> Result<()> {
+    write("DELETE FROM gundb.forget_due WHERE dot = ANY ($1)", &[dots(all.iter())?])
+}
+
+/// Returns the ids of the open orders whose shortened events a table or view has not taken.
+pub fn pending_orders(stream: StreamId) -> Result<Vec<Uuid>> {
+    let statement = "
+        SELECT n.\"order\" FROM gundb.forget_due d JOIN gundb.forget_name n USING (id, stream)
+         WHERE d.stream = $1 AND d.sqlstate IS DISTINCT FROM 'GD007'
+         UNION
+        SELECT n.\"order\" FROM gundb.view_pending p JOIN gundb.view_definition v ON v.number = p.view
+          JOIN gundb.forget_name n ON n.id = gundb.id_of(p.dot) AND n.stream = $1
+         WHERE v.initial IS NOT NULL AND gundb.stream_id(v.stream) = $1
+         UNION
+        SELECT o.id FROM gundb.forget_order o
+         WHERE o.stream = $1 AND o.record->>'progress' <> 'destroyed'
+           AND (o.record->>'dot' IN (SELECT dot::text FROM gundb.view_late WHERE again)
+                OR o.record->>'key' IN (SELECT key FROM gundb.table_late WHERE gundb.stream_of(dot) = $1))";
+    read(statement, &[stream_arg(stream)], |row| uuid(row, 1))
+}
+
+/// Returns the streams that were searched for orders.
+pub fn searched_streams() -> Result<BTreeSet<StreamId>> {
+    Ok(BTreeSet::from_iter(read("SELECT stream FROM gundb.forget_searched", &[], |row| uuid(row, 1).map(StreamId))?))
+}
+
+pub fn mark_searched(stream: StreamId) -> Result<()> {
+    write("INSERT INTO gundb.forget_searched VALUES ($1) ON CONFLICT DO NOTHING", &[stream_arg(stream)])
+}
+
+/// Deletes the states of those of these locked keys that have no events.
+pub fn delete_empty_states(view: i32, keys: &[Vec<u8>]) -> Result<()> {
+    let args = [arg::of(pg_sys::INT4OID, Some(view.into())), byteas(keys.iter())];
+    write("DELETE FROM gundb.view_state WHERE view = $1 AND key = ANY ($2) AND state = ''", &args)
+}
+
+/// Returns the start, in milliseconds since 1970, and the process of the oldest other transaction that has written.
+pub fn oldest_writer() -> Result<Option<(u64, i32)>> {
+    let statement = "
+        SELECT (date_part('epoch', coalesce(xact_start, backend_start)) * 1000)::bigint, pid FROM pg_stat_activity
+         WHERE datname = current_database() AND backend_xid IS NOT NULL AND pid <> pg_backend_pid() ORDER BY 1 LIMIT 1";
+    Ok(read(statement, &[], |row| Some((row.int8(1)? as u64, row.int4(2)?)))?.pop())
+}
+
+/// Returns true if the definitions of another site count here.
+pub fn is_definer(site: &SiteId) -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.definer WHERE site = $1", &[arg::uuid(site.0.as_bytes())], |_| Some(()))?.is_empty())
+}
+
+/// Returns true if this site has, or had, peers, or has imported definitions.
+pub fn knows_other_sites() -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[], |_| Some(()))?.is_empty())
+}
+
+/// Returns the sites of the direct peers, with their software.
+pub fn peer_software() -> Result<BTreeMap<SiteId, String>> {
+    let statement = "SELECT site, coalesce(software, '') FROM gundb.peer_states() ORDER BY last_contact NULLS FIRST";
+    Ok(BTreeMap::from_iter(read(statement, &[], |row| uuid(row, 1).map(SiteId).zip(row.text(2)))?))
+}
+
+fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    if !forgets()? {
+        return Ok(Vec::new());
+    }
+    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Read, 0)?.iter().filter_map(of_row).collect())))
+}
+
+fn write(statement: &str, args: &[Arg]) -> Result<()> {
+    if !forgets()? {
+        return Ok(());
+    }
+    as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
+}
+
+fn stream_arg(stream: StreamId) -> Arg {
+    arg::uuid(stream.0.as_bytes())
+}
+
+fn ids_arg(ids: &BTreeSet<Uuid>) -> Arg {
+    uuids(ids.iter().map(Uuid::as_bytes))
+}
+
+fn byteas(all: impl Iterator<Item = impl AsRef<[u8]>>) -> Arg {
+    arg::array(pg_sys::BYTEAOID, all.map(|bytes| Some(varlena(bytes.as_ref()))))
+}
+
+fn uuid(row: Row, column: usize) -> Option<Uuid> {
+    row.uuid(column).map(Uuid::from_bytes)
+}
+
+fn damaged(why: impl std::fmt::Display) -> crate::error::Failure {
+    internal(format!("the record of an order to forget is damaged: {why}"))
+}

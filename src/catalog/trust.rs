@@ -1,0 +1,133 @@
+//! Notes about the keys of sites, invitations, and the roles that invitations make.
+
+use super::peers::{ask, change};
+use crate::catalog::{keeps_keys, quote_identifier, quote_literal, text_array_arg};
+use crate::error::{Result, internal};
+use crate::pg::spi::{self, Mode, Row, arg};
+use gundb_trust::{Fingerprint, Invitation, Terms};
+
+fn texts(statement: &str, argument: &str) -> Result<Vec<String>> {
+    ask(|spi| {
+        Ok(spi.run(statement, &[arg::text(argument)], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect())
+    })
+}
+
+pub fn trust_note(name: &str) -> Result<Option<String>> {
+    Ok(texts("SELECT note::text FROM gundb.trust_note WHERE name = $1", name)?.pop())
+}
+
+pub fn trust_notes(prefix: &str) -> Result<Vec<String>> {
+    texts("SELECT note::text FROM gundb.trust_note WHERE pg_catalog.starts_with(name, $1)", prefix)
+}
+
+/// Stores a note, or removes it.
+pub fn set_trust_note(name: &str, note: Option<&str>) -> Result<()> {
+    let upsert =
+        "INSERT INTO gundb.trust_note VALUES ($1, $2::jsonb) ON CONFLICT (name) DO UPDATE SET note = excluded.note";
+    match note {
+        Some(note) => change(upsert, &[arg::text(name), arg::text(note)]).map(drop),
+        None => change("DELETE FROM gundb.trust_note WHERE name = $1", &[arg::text(name)]).map(drop),
+    }
+}
+
+pub fn invitation(fingerprint: Fingerprint) -> Result<Option<Invitation>> {
+    let statement =
+        "SELECT key, name, push, pull, accept = 'any', (pg_catalog.date_part('epoch', expires) * 1000)::bigint,
+                            role::text
+                       FROM gundb.invitation WHERE fingerprint = $1";
+    let of_row = |row: Row| {
+        let (push, pull) = (row.text_array(3)?, row.text_array(4)?);
+        let terms = Terms { name: row.text(2)?, push, pull, accepts_any: row.bool(5)? };
+        let expires_ms = u64::try_from(row.int8(6)?).unwrap_or(0);
+        Some(Invitation { key: row.text(1)?.parse().ok()?, terms, expires_ms, role: row.text(7) })
+    };
+    ask(|spi| {
+        let rows = spi.run(statement, &[arg::text(&fingerprint.to_string())], Mode::Read, 1)?;
+        rows.first().map(|row| of_row(row).ok_or_else(|| internal("gundb.invitation holds a damaged row"))).transpose()
+    })
+}
+
+/// Stores an invitation in place of an earlier one for its name.
+pub fn put_invitation(Invitation { key, terms, expires_ms, role }: &Invitation) -> Result<()> {
+    change("DELETE FROM gundb.invitation WHERE name = $1", &[arg::text(&terms.name)])?;
+    let arguments = [
+        arg::text(&terms.name),
+        arg::text(&key.to_string()),
+        arg::text(&key.fingerprint().to_string()),
+        text_array_arg(Some(&terms.push)),
+        text_array_arg(Some(&terms.pull)),
+        arg::text(if terms.accepts_any { "any" } else { "own" }),
+        arg::int8(i64::try_from(*expires_ms).unwrap_or(i64::MAX)),
+        arg::text_or_null(role.as_deref()),
+    ];
+    let statement = "INSERT INTO gundb.invitation
+                     VALUES ($1, $2, $3, $4, $5, $6, pg_catalog.to_timestamp($7 / 1000.0), $8::name)";
+    change(statement, &arguments).map(drop)
+}
+
+/// Returns true if this site has ever invited another, so that a site without a grant may be let in by its key.
+pub fn has_invited() -> Result<bool> {
+    let statement = "SELECT FROM gundb.invitation
+                      UNION ALL SELECT FROM gundb.trust_note WHERE note->'terms' <> 'null' LIMIT 1";
+    Ok(keeps_keys()? && ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+}
+
+/// Creates the role for an invitation, as the caller, or renews the one that an earlier invitation has made. Returns
+/// false if a role of this name exists for another purpose.
+pub fn create_invited_role(role: &str, verifier: &str, device: &str) -> Result<bool> {
+    let purpose = "Made by gundb.invite for database ' || pg_catalog.current_database() || '";
+    let statement = format!(
+        "SELECT '{purpose}', (SELECT coalesce(pg_catalog.shobj_description(oid, 'pg_authid'), '') FROM pg_catalog.pg_roles
+                               WHERE rolname = $1),
+                (SELECT expires::text FROM gundb.invitation WHERE name = $2)"
+    );
+    let [purpose, present, expires] = ask(|spi| {
+        let rows = spi.run(&statement, &[arg::text(role), arg::text(device)], Mode::Read, 1)?;
+        Ok([1, 2, 3].map(|column| rows.first().and_then(|row| row.text(column))))
+    })?;
+    if present.is_some() && present != purpose {
+        return Ok(false);
+    }
+    let (verb, role) = (if present.is_some() { "ALTER" } else { "CREATE" }, quote_identifier(role));
+    let [verifier, purpose, expires] =
+        [Some(verifier), purpose.as_deref(), expires.as_deref()].map(Option::unwrap_or_default).map(quote_literal);
+    spi::connect(|spi| {
+        spi.run_once(&format!("{verb} ROLE {role} LOGIN PASSWORD {verifier} VALID UNTIL {expires}"), Mode::Write)?;
+        spi.run_once(&format!("COMMENT ON ROLE {role} IS {purpose}"), Mode::Write).map(|_| true)
+    })
+}
+
+/// Gives the role of an invited device its own password, for an unlimited time.
+pub fn set_invited_password(role: &str, verifier: &str) -> Result<()> {
+    alter_role(role, &format!("PASSWORD {} VALID UNTIL 'infinity'", quote_literal(verifier)))
+}
+
+pub fn set_login(role: &str, is_allowed: bool) -> Result<()> {
+    alter_role(role, if is_allowed { "LOGIN" } else { "NOLOGIN" })
+}
+
+fn alter_role(role: &str, how: &str) -> Result<()> {
+    if super::find_role(role)?.is_none() {
+        return Ok(());
+    }
+    let statement = format!("ALTER ROLE {} {how}", quote_identifier(role));
+    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+}
+
+/// Returns the name of this database if no line of pg_hba.conf seems to let a role in from other machines.
+pub fn missing_hba_line(role: &str) -> Result<Option<String>> {
+    let statement = "SELECT pg_catalog.current_database()::text WHERE NOT EXISTS (
+        SELECT FROM pg_catalog.pg_hba_file_rules h
+         WHERE h.type LIKE 'host%' AND h.auth_method <> 'reject' AND h.address NOT IN ('127.0.0.1', '::1', 'localhost')
+           AND h.database && ARRAY['all', pg_catalog.current_database()::text]
+           AND EXISTS (SELECT FROM pg_catalog.unnest(h.user_name) u WHERE u IN ('all', $1) OR u ~ '^[+/]'))";
+    Ok(texts(statement, role)?.pop())
+}
+
+/// Returns true if the caller may serve peers, as `gundb.grant_daemon` allows.
+pub fn may_serve_peers() -> Result<bool> {
+    spi::connect(|spi| {
+        let statement = "SELECT pg_catalog.has_function_privilege('gundb.session_greet(text)', 'EXECUTE')";
+        Ok(spi.run(statement, &[], Mode::Read, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
+    })
+}

@@ -1,0 +1,240 @@
+//! This database as the [`Log`] of core.
+//!
+//! Unsafe: scans of streams.
+
+use crate::apply::in_replica_mode;
+use crate::catalog::{self, DueEvent, StreamTable};
+use crate::error::{Error, Failure, Result, internal, state};
+use crate::log::{heads, run};
+use crate::monitoring::locks::Deadline;
+use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
+use crate::pg::scan::{self, EventScan, Visibility};
+use crate::pg::{advisory, spi};
+use crate::replication::lanes;
+use crate::state::appending::appending;
+use crate::state::deferred::DeferredWork;
+use crate::state::stream::{self, Stream};
+use crate::state::{shared, transaction};
+use crate::trust::keyring::distrust;
+use crate::view::online_build::with_stream;
+use crate::{tracking, view};
+use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Clock, Dot, Epoch, Event, SiteId, StreamId};
+use pgrx::pg_sys;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+use uuid::Uuid;
+
+/// Ids that are hidden in one subtransaction.
+pub const IDS_AT_ONCE: usize = 10_000;
+/// Maximum failed attempts to tell the events that a table refuses from the others.
+const FAILURES_MAX: usize = 256;
+
+pub struct Database {
+    site: SiteId,
+    tables: BTreeMap<StreamId, StreamTable>,
+    /// Time to wait for locks while changing; None for a reader, which uses the active snapshot.
+    patience: Option<LockTimeout>,
+    /// The first reason for which an event was left as it is.
+    pub refusal: Option<AttemptError>,
+}
+
+impl From<ForgetError> for Failure {
+    fn from(error: ForgetError) -> Failure {
+        let sqlstate = match error {
+            ForgetError::Definitions => state::WRONG_OBJECT,
+            ForgetError::TooMany | ForgetError::LongKey => state::TOO_LARGE,
+            ForgetError::NoEvent(_) | ForgetError::NoRequest(_) => state::UNDEFINED_OBJECT,
+            ForgetError::Gone(_) | ForgetError::InForce(_) => state::WRONG_STATE,
+            _ => state::INVALID_PARAMETER,
+        };
+        error.hint().into_iter().fold(Error::new(sqlstate, error.to_string()), Error::hint).into()
+    }
+}
+
+impl Database {
+    /// Opens all streams for reading through the active snapshot.
+    pub fn for_reading() -> Result<Database> {
+        let site = catalog::site_if_any()?.unwrap_or(SiteId(Uuid::nil()));
+        let tables = catalog::streams()?.into_iter().map(|table| (table.stream, table)).collect();
+        Ok(Database { site, tables, patience: None, refusal: None })
+    }
+
+    /// Locks one stream for changing. Reads then show everything that has committed.
+    pub fn for_changing(stream: StreamTable, patience: LockTimeout) -> Result<Database> {
+        advisory::lock_contents(stream.table, pg_sys::ExclusiveLock)?;
+        let tables = BTreeMap::from([(stream.stream, stream)]);
+        Ok(Database { site: run::site()?, tables, patience: Some(patience), refusal: None })
+    }
+
+    pub fn table(&self, stream: StreamId) -> Option<&StreamTable> {
+        self.tables.get(&stream)
+    }
+
+    pub fn reading<T>(&self, f: impl FnOnce() -> Result<T>) -> Result<T> {
+        if self.patience.is_some() { spi::with_latest_snapshot(f) } else { f() }
+    }
+
+    /// Lists events as pending.
+    pub fn put_off(stream: StreamId, events: &[Event], why: &AttemptError) -> Result<()> {
+        let due = |event: &Event| DueEvent { dot: event.dot, id: event.id, is_order: false, is_trusted: None };
+        catalog::insert_due(
+            stream,
+            &events.iter().filter(|event| !is_order(event)).map(due).collect::<Vec<_>>(),
+            Some(why),
+        )
+    }
+
+    fn locked(&self, stream: StreamId) -> Result<(&StreamTable, LockTimeout)> {
+        self.table(stream).zip(self.patience).ok_or_else(|| internal("the stream is not locked for changing"))
+    }
+
+    /// Returns the first events that a scan finds.
+    fn scan<'a>(
+        &self,
+        stream: StreamId,
+        count_max: usize,
+        key: Option<&str>,
+        which: impl FnOnce(&Stream) -> EventScan<'a>,
+    ) -> Result<Vec<Event>> {
+        let (Some(table), mut events) = (self.table(stream), Vec::new()) else { return Ok(Vec::new()) };
+        let found = |stored: &scan::Stored| {
+            if key.is_none() || stored.key == key {
+                events.push(lanes::event(stream, stored)?);
+            }
+            Ok(if events.len() < count_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        };
+        with_stream(table.table, |relation, stream| {
+            // SAFETY: the relation is open, and the indexes are its own.
+            self.reading(|| unsafe { scan::walk(relation, which(stream), Visibility::Snapshot, found) })
+        })?;
+        Ok(events)
+    }
+}
+
+impl Log for Database {
+    type Error = Failure;
+
+    fn site(&self) -> SiteId {
+        self.site
+    }
+
+    fn clock(&self) -> Result<Clock> {
+        spi::as_owner(|| self.reading(|| heads::clock_by(Deadline::of_statement(), Visibility::Snapshot)))
+    }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>> {
+        self.reading(|| catalog::epoch_clock(&epoch.site, epoch.run, epoch.number))
+    }
+
+    fn event(&self, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
+        let at = |stream: &Stream| EventScan::Lane { index: stream.primary_key, site, lane, after: seq - 1 };
+        Ok(self.scan(stream, 1, None, at)?.pop())
+    }
+
+    fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>> {
+        self.scan(stream, usize::MAX, None, |stream| EventScan::Ids { index: stream.by_id, ids })
+    }
+
+    fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
+        // Only among acknowledgements does it matter which events are left out.
+        if let Some(table) = self.table(stream).filter(|_| stream == system_stream() && count_max < usize::MAX) {
+            let dots = self.reading(|| catalog::last_of_key(table, key, count_max))?;
+            return dots.iter().filter_map(|dot| self.event(dot).transpose()).collect();
+        }
+        let of_key = |stream: &Stream| stream.by_key.map_or(EventScan::All, |index| EventScan::Key { index, key });
+        self.scan(stream, count_max, Some(key), of_key)
+    }
+
+    fn records(&self) -> Result<Vec<Record>> {
+        let mut records = self.reading(|| catalog::order_records(None))?;
+        records.retain(|record| self.tables.contains_key(&record.dot.stream));
+        distrust(records)
+    }
+
+    fn records_of(&self, stream: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>> {
+        distrust(self.reading(|| catalog::order_records(Some((stream, orders))))?)
+    }
+
+    fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
+        self.reading(|| catalog::forgotten_names(stream, ids))
+    }
+
+    fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>> {
+        self.reading(|| catalog::originals(dots))
+    }
+}
+
+impl LogMut for Database {
+    fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<()> {
+        let table = self.locked(stream)?.0.table;
+        let label = stream::label(table)?;
+        let insert = |spi: &spi::Spi| appending(table, || catalog::append_events(spi, &label, &events));
+        // The worker gives orders too, so they fire the triggers that events of other sites fire.
+        let inserted = match events.iter().all(|event| event.kind == FORGOTTEN) {
+            true => spi::as_table_owner(table, || in_replica_mode(pg_sys::Oid::INVALID, || spi::connect(insert)))?,
+            false => spi::connect_as_caller(insert)?,
+        };
+        if inserted == events.len() { Ok(()) } else { Err(not_written(&label)) }
+    }
+
+    fn replace(&mut self, order: &Dot, changes: &[(Event, Event)]) -> Result<()> {
+        let (&StreamTable { table, ref name, .. }, patience) = self.locked(order.stream)?;
+        catalog::lock(table, pg_sys::RowExclusiveLock)?;
+        let (label, after) = (stream::label(table)?, changes.iter().map(|(_, after)| after).collect::<Vec<_>>());
+        view::replace_events(table, order, &after.iter().map(|event| event.id).collect(), patience, || {
+            let update = || in_replica_mode(table, || catalog::update_contents(&label, &after));
+            if spi::as_table_owner(table, update)? == after.len() { Ok(()) } else { Err(not_written(&label)) }
+        })?;
+        let Some(tracked) = tracking::table::of_stream(name)? else { return Ok(()) };
+        let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned().collect();
+        tracking::merge::refresh(tracked, keys, self.event(order)?.as_ref())
+    }
+
+    fn put_record(&mut self, record: &Record) -> Result<()> {
+        let table = self.locked(record.dot.stream)?.0.table;
+        if stream::of_table(table)?.is_some_and(|stream| !stream.has_orders) {
+            // SAFETY: the table exists.
+            unsafe { pg_sys::CacheInvalidateRelcacheByRelid(table) };
+        }
+        transaction::defer_work(shared::database()?, DeferredWork::Orders);
+        catalog::put_order_record(record)
+    }
+
+    fn add_names(&mut self, stream: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<()> {
+        catalog::add_forgotten_names(stream, order, ids)
+    }
+
+    fn set_aside(&mut self, originals: &[&Event]) -> Result<()> {
+        catalog::set_aside(originals)
+    }
+
+    fn discard(&mut self, dots: &[Dot]) -> Result<()> {
+        catalog::discard_originals(dots)
+    }
+
+    /// After a refusal each half is tried by itself, so that one refused event does not keep the others visible.
+    fn hide(&mut self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
+        let (patience, ids) = (self.locked(stream)?.1, ids.iter().copied().collect::<Vec<_>>());
+        let (mut groups, mut failures) = (ids.chunks(IDS_AT_ONCE).collect::<Vec<_>>(), 0);
+        while let Some(group) = groups.pop() {
+            let ids = group.iter().copied().collect();
+            // Entries go first: one that commits afterwards may be for an event that is not seen here.
+            let hide = || catalog::delete_due_ids(stream, &ids).and_then(|()| forget::hide(self, stream, &ids));
+            let Err(why) = attempt(patience, hide)? else { continue };
+            failures += 1;
+            if group.len() > 1 && failures < FAILURES_MAX && why.sqlstate.as_bytes() != state::LOCK_NOT_AVAILABLE {
+                groups.extend(group.chunks(group.len().div_ceil(2)));
+            } else {
+                Database::put_off(stream, &self.events_of_ids(stream, &ids)?, &why)?;
+                self.refusal.get_or_insert(why);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn not_written(label: &str) -> Failure {
+    Error::new(state::REFUSED_ROW, format!("a trigger or policy of {label} dropped or changed a row")).into()
+}

@@ -1,0 +1,16 @@
+//! Orders to forget, and acknowledgements. [`gundb_core::forget`] and [`gundb_core::members`] decide.
+//!
+//! Must hold: one transaction at a time changes the events of a stream, and none while a view of it is built. An event
+//! is shortened in the transaction that stores it or its order, or else listed as pending.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `log` | this database, as core reads and changes it |
+//! | `arrival` | orders and events that have arrived |
+//! | `request` | SQL functions for a stream's owner |
+//! | `members` | acknowledgements, `gundb.forgotten` and the health checks |
+
+pub mod arrival;
+pub mod log;
+pub mod members;
+mod request;

@@ -1,0 +1,69 @@
+//! The place where this database runs, compared with the one from which it last exchanged events.
+//!
+//! Unsafe: reads PostgreSQL's system identifier, timeline and data directory.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::state::shared;
+use gundb_core::former_self::{Change, Place};
+use pgrx::pg_sys;
+use std::ffi::{CStr, OsStr};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+/// Permission to exchange events.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Standing {
+    /// Events are exchanged.
+    Settled,
+    /// The worker has to ask the peers first.
+    Unsettled(Change),
+    /// No events are exchanged. The name is that of a peer with an open session with another copy of the site, or of
+    /// the database on this server that is the other copy.
+    Held(String),
+}
+
+/// Returns the place where this database runs now.
+pub fn here() -> Place {
+    // SAFETY: reads values that are constant while the server runs as a primary. The directory's name is
+    // NUL-terminated.
+    let (system, timeline, database, data) = unsafe {
+        let data = CStr::from_ptr(pg_sys::DataDir);
+        (pg_sys::GetSystemIdentifier(), pg_sys::GetWALInsertionTimeLine(), pg_sys::MyDatabaseId.to_u32(), data)
+    };
+    // PostgreSQL overwrites this file in place, so its inode stays the same.
+    let control = Path::new(OsStr::from_bytes(data.to_bytes())).join("global/pg_control");
+    let directory = control.metadata().ok().map(|metadata| {
+        let created = metadata.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        format!("{}-{}", metadata.ino(), created.map_or(0, |created| created.as_nanos()))
+    });
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().map(|name| name.trim().to_owned());
+    Place { system, timeline, database, directory, host }
+}
+
+/// Returns whether this database may exchange events now.
+pub fn standing() -> Result<Standing> {
+    // SAFETY: reads a flag. A standby exchanges nothing.
+    if unsafe { pg_sys::RecoveryInProgress() } || !catalog::has_place()? {
+        return Ok(Standing::Settled);
+    }
+    let recorded = catalog::recorded_place()?;
+    if recorded.is_none() && !has_past()? {
+        return Ok(Standing::Settled);
+    }
+    let change = Place::change_to(recorded.as_ref().map(|recorded| &recorded.place), &here());
+    Ok(match (change, recorded.and_then(|recorded| recorded.held_by)) {
+        (Change::None, None) => Standing::Settled,
+        (Change::None, Some(peer)) => Standing::Held(peer),
+        (change, _) => Standing::Unsettled(change),
+    })
+}
+
+/// Returns whether this database had a run before the current one. If it had, but no place is recorded, it was loaded
+/// from a dump.
+pub fn has_past() -> Result<bool> {
+    let present = shared::database()?.running().run;
+    Ok(catalog::own_runs()?.iter().any(|(_, run)| run.number() != present))
+}

@@ -1,0 +1,42 @@
+//! Tracked tables that a running statement is still changing, as seen from a trigger or function that it calls.
+//!
+//! Must hold: the changes of such a table become events only after the statement. Some of its rows are changed but not
+//! noted yet, and would be counted twice.
+
+use crate::catalog;
+use crate::error::{Error, Result, state};
+use crate::pg::executor;
+use crate::state::transaction;
+use pgrx::pg_sys::{self, Oid};
+
+/// Returns true if a table may have changed rows that are not noted yet.
+pub fn is_unfinished(table: Oid) -> bool {
+    // SAFETY: reads the transaction's queue of triggers.
+    executor::is_within_write() && (executor::is_changing(table) || unsafe { pg_sys::AfterTriggerPendingOnRel(table) })
+}
+
+/// Returns all such tables.
+pub fn unfinished_tables() -> Result<Vec<Oid>> {
+    let tables = if executor::is_within_write() { catalog::tracked_tables()? } else { Vec::new() };
+    Ok(tables.into_iter().map(|(table, _)| table).filter(|table| is_unfinished(*table)).collect())
+}
+
+/// Raises an error if a statement is still changing the table.
+pub fn refuse_unfinished(table: Oid) -> Result<()> {
+    if !is_unfinished(table) {
+        return Ok(());
+    }
+    let label = catalog::quoted_table(table)?;
+    Err(Error::new(state::OBJECT_IN_USE, format!("tracked table {label} has pending trigger events"))
+        .hint("Call this function by a SELECT of its own, not from a trigger or a statement that changes rows.")
+        .into())
+}
+
+/// Records that whatever the transaction's finished statements have written is in events.
+pub fn are_written() -> Result<()> {
+    let unfinished = unfinished_tables()?;
+    // SAFETY: reads a counter; commands that follow get a greater number, since this one counts as used.
+    let command = unsafe { pg_sys::GetCurrentCommandId(true) };
+    transaction::with(|t| t.changes.are_written_before(command + 1, &unfinished));
+    Ok(())
+}

@@ -1,0 +1,15 @@
+//! Keys, invitations and revocations. [`gundb_trust`] decides; this module gives it the database.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `keyring` | this database as the keyring, and the changes to it |
+//! | `invitation` | `invite`, `join`, and this site's key |
+//! | `revocation` | `revoke_site`, and the events of revoked sites |
+//! | `parcels` | sealed bundles, and the parcels of `gundb run` |
+//! | `status` | `gundb.site`, `gundb.revocation` and the health check |
+
+mod invitation;
+pub mod keyring;
+mod parcels;
+mod revocation;
+mod status;

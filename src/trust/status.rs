@@ -1,0 +1,67 @@
+//! Keys and revocations as people see them: `gundb.site`, `gundb.revocation` and the health check `keys`.
+
+use crate::error::Result;
+use crate::monitoring::ensure_readable;
+use crate::pg::call::ret;
+use crate::pg::datum;
+use crate::replication::peer::Options;
+use crate::trust::keyring::Keys;
+use crate::{catalog, sql_function};
+use gundb_core::SiteId;
+use gundb_core::members::retired;
+use gundb_transport::url::PeerUrl;
+use gundb_trust::{Tool, revocation};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Opens the keyring, or raises an error that says who locks it.
+fn open() -> Result<Keys> {
+    ensure_readable(catalog::SITE_NAME_TABLES)?;
+    ensure_readable(&["trust_note"])?;
+    Keys::open()
+}
+
+fn retired_sites(keys: &Keys) -> Result<BTreeSet<SiteId>> {
+    retired(keys.log()?, catalog::is_definer)
+}
+
+sql_function! {
+    /// `known_sites()`
+    fn gundb_known_sites(call) {
+        let (rows, keys) = (call.rows(), gundb_trust::known_keys(&open()?)?);
+        let names: BTreeMap<_, _> = catalog::site_names(None)?.into_iter().map(|named| (named.site, named.name)).collect();
+        for site in names.keys().chain(keys.keys()).collect::<BTreeSet<_>>() {
+            let fingerprint = keys.get(site).map(|key| ret::text(&key.fingerprint().to_string()));
+            rows.push(&[Some(ret::uuid(site.0.as_bytes())), names.get(site).map(|name| ret::text(name)), fingerprint]);
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `revocations()`
+    fn gundb_revocations(call) {
+        let (rows, keys) = (call.rows(), open()?);
+        for listed in revocation::list(&keys, &retired_sites(&keys)?)? {
+            let [name, revoked_by] = [&listed.name, &listed.revoked_by].map(|name| ret::text(name));
+            let (site, not_heard) = (ret::uuid(listed.site.0.as_bytes()), datum::text_array(&listed.not_heard));
+            rows.push(&[site, name, revoked_by, ret::hlc(listed.revoked), ret::bool(listed.counts), not_heard].map(Some));
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `judge_keys()`
+    fn gundb_judge_keys(call) {
+        ensure_readable(&["peer", "invitation"])?;
+        let (keys, mut couriers) = (open()?, Vec::new());
+        for peer in catalog::peers()? {
+            if !peer.is_paused && PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) {
+                couriers.push((peer.name, Options::parse(&peer.options)?.key));
+            }
+        }
+        let finding = gundb_trust::finding(&keys, &couriers, &retired_sites(&keys)?, Tool::Sql)?;
+        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
+        call.row(&texts.map(|text| text.map(ret::text)))
+    }
+}

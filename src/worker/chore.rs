@@ -1,0 +1,38 @@
+//! Transactions of the worker whose failure is logged and stops nothing else.
+
+use crate::error::{Error, Result, state};
+use crate::pg::attempt::short_lock_timeout;
+use crate::pg::boundary::report;
+use crate::pg::guc::GucGuard;
+use crate::worker::transaction::{TransactionError, transaction};
+use pgrx::PgLogLevel;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+thread_local! {
+    /// The last failure that was logged for each chore.
+    static LOGGED: RefCell<BTreeMap<String, String>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// Runs a transaction that waits for no lock for long. Returns None if it failed. `what` follows "cannot" in the log.
+pub fn chore<T>(what: &str, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
+    let outcome = transaction(|| {
+        let _limited = short_lock_timeout();
+        // PostgreSQL cancels whichever process of a circle checks first. A user's session checks once, at a moment that
+        // may fall into this wait, so a chore that closes a circle must notice at once.
+        let _yielding = GucGuard::privileged(c"deadlock_timeout", c"1ms");
+        f()
+    });
+    let TransactionError { sqlstate, message } = match outcome {
+        Ok(value) => return Ok(Some(value)),
+        Err(error) if error.is_cancel() => return Err(error.into()),
+        Err(error) => error,
+    };
+    let is_new =
+        || LOGGED.with_borrow_mut(|logged| logged.insert(what.to_owned(), message.clone())).as_ref() != Some(&message);
+    let was_locked = [state::LOCK_NOT_AVAILABLE, state::DEADLOCK].iter().any(|one| sqlstate.as_bytes() == *one);
+    if !was_locked && is_new() {
+        report(PgLogLevel::LOG, Error::new(state::COMPLETED, format!("gundb: cannot {what}: {message}")))?;
+    }
+    Ok(None)
+}

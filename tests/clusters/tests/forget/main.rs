@@ -1,0 +1,54 @@
+//! Forgetting on real servers and edge nodes.
+
+mod disks;
+mod peers;
+#[path = "../scripted/mod.rs"]
+mod scripted;
+
+use gundb_clusters::Postgres;
+use scripted::Script;
+
+/// Each case has a stream, whose table is `s`, with two events of ann and one of bob. Its view `person` has the key of
+/// the events, `stock` their sku.
+const SCRIPT: Script = Script {
+    directory: "forget",
+    words: &[
+        ("ADD ", "INSERT INTO s (type, key, data) VALUES "),
+        ("FORGET(", "SELECT events FROM gundb.forget('$case', "),
+        ("THE_ORDER", "(SELECT id FROM s WHERE type = 'gundb.Forgotten' ORDER BY hlc LIMIT 1)"),
+        ("EVENTS", "SELECT key, data FROM s WHERE type NOT LIKE 'gundb.%' ORDER BY hlc"),
+        ("STATES", "SELECT site, state FROM gundb.forgotten WHERE stream = '$case' ORDER BY ordered, site"),
+        ("STATE", "SELECT DISTINCT state FROM gundb.forgotten WHERE stream = '$case' AND site = current_database()"),
+        ("HEALTH", "SELECT status FROM gundb.health WHERE \"check\" = 'forgotten'"),
+        ("PENDING", "SELECT DISTINCT kind, sqlstate FROM gundb.pending ORDER BY 1"),
+        ("WAIT ", "ALTER SYSTEM SET gundb.forget_after = "),
+        ("RELOAD", "SELECT pg_reload_conf()"),
+    ],
+    begin: r#"PT: WAIT '7d'
+PT: RELOAD; SELECT gundb.create_stream('$case', 's')
+PT: SELECT gundb.create_view('person', '$case', '{"name": {"fold": "lww", "value": "name"}}', delete := '{Left}')
+PT: SELECT gundb.create_view('stock', '$case', '{"n": {"fold": "sum", "value": "qty"}, "who": {"fold": "set", "add": "name"}}', 'sku')
+P: ADD ('Got', 'ann', '{"name": "Ann", "sku": "a", "qty": 1}'), ('Got', 'ann', '{"sku": "a", "qty": 2}'), ('Got', 'bob', '{"name": "Bob", "sku": "a", "qty": 4}')
+carry"#,
+    end: "meet
+same SELECT id, key, data, meta FROM s WHERE type <> 'gundb.Forgotten' ORDER BY hlc, site
+same SELECT view::text, gundb.view_digest(view) FROM gundb.view WHERE stream = '$case' ORDER BY 1
+PT: SELECT c.* FROM gundb.view v, gundb.check_view(v.view) c WHERE v.stream = '$case' =>
+PT: SELECT * FROM gundb.verify() =>
+PT: PENDING ~>",
+};
+
+#[tokio::test]
+async fn forgotten_events_say_what_all_orders_leave() {
+    SCRIPT.run("hiding", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn forgotten_content_is_destroyed_and_acknowledged() {
+    SCRIPT.run("destroying", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn forgotten_rows_leave_tracked_tables() {
+    SCRIPT.run("tables", &Postgres::all()).await;
+}
