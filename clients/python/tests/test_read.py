@@ -193,3 +193,12 @@ def test_user_attributes_are_writable(session: Session, shop: Shop) -> None:
     stock = session.get_one(shop.Stock, "A-1")
     stock.note = "seen"
     assert stock.note == "seen"
+
+
+def test_old_events_are_read_through_an_upcast(paris: Engine, shop: Shop) -> None:
+    with Session(paris) as session:
+        old = {"stream": shop.Moves.__streamname__, "data": '{"sku": "A", "qty": 2}'}
+        session.execute(text("SELECT gundb.append(:stream, 'Received', CAST(:data AS jsonb), 'A')"), old)
+        shop.Moves.define_upcast(session, shop.Received, 2, [{"default": "place", "value": "yard"}])
+        assert shop.Moves.history(session, "A")[0].event.place == "yard"
+        assert session.scalars(select(shop.Stock)).one().place == "yard"

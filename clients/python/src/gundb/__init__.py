@@ -37,7 +37,8 @@ from gundb.errors import (
     ViewNotUpdatedWarning,
     ViewWriteError,
 )
-from gundb.event import Appended, Event, New, Page, Reverted, Stored
+from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored
+from gundb.personal import Personal
 from gundb.schema import Schema
 from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for
 from gundb.stream import EventStream
@@ -63,6 +64,7 @@ __all__ = [
     "EventDataError",
     "EventStream",
     "EventTooLargeError",
+    "Forgotten",
     "GundbError",
     "IdConflict",
     "IdTakenError",
@@ -72,13 +74,16 @@ __all__ = [
     "NoSuchStreamError",
     "NotHeldError",
     "NotPreloadedError",
+    "Ordered",
     "Page",
+    "Personal",
     "ReadOnlyError",
     "RenamedEventWarning",
     "Reverted",
     "RowConflict",
     "Schema",
     "SchemaViolationError",
+    "Shortened",
     "SiteError",
     "SiteMetaData",
     "Stored",

@@ -88,9 +88,25 @@ class Reverted(Event):
     reverts: list[UUID]
 
 
-# Reverted has a type but no stream: it can occur in any stream, and only revert() appends it.
-Reverted.__type__ = "gundb.Reverted"
-Reverted.__fields__ = Fields(Reverted)
+class Forgotten(Event):
+    """The order that ``forget`` appends. Consumers must remove their copies of the events with these ids."""
+
+    key: str | None
+    """Their key, until all sites have destroyed the content."""
+    ids: list[UUID]
+
+
+class Shortened(Event):
+    """The rest of a forgotten event, which may lack fields that its own class requires."""
+
+    type: str
+    data: dict[str, Any]
+
+
+# These have types but no stream: they can occur in any stream, and cannot be appended.
+for _own in (Reverted, Forgotten, Shortened):
+    _own.__type__ = f"gundb.{_own.__name__}"
+    _own.__fields__ = Fields(_own)
 
 
 def event_of(stream: str, type: str, data: Any, meta: Any, event_class: type[Event] | None) -> Event:
@@ -98,6 +114,10 @@ def event_of(stream: str, type: str, data: Any, meta: Any, event_class: type[Eve
     if type == Reverted.__type__:
         # The reverted ids are stored in meta.
         return Reverted.from_data(meta)
+    if type == Forgotten.__type__:
+        return Forgotten.from_data({"key": data.get("key"), "ids": list(data.get("events", ()))})
+    if "gundb.forgotten" in meta:
+        return Shortened(type=type, data=data)
     if event_class is None:
         raise unknown_event(type, stream)
     return event_class.from_data(data)
@@ -159,6 +179,15 @@ class Appended:
     """How many events the key has now; None unless ``expected_version`` was given."""
     duplicate: bool
     """Whether the id already existed. If so, nothing was appended and ``dot`` identifies the original event."""
+
+
+@dataclass(frozen=True)
+class Ordered:
+    """The result of ``forget``."""
+
+    id: UUID
+    """The order's id, as in ``gundb.forgotten``."""
+    events: int
 
 
 @dataclass(frozen=True)

@@ -57,7 +57,7 @@ class Fields:
 
     def __init__(self, cls: type[Any], outer: tuple[type[Any], ...] = ()) -> None:
         self.cls = cls
-        hints = _hints(cls)
+        hints = hints_of(cls)
         self.fields = [self._field(one, hints[one.name], (*outer, cls)) for one in dataclasses.fields(cls)]
 
     def _field(self, field: dataclasses.Field[Any], hint: Any, outer: tuple[type[Any], ...]) -> Field:
@@ -104,7 +104,7 @@ class Fields:
         return value
 
 
-def _hints(cls: type[Any]) -> dict[str, Any]:
+def hints_of(cls: type[Any]) -> dict[str, Any]:
     """Returns the annotations of a dataclass's fields by name, excluding those of ``Event`` itself."""
     names = {field.name for field in dataclasses.fields(cls)}
     hints: dict[str, Any] = {}

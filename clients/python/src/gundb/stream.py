@@ -13,10 +13,11 @@ from sqlalchemy.types import DateTime
 
 from gundb.base import Base, expire_rows, in_text, run
 from gundb.errors import DeclarationError, EventDataError
-from gundb.event import Appended, Event, New, Page, Stored, event_of
+from gundb.event import Appended, Event, New, Ordered, Page, Stored, event_of
 from gundb.fold import INFO
 from gundb.json import check_text, from_json, to_json
 from gundb.notices import warning_of_views
+from gundb.personal import paths_to_keep
 from gundb.types import Clock, Dot, ExactJSON, Opaque
 
 if TYPE_CHECKING:
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
 # Within the class, ``type`` is a column.
 EventClass = type[Event]
+Rules = Sequence[dict[str, Any]]
 
 APPEND = text(
     "SELECT dot::text, id, hlc::text, version, duplicate FROM gundb.append(CAST(:stream AS text), CAST(:type AS text), "
@@ -49,7 +51,15 @@ HISTORY = text(
     "SELECT CAST(:stream AS text), dot::text, hlc::text, hlc::timestamptz, id, type, CAST(:key AS text), data::text, "
     "meta::text, NULL FROM gundb.history(CAST(:stream AS text), CAST(:key AS text))"
 )
+DEFINE_UPCAST = text(
+    "SELECT gundb.define_upcast(CAST(:stream AS text), CAST(:type AS text), CAST(:version AS integer), "
+    "CAST(:mapping AS jsonb))"
+)
 REVERT = text("SELECT dot::text, id, reverts FROM gundb.revert(CAST(:stream AS text), CAST(:ids AS uuid[]))")
+FORGET = text(
+    "SELECT id, events FROM gundb.forget(CAST(:stream AS text), CAST(:key AS text), CAST(:keep AS text[]), "
+    "CAST(:ids AS uuid[]))"
+)
 
 
 class EventStream(Base):
@@ -259,6 +269,80 @@ class EventStream(Base):
                 rows = session.execute(REVERT, {"stream": cls.__streamname__, "ids": list(ids)}).all()
             expire_rows(session, cls)
             return [Dot(row[0]) for row in rows]
+
+        return run(session, work)
+
+    @overload
+    @classmethod
+    def forget(
+        cls,
+        session: SyncSession,
+        key: str | None = None,
+        *,
+        ids: Sequence[UUID] = (),
+        keep: Sequence[str] | None = None,
+    ) -> Ordered: ...
+    @overload
+    @classmethod
+    def forget(
+        cls,
+        session: AnyAsyncSession,
+        key: str | None = None,
+        *,
+        ids: Sequence[UUID] = (),
+        keep: Sequence[str] | None = None,
+    ) -> Awaitable[Ordered]: ...
+    @classmethod
+    def forget(
+        cls,
+        session: Any,
+        key: str | None = None,
+        *,
+        ids: Sequence[UUID] = (),
+        keep: Sequence[str] | None = None,
+    ) -> Any:
+        """Removes the content of a key's events, or of those with the given ids, at all sites.
+
+        ``keep`` has the paths that stay. By default these are the fields that are not marked ``Personal``, or none if
+        no field of the stream is marked.
+        """
+        if isinstance(keep, str):
+            raise TypeError(f"keep is a list of paths, not {keep!r}")
+        parameters = {
+            "stream": cls.__streamname__,
+            "key": None if key is None else check_text(key, "the key"),
+            "keep": paths_to_keep(cls.__events__.values(), cls.__key__) if keep is None else list(keep),
+            "ids": list(ids),
+        }
+
+        def work(session: Any) -> Ordered:
+            row = session.execute(FORGET, parameters).one()
+            expire_rows(session, cls)
+            return Ordered(row.id, row.events)
+
+        return run(session, work)
+
+    @overload
+    @classmethod
+    def define_upcast(cls, session: SyncSession, event: EventClass | str, version: int, mapping: Rules) -> None: ...
+    @overload
+    @classmethod
+    def define_upcast(
+        cls, session: AnyAsyncSession, event: EventClass | str, version: int, mapping: Rules
+    ) -> Awaitable[None]: ...
+    @classmethod
+    def define_upcast(cls, session: Any, event: EventClass | str, version: int, mapping: Rules) -> Any:
+        """Shows old events of a type in a new form, by rules such as ``{"rename": "qty", "to": "quantity"}``."""
+        parameters = {
+            "stream": cls.__streamname__,
+            "type": event if isinstance(event, str) else event.__type__,
+            "version": version,
+            "mapping": to_json(mapping, "the mapping"),
+        }
+
+        def work(session: Any) -> None:
+            session.execute(DEFINE_UPCAST, parameters)
+            expire_rows(session, cls)
 
         return run(session, work)
 
