@@ -72,6 +72,7 @@ ROWS = [
     ),
     Row("INSERT … SELECT, a view maintained", "view-gundb", "view-hand", "row trigger", bar=5.0),
     Row("rebuild_view()", "rebuild-gundb", "rebuild-plain", "GROUP BY", bar=0.5),
+    Row("rebuild_view(), an upcast of five rules", "rebuild-upcast", "rebuild-gundb", "no upcast", bar=0.5),
     *(
         Row(f"INSERT of one event, a reducer view, {clients(n)}", f"reducer-single-{n}", f"reducer-hand-single-{n}", "row trigger")
         for n in (1, 8)

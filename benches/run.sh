@@ -208,6 +208,20 @@ drop_views() {
     prepare -c "SELECT gundb.drop_view('stock')" -c "SELECT gundb.drop_stream('viewed')" -c 'DROP TABLE plain, by_hand'
 }
 
+# Rebuilds the view with an upcast that changes both values that it reads. Withdraws the upcast afterwards, since
+# definitions outlive their stream.
+rebuild_with_upcast() {
+    prepare <<SQL
+        SELECT gundb.define_upcast('viewed', 'ItemMoved', 2, '[{"rename": "quantity", "to": "amount"},
+            {"convert": "amount", "to": "numeric"}, {"move": "to", "to": "route.to"}, {"default": "unit", "value": "kg"},
+            {"drop": "order"}]');
+        SELECT gundb.alter_view('stock', change => '{"total": {"fold": "sum", "value": "amount"},
+            "place": {"fold": "lww", "value": "route.to"}}');
+SQL
+    record rebuild-upcast "$1" "$(events_a_second "$bulk_events" "$(statement_ms "SELECT gundb.rebuild_view('stock')")")"
+    prepare -c "SELECT gundb.define_upcast('viewed', 'ItemMoved', 2, '[]')"
+}
+
 views() {
     local round clients variant
     for ((round = 1; round <= rounds; round++)); do
@@ -221,6 +235,7 @@ views() {
         prepare -c "SELECT count(*) FROM viewed" -c "SELECT count(*) FROM plain"
         record rebuild-gundb "$round" "$(events_a_second "$bulk_events" "$(statement_ms "SELECT gundb.rebuild_view('stock')")")"
         record rebuild-plain "$round" "$(events_a_second "$bulk_events" "$(statement_ms "CREATE TEMP TABLE grouped AS SELECT * FROM bench.grouped('plain')")")"
+        rebuild_with_upcast "$round"
         drop_views
         for clients in 1 8; do
             make_views

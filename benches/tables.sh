@@ -119,17 +119,23 @@ track() {
     say "track_table on $many rows beside a writer"
     sql -c "SELECT make('busy', $many)" -c "CREATE TABLE stock AS SELECT id::text AS key, to_jsonb(b) AS data FROM busy b" \
         -c "SELECT gundb.create_stream('copy')" -c 'VACUUM ANALYZE' -c CHECKPOINT >/dev/null
-    record track-insert 1 "$(statement_ms "INSERT INTO copy (type, key, data) SELECT 'Inserted', key, data FROM stock")"
-    sql -c CHECKPOINT
     printf '\\set id random(1, %s)\nUPDATE busy SET price = price + 1 WHERE id = :id;\n' "$many" >"$cluster_home/busy.sql"
-    (cd "$cluster_home" && exec pgbench --no-vacuum --file=busy.sql --time=600 --log --log-prefix=busy --rate=500) >/dev/null 2>&1 &
+    beside_writer track-insert "INSERT INTO copy (type, key, data) SELECT 'Inserted', key, data FROM stock"
+    sql -c 'VACUUM busy' -c CHECKPOINT
+    beside_writer track-table "SELECT gundb.track_table('busy')"
+}
+
+# beside_writer FIGURE STATEMENT: records the statement's time, and the longest write meanwhile.
+beside_writer() {
+    (cd "$cluster_home" && exec pgbench --no-vacuum --file=busy.sql --time=600 --log --log-prefix="$1" --rate=500) >/dev/null 2>&1 &
     local writer=$!
     sleep 1
-    record track-table 1 "$(statement_ms "SELECT gundb.track_table('busy')")"
+    record "$1" 1 "$(statement_ms "$2")"
     sleep 1
     kill "$writer"
     wait "$writer" || true
-    record track-wait 1 "$(cat "$cluster_home"/busy.[0-9]* | awk 'NF >= 6 && $3 > most { most = $3 } END { print most / 1000 }')"
+    # The last column is the time for which pgbench was behind its schedule when the write began.
+    record "$1-wait" 1 "$(cat "$cluster_home/$1".[0-9]* | sed '$d' | awk '$3 - $7 > most { most = $3 - $7 } END { print most / 1000 }')"
 }
 
 at() { (cluster_use "$1" && shift && PGOPTIONS='-c client_min_messages=error' sql "$@"); }
@@ -238,8 +244,9 @@ if "memory" in found:
 if "track-table" in found:
     value = ratio("track-table", "track-insert")
     line("track_table on 1,000,000 rows: INSERT … SELECT, in time", f"{value:.2f}", "≤ 1.50", value <= 1.5)
-    value = found["track-wait"][0]
+    value = found["track-table-wait"][0]
     line("longest wait of a writer meanwhile", f"{value:.0f} ms", "≤ 300 ms", value <= 300)
+    print(f"{'… beside INSERT … SELECT, which takes no lock':<62} {found['track-insert-wait'][0]:>5.0f} ms")
 for shape, text in (("single", "a transaction each"), ("bulk", "in one transaction")):
     if f"arrive-{shape}-gundb" in found:
         value = ratio(f"arrive-{shape}-native", f"arrive-{shape}-gundb")
