@@ -95,9 +95,8 @@ async fn status_reports_unavailable_information_within_a_second() {
                 "{arguments:?} with {table} locked: {:?}",
                 began.elapsed()
             );
-            // The run is cached in shared memory, and only the Prometheus output contains peers.
-            let asks =
-                table != "gundb.own_run" && (table != "gundb.peer" || arguments.len() == 2 && arguments[0] == "status");
+            // Only the Prometheus output contains peers.
+            let asks = table != "gundb.peer" || arguments.len() == 2 && arguments[0] == "status";
             assert_eq!(told.contains(&format!("pid {pid}")), asks, "{arguments:?} with {table} locked: {told}");
         }
         if table == "moves" {
