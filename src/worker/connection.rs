@@ -169,6 +169,8 @@ impl PeerConnection {
     /// Requests an exchange of everything now.
     pub fn sync_now(&mut self) {
         self.is_awaited = true;
+        // A refusal that is not recorded yet is older than this request, and must not end its wait.
+        self.note.is_refused = false;
         self.mark_busy();
         if self.link.is_none() {
             self.redial = Redial::now();
