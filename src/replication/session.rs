@@ -49,7 +49,7 @@ struct Greeting {
     peer: String,
     configuration: LinkConfiguration,
     mine: Hello,
-    /// What the signed hello has offered, and the key that the peer must have. None for an unsigned hello.
+    /// The offer in the signed hello, and the key that the peer must have. None for an unsigned hello.
     keys: Option<(Dialled, Option<Expected>)>,
 }
 

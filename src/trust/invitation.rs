@@ -93,7 +93,7 @@ fn create_role(role: &str, invite: &Invite) -> Result<()> {
         let (database, role) = (catalog::quote_identifier(&database), catalog::quote_identifier(role));
         boundary::notice_with_hint(
             format!("no line of pg_hba.conf lets role {role} in from other machines"),
-            &format!("Add \"host {database} {role} all scram-sha-256\", then run SELECT pg_reload_conf();"),
+            format!("Add \"host {database} {role} all scram-sha-256\", then run SELECT pg_reload_conf();"),
         )?;
     }
     Ok(())

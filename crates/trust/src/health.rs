@@ -1,5 +1,6 @@
 //! The health check `keys`.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use gundb_core::SiteId;
@@ -122,7 +123,7 @@ pub fn finding<K: Keyring>(
             String::new(),
         ));
     }
-    found.sort_by(|a, b| b.0.cmp(&a.0));
+    found.sort_by_key(|(status, ..)| Reverse(*status));
     found.dedup();
     found.truncate(NAMES_MAX);
     let Some((status, ..)) = found.first() else {

@@ -188,6 +188,9 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<(Invite, Sec
     Ok((Some((invite.clone(), secret)), changes))
 }
 
+/// The terms of a site that has joined, with the changes that admit it.
+type Enrolled = Result<(Terms, Vec<Change>), Denial>;
+
 /// Decides about a request to join. The same key with the same code gets the same answer again.
 pub(crate) fn enrol<K: Keyring>(
     keyring: &K,
@@ -195,7 +198,7 @@ pub(crate) fn enrol<K: Keyring>(
     site: SiteId,
     key: &Key,
     request: &Request,
-) -> Result<Result<(Terms, Vec<Change>), Denial>, K::Error> {
+) -> Result<Enrolled, K::Error> {
     let fingerprint = request.invitation.fingerprint();
     let mut own = register.admissions.iter().filter(|admission| register.is_self(admission.dot.site));
     if let Some(used) = own.find(|admission| admission.data.invitation == fingerprint) {
