@@ -2,18 +2,15 @@
 
 use std::time::Duration;
 
-use gundb_transport::url::PeerUrl;
-use gundb_trust::{Code, Expected, Invitation, Terms};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
 
 use crate::command::Context;
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
-use crate::error::{Error, Kind, Result};
-use crate::peers::command::CommandError;
-use crate::peers::command::peer::{self, Existing, NewPeer};
-use crate::peers::config::{Accepts, Config, ConfigError, Peer};
+use crate::error::Result;
+use crate::peers::command::invite::{Wish, invite};
+use crate::peers::command::peer;
 use crate::site::postgres::connection::{Connection, Value};
 
 /// Modules of white around a QR code, which readers need.
@@ -72,36 +69,16 @@ impl Invite {
 
     fn at_edge(&self, context: &Context) -> Result<String> {
         let (edge, configuration) = (context.open_beside_daemon()?, file(context, None));
-        let own = edge.shown().definitions.site_name(edge.site());
-        let peers = Config::read(&configuration).map_err(CommandError::from)?.peers;
-        let present = peers.iter().find(|peer| peer.name == self.name && peer.is_courier());
-        let address = self.address.as_deref().or(present.map(|peer| peer.url.as_str())).filter(|_| self.name != own);
-        let url = address.map(PeerUrl::parse).transpose();
-        let url = url.map_err(|error| CommandError::from(ConfigError::Url { name: self.name.clone(), error }))?;
-        if matches!(url, Some(PeerUrl::Postgres(_))) {
-            let hint = "Give the address at which gundb run listens, such as grpc://host:4862.";
-            return Err(Error::new(Kind::Invalid, "an edge node cannot be reached by a postgres: URL").hint(hint));
-        }
-        let is_courier = url.is_some_and(|url| !url.is_session());
-        let usual_ms = if is_courier { Invitation::VALID_BY_COURIER_MS } else { Invitation::VALID_MS };
-        let valid_ms = self.valid.map_or(usual_ms, |valid| valid.as_secs() * 1_000);
-        let usual = match present.cloned() {
-            Some(Peer { name, push, pull, accept, .. }) => {
-                Terms { name, push: pull, pull: push, accepts_any: accept == Accepts::Any }
-            }
-            None => edge.read_keys(|keys| gundb_trust::usual_terms(keys, &self.name, address.is_some()))?.0,
+        let wish = Wish {
+            name: self.name.clone(),
+            address: self.address.clone(),
+            push: self.push.clone(),
+            pull: self.pull.clone(),
+            accepts_any: self.accept.as_ref().map(|word| word == "any"),
+            valid: self.valid,
         };
-        let terms = usual.with(self.push.clone(), self.pull.clone(), self.accept.as_ref().map(|word| word == "any"));
-        let line = address.filter(|_| !is_courier);
-        let invite = edge.decide(|keys| gundb_trust::invite(keys, &own, &terms, line, None, valid_ms))?;
-        if let Some(url) = address.filter(|_| is_courier) {
-            let accept = Some(if terms.accepts_any { "any" } else { "own" });
-            let key = Some(Expected::Key(invite.one_time().key()));
-            let peer = NewPeer { name: &self.name, url, push: &terms.pull, pull: &terms.push, accept, key };
-            peer::put(&configuration, &peer, Existing::Replace)?;
-        }
-        edge.close()?;
-        Ok(Code::Invite(invite).reveal())
+        let code = invite(&edge, &configuration, &wish)?;
+        edge.close().map(|()| code)
     }
 }
 

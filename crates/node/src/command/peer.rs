@@ -8,7 +8,7 @@ use crate::command::Context;
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
 use crate::peers::command::peer::{Existing, NewPeer};
-use crate::peers::command::{peer, report};
+use crate::peers::command::{nudge, peer, report};
 use crate::site::Site;
 use crate::site::postgres::Database;
 
@@ -42,6 +42,11 @@ pub enum Peer {
     },
     /// List all peers, with their state if the daemon runs
     List,
+    /// Make the daemon try a peer at once, instead of at its next regular try
+    Try {
+        /// Name of the peer
+        name: String,
+    },
     /// Pause a peer
     Pause {
         /// Name of the peer
@@ -86,6 +91,10 @@ impl Peer {
                 peer::set_key(&configuration, &name, key)?;
                 (name, "has its key")
             }
+            Peer::Try { name } => {
+                nudge::leave(&context.store, &configuration, &name)?;
+                (name, "is tried now")
+            }
             Peer::Pause { name } => {
                 peer::pause(&configuration, &name, true)?;
                 (name, "paused")
@@ -118,6 +127,10 @@ impl Peer {
             Peer::Trust { name, key } => {
                 database.set_peer_key(&name, key)?;
                 (name, "has its key")
+            }
+            Peer::Try { name } => {
+                database.try_peer(&name)?.iter().for_each(|warning| context.warn(warning));
+                (name, "was tried")
             }
             Peer::Pause { name } => {
                 database.pause_peer(&name, true)?;

@@ -13,6 +13,9 @@ use crate::command::time::parse_time;
 use crate::command::{Context, output, parse_clock};
 use crate::error::{Error, Kind, Result};
 use crate::site::Site;
+use crate::site::inspect::{Conflict, Inspect};
+use crate::site::postgres::Database;
+use crate::store::Edge;
 use crate::view::{Definition, Row};
 
 #[derive(Debug, clap::Subcommand)]
@@ -82,6 +85,14 @@ pub enum View {
         /// Key of the row
         #[arg(allow_negative_numbers = true)]
         key: String,
+    },
+    /// List the writes that lost against one whose author had not seen them
+    Conflicts {
+        /// Name of the view, or of a tracked table
+        name: String,
+        /// Key of the row [default: all rows, which reads the whole stream]
+        #[arg(allow_negative_numbers = true)]
+        key: Option<String>,
     },
     /// Fold all events again, and compare the result with the view
     Check {
@@ -197,6 +208,7 @@ impl View {
                 }
                 context.out.table(&["hlc", "type", "id", "dot", "row"], &rows)
             }
+            View::Conflicts { name, key } => conflicts(context, &name, key.as_deref()),
             View::Check { name } => {
                 let problems = context.read()?.check_view(&name)?;
                 let rows: Vec<_> = problems.iter().map(|(key, problem)| vec![json!(key), json!(problem)]).collect();
@@ -270,4 +282,17 @@ fn show(
         Ok(())
     })?;
     context.out.aligned(&columns, &cells)
+}
+
+fn conflicts(context: &mut Context, name: &str, key: Option<&str>) -> Result<()> {
+    let found = match context.url() {
+        Some(url) => Database::open(url).and_then(|site| site.conflicts(&site.table(name)?, key))?,
+        None => Edge::open_to_read(&context.store, context.options)?.view_conflicts(name, key, &|| Ok(()))?,
+    };
+    let row = |Conflict { kind, key, column, winner, other }| {
+        let sides = [winner, other].into_iter().flat_map(|side| [json!(side.value), json!(side.id)]);
+        [json!(kind), json!(key), json!(column)].into_iter().chain(sides).collect()
+    };
+    let columns = ["kind", "key", "column", "winner_value", "winner_id", "other_value", "other_id"];
+    context.out.table(&columns, &found.into_iter().map(row).collect::<Vec<_>>())
 }

@@ -121,11 +121,15 @@ pub struct Grant {
 }
 
 /// Rights of a person in the console.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ConsoleRights {
     /// May see all pages.
     Look,
+    /// May also revert events, settle conflicts, and try again what has failed.
+    Work,
+    /// May also pause peers, accept what waits, declare streams, invite and revoke.
+    Administer,
 }
 
 impl Grant {

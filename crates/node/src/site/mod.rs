@@ -8,13 +8,16 @@
 //! | `edge` | an edge store as a site |
 //! | `edge_health` | the facts for its health checks |
 //! | [`forgetting`] | orders to forget, at either kind of site |
+//! | [`inspect`], `edge_inspect` | reads for people who look around |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
 //! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
 
 mod edge;
 mod edge_health;
+mod edge_inspect;
 pub mod forgetting;
+pub mod inspect;
 mod peer_status;
 pub mod postgres;
 pub mod trust;

@@ -43,6 +43,12 @@ impl Edge {
         Ok(Batch { events: page.events, position: page.after, more: page.more })
     }
 
+    /// Returns the name, stream and position of each consumer.
+    pub fn positions(&self) -> Result<Vec<(String, String, Clock)>> {
+        let all = self.snapshot()?.consumers()?.into_iter();
+        all.map(|(name, kept)| read(&kept).map(|(stream, position)| (name, stream, position))).collect()
+    }
+
     /// Moves a consumer's position after its events were processed.
     pub fn consumed(&self, consumer: &str, stream: &str, position: &Clock) -> Result<()> {
         if consumer.is_empty() || consumer.len() > 255 {

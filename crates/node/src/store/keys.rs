@@ -150,6 +150,13 @@ impl Edge {
         Ok(value)
     }
 
+    /// Returns the last invitation for each name.
+    pub fn invitations(&self) -> Result<Vec<Invitation>> {
+        let folder = self.directory().map(|directory| directory.join(INVITATIONS)).filter(|folder| folder.exists());
+        let all = folder.as_deref().map(invitations_in).transpose()?;
+        Ok(all.into_iter().flatten().map(|(_, invitation)| invitation).collect())
+    }
+
     /// Makes the next hello of a peer that is added under this name its first.
     pub fn forget_peer(&self, name: &str) -> Result<()> {
         self.decide(|_| Ok(((), vec![gundb_trust::forget_peer(name)])))
@@ -160,15 +167,24 @@ fn write(path: &Path, text: &str) -> Result<()> {
     write_private(path, text.as_bytes()).map_err(at(path))
 }
 
+/// Returns the invitations that can be read, with their files.
+fn invitations_in(folder: &Path) -> Result<Vec<(PathBuf, Invitation)>> {
+    let mut all = Vec::new();
+    for entry in fs::read_dir(folder).map_err(at(folder))? {
+        let path = entry?.path();
+        let invitation = fs::read_to_string(&path).ok().and_then(|text| parse_invitation(&text).ok());
+        all.extend(invitation.map(|invitation| (path, invitation)));
+    }
+    Ok(all)
+}
+
 fn put_invitation(folder: &Path, invitation: &Invitation) -> Result<()> {
     if !folder.exists() {
         create_directories(folder).map_err(at(folder))?;
         keep_owner(&folder.with_file_name(SECRET_FILE), &fs::File::open(folder)?);
     }
-    for entry in fs::read_dir(folder).map_err(at(folder))? {
-        let path = entry?.path();
-        let other = fs::read_to_string(&path).ok().and_then(|text| parse_invitation(&text).ok());
-        if other.is_some_and(|other| other.terms.name == invitation.terms.name) {
+    for (path, other) in invitations_in(folder)? {
+        if other.terms.name == invitation.terms.name {
             fs::remove_file(&path).map_err(at(&path))?;
         }
     }

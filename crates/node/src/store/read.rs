@@ -3,11 +3,11 @@
 //! Invariant: a page is read from one snapshot and contains whole transactions. Continuing from its clock neither skips
 //! nor repeats an event.
 
-use std::collections::VecDeque;
+use std::collections::{BinaryHeap, VecDeque};
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
 use gundb_core::page::{Merge, Row, Step};
-use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
+use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId, StreamId};
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
@@ -44,6 +44,35 @@ impl Edge {
         let mut reading = page(&self.snapshot()?, id, after, events_max)?;
         self.shown().definitions.stream(stream)?.upcast(&mut reading.events)?;
         Ok(reading)
+    }
+
+    /// Returns the last events of a stream that are selected, of one site or of all, newest first.
+    pub fn last_events(
+        &self,
+        stream: StreamId,
+        site: Option<SiteId>,
+        events_max: usize,
+        is_selected: impl Fn(&Event) -> Result<bool>,
+    ) -> Result<Vec<Event>> {
+        let snapshot = self.snapshot()?;
+        let lanes = snapshot.lanes(Some(stream))?.into_iter();
+        let lanes = lanes.filter(|(_, head)| site.is_none_or(|site| head.lane.site == site));
+        // For each lane, the next event to read, with a stamp that is not less than its own.
+        let mut next: BinaryHeap<_> = lanes.map(|(number, head)| (head.last.hlc, number, head.last.seq)).collect();
+        let mut events: Vec<Event> = Vec::new();
+        while let Some((hlc, number, seq)) = next.pop() {
+            if events.len() >= events_max && events.last().is_none_or(|oldest| hlc < oldest.hlc) {
+                break;
+            }
+            let event = Place::new(number, seq).map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
+            let event = event.ok_or_else(|| Error::damaged("a lane has a gap"))?;
+            next.extend((seq > 1).then(|| (event.hlc, number, seq - 1)));
+            if is_selected(&event)? {
+                events.insert(events.partition_point(|other| Event::cmp_total(other, &event).is_gt()), event);
+                events.truncate(events_max);
+            }
+        }
+        Ok(events)
     }
 
     pub fn event(&self, dot: &Dot) -> Result<Event> {

@@ -86,6 +86,8 @@ pub trait Reader {
     fn is_definer(&self, site: &Uuid) -> Result<bool>;
     /// Returns a consumer's stream and position.
     fn consumer(&self, name: &str) -> Result<Option<Vec<u8>>>;
+    /// Returns the name of each consumer, with its stream and position.
+    fn consumers(&self) -> Result<Vec<(String, Vec<u8>)>>;
     /// Returns the refused events, with the reasons.
     fn refused(&self) -> Result<Vec<(Dot, String)>>;
 
@@ -409,6 +411,14 @@ macro_rules! reader {
 
             fn consumer(&self, name: &str) -> Result<Option<Vec<u8>>> {
                 catch_corruption(|| Ok(self.consumer.get(name)?.map(|value| value.value().to_vec())))
+            }
+
+            fn consumers(&self) -> Result<Vec<(String, Vec<u8>)>> {
+                catch_corruption(|| {
+                    let all = self.consumer.iter()?;
+                    all.map(|entry| Ok(entry.map(|(name, kept)| (name.value().to_owned(), kept.value().to_vec()))?))
+                        .collect()
+                })
             }
 
             fn refused(&self) -> Result<Vec<(Dot, String)>> {

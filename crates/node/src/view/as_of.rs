@@ -54,6 +54,11 @@ impl Row {
         object(self.columns(view))
     }
 
+    /// Returns the columns without the key, each with its value as PostgreSQL prints it.
+    pub fn texts<'a>(&'a self, view: &'a View) -> impl Iterator<Item = (&'a str, Option<String>)> {
+        view.parsed.columns.0.iter().map(|column| column.name.as_str()).zip(self.values.iter().map(text::value))
+    }
+
     fn columns<'a>(&'a self, view: &'a View) -> impl Iterator<Item = (&'a str, String)> {
         let names = view.parsed.columns.0.iter().map(|column| column.name.as_str());
         names.zip(self.values.iter().map(text::json))
@@ -84,6 +89,13 @@ impl Edge {
         }
         rows.sort_by(|a, b| a.key.cmp(&b.key));
         Ok(rows)
+    }
+
+    /// Passes on the rows of a view in the order in which they are stored.
+    pub fn each_view_row(&self, view: &View, found: &mut dyn FnMut(Row) -> Result<()>) -> Result<()> {
+        self.snapshot()?.each_row(view.group, &mut |key, state| {
+            row(view, key, &RowState::decode(state)?)?.map_or(Ok(()), &mut *found).map(|()| true)
+        })
     }
 
     /// Returns the rows of a view as of a clock, folded from the events that it covers.

@@ -11,12 +11,14 @@
 //! | `maintain` | updates when events are stored |
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
+//! | `conflict` | writes whose authors had not seen each other's |
 //! | `revert` | events that revert others |
 //! | `upcast` | rebuilds for new upcasts |
 //! | `text` | values as printed by PostgreSQL, and digests |
 
 mod as_of;
 mod build;
+mod conflict;
 mod folding;
 mod maintain;
 mod reading;
@@ -77,6 +79,9 @@ pub struct View {
     pub upcasts: Upcasts,
 }
 
+/// Columns in the definition of a view whose rows a function computes.
+const REDUCED_COLUMNS: &str = r#"{"state": {"fold": "lww", "value": "state"}}"#;
+
 /// Stored form of a definition.
 #[derive(Serialize, Deserialize)]
 struct Kept {
@@ -101,9 +106,13 @@ impl View {
     /// computed in another way, such as by a reducer.
     pub fn described(name: String, definition: Definition, columns: Option<gundb_core::view::Columns>) -> Result<View> {
         let Some(columns) = columns else { return View::new(name, 0, definition) };
-        let text = "{\"state\": {\"fold\": \"lww\", \"value\": \"state\"}}".to_owned();
-        let view = View::new(name, 0, Definition { columns: text, ..definition })?;
+        let view = View::new(name, 0, Definition { columns: REDUCED_COLUMNS.to_owned(), ..definition })?;
         Ok(View { parsed: gundb_core::view::View { columns, ..view.parsed }, ..view })
+    }
+
+    /// Returns true if a function computes the rows.
+    pub fn is_reduced(&self) -> bool {
+        self.definition.columns == REDUCED_COLUMNS && self.parsed.columns == gundb_core::view::Columns::reduced()
     }
 
     fn new(name: String, group: u32, definition: Definition) -> Result<View> {

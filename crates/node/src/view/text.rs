@@ -18,7 +18,8 @@ pub fn digest(rows: &[Row]) -> [u8; 16] {
     digest.finish()
 }
 
-fn value(value: &FoldValue) -> Option<String> {
+/// Returns a value as PostgreSQL prints it; None for NULL.
+pub fn value(value: &FoldValue) -> Option<String> {
     match value {
         FoldValue::Datum(datum) => datum.as_ref().map(printed),
         FoldValue::Array(values) => {

@@ -1,11 +1,34 @@
 //! Fields of forms and queries, as browsers encode them.
 
-use percent_encoding::percent_decode_str;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// Returns the first field with this name. Invalid UTF-8 becomes replacement characters.
-pub fn field(encoded: &str, name: &str) -> Option<String> {
+use crate::error::{Error, Kind, Result};
+
+/// Returns all fields with their values. Invalid UTF-8 becomes replacement characters.
+pub fn fields(encoded: &str) -> impl Iterator<Item = (String, String)> {
     let fields = encoded.split('&').map(|field| field.split_once('=').unwrap_or((field, "")));
-    fields.map(|(key, value)| (decoded(key), value)).find(|(key, _)| key == name).map(|(_, value)| decoded(value))
+    fields.map(|(key, value)| (decoded(key), decoded(value)))
+}
+
+/// Returns the first field with this name.
+pub fn field(encoded: &str, name: &str) -> Option<String> {
+    fields(encoded).find(|(key, _)| key == name).map(|(_, value)| value)
+}
+
+/// Like [`field`], but an empty field counts as missing.
+pub fn filled(encoded: &str, name: &str) -> Option<String> {
+    field(encoded, name).filter(|value| !value.is_empty())
+}
+
+/// Like [`field`], but a missing field is an error.
+pub fn required(encoded: &str, name: &str) -> Result<String> {
+    field(encoded, name).ok_or_else(|| Error::new(Kind::Usage, format!("the address lacks the field \"{name}\"")))
+}
+
+/// Returns the address of a page with these fields.
+pub fn address(path: &str, fields: &[(&str, &str)]) -> String {
+    let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    format!("{path}?{}", fields.join("&"))
 }
 
 fn decoded(text: &str) -> String {
@@ -14,7 +37,8 @@ fn decoded(text: &str) -> String {
 
 /// Encodes a value for a query.
 pub fn encoded(value: &str) -> String {
-    percent_encoding::utf8_percent_encode(value, percent_encoding::NON_ALPHANUMERIC).to_string()
+    const SPECIAL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+    utf8_percent_encode(value, SPECIAL).to_string()
 }
 
 #[cfg(test)]

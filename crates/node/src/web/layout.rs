@@ -2,40 +2,112 @@
 //!
 //! Invariant: pages without a login contain no name or number of the site.
 
+use std::sync::Arc;
+
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::error::Error;
+use crate::error::{Error, Kind, Result};
+use crate::peers::config::ConsoleRights;
+use crate::web::action::Action;
 use crate::web::login::Person;
-use crate::web::overview::Overview;
+use crate::web::overview::{Access, Overview};
 use crate::web::reader::Reading;
 use crate::web::text::{name, number, plain, sentence, time_of_day};
 
 pub const STYLE_PATH: &str = "/style.css";
+pub const STYLE: &str = include_str!("style.css");
+pub const SCRIPT_PATH: &str = "/live.js";
+pub const SCRIPT: &str = include_str!("live.js");
 
-/// Number that changes with the style, so that browsers load it only once.
-const STYLE_VERSION: u32 = {
-    let bytes = include_bytes!("style.css");
-    let (mut hash, mut at) = (0x811c_9dc5_u32, 0);
+/// Returns a number that changes with a file, so that browsers load it only once.
+const fn version(file: &str) -> u32 {
+    let (bytes, mut hash, mut at) = (file.as_bytes(), 0x811c_9dc5_u32, 0);
     while at < bytes.len() {
         hash = (hash ^ bytes[at] as u32).wrapping_mul(0x0100_0193);
         at += 1;
     }
     hash
-};
+}
+
+/// A person, and the state of the site in which the person sees a page.
+#[derive(Clone)]
+pub struct Viewer {
+    pub person: Person,
+    pub overview: Arc<Overview>,
+    /// False if the overview is old because the site does not answer.
+    is_answering: bool,
+}
+
+impl Viewer {
+    /// Returns the reason why an action cannot be run now.
+    pub fn hindrance(&self, action: &Action) -> Option<&'static str> {
+        match self.overview.access {
+            _ if self.person.rights < action.rights() => Some(TOO_FEW_RIGHTS),
+            _ if !self.is_answering => Some(NO_ANSWER),
+            Access::BesideDaemon if !action.writes_to_store() => None,
+            Access::WithoutDaemon if !matches!(action, Action::Try { .. }) => None,
+            access => limit(access),
+        }
+    }
+
+    /// Shows a button, which leads to the statement that it would run.
+    pub fn button(&self, action: &Action) -> Markup {
+        self.labelled_button(action, action.label())
+    }
+
+    pub fn labelled_button(&self, action: &Action, label: &str) -> Markup {
+        html! {
+            @if self.hindrance(action).is_some() { button disabled { (label) } }
+            @else { a.button href=(action.address()) { (label) } }
+        }
+    }
+
+    /// Returns the reasons why some buttons are off.
+    fn limits(&self) -> impl Iterator<Item = &'static str> {
+        let rights = (self.person.rights < ConsoleRights::Administer).then_some(TOO_FEW_RIGHTS);
+        [rights, (!self.is_answering).then_some(NO_ANSWER), limit(self.overview.access)].into_iter().flatten()
+    }
+}
+
+const TOO_FEW_RIGHTS: &str = "Your rights do not include every action.";
+const NO_ANSWER: &str = "The site does not answer.";
+
+fn limit(access: Access) -> Option<&'static str> {
+    match access {
+        Access::Full => None,
+        Access::Standby => Some("This server is a standby, which takes no changes."),
+        Access::BesideDaemon => Some("Only the daemon can write events while it runs: use gundb run --web."),
+        Access::WithoutDaemon => Some("No daemon is running that could try a peer."),
+    }
+}
 
 /// Returns a page for a person who is logged in. If the site has never answered, the page says why.
-pub fn page(person: &Person, reading: &Reading, title: &str, content: impl FnOnce(&Overview) -> Markup) -> Response {
-    let Reading { overview, error } = reading;
+pub async fn page<F: Future<Output = Result<Markup>>>(
+    person: Person,
+    title: &str,
+    content: impl FnOnce(Viewer) -> F,
+) -> Response {
+    let Reading { value: overview, error } = person.site.overview.look().await;
+    let is_answering = error.is_none();
+    let viewer = overview.clone().map(|overview| Viewer { person: person.clone(), overview, is_answering });
+    let limits: Vec<&str> = viewer.iter().flat_map(Viewer::limits).collect();
+    let (status, content) = match viewer {
+        Some(viewer) => content(viewer).await.map_or_else(|error| problem(&error), |page| (StatusCode::OK, page)),
+        None => (StatusCode::OK, html! { h1 { (title) } div #live {} }),
+    };
     let site = overview.as_ref().map(|overview| overview.name.as_str()).unwrap_or_default();
     let waiting = overview.as_ref().map_or(0, |overview| overview.waiting.len() as u64);
     let body = html! {
         header {
             p.site { b { (name(site)) } " · gundb " (env!("CARGO_PKG_VERSION")) }
-            nav aria-label="Pages" {
+            nav #pages aria-label="Pages" {
                 (link("/", "Sites", None, title))
                 (link("/waiting", "Waiting", Some(waiting).filter(|count| *count > 0), title))
+                (link("/streams", "Streams", None, title))
+                (link("/conflicts", "Conflicts", None, title))
+                (link("/devices", "Devices", None, title))
             }
             form action="/logout" method="post" {
                 @if let Some(person) = &person.name { (name(person)) " " }
@@ -43,14 +115,39 @@ pub fn page(person: &Person, reading: &Reading, title: &str, content: impl FnOnc
             }
         }
         main {
-            @if let Some(error) = error { (no_answer(error, overview.as_deref())) }
-            @if let Some(overview) = overview { (content(overview)) }
+            div #answer { @if let Some(error) = &error { (no_answer(error, overview.as_deref())) } }
+            (content)
         }
-        @if let Some(overview) = overview {
-            footer { p { "As of " (time_of_day(overview.now_ms)) ". " a href="" { "Refresh" } } }
+        footer {
+            div #state {
+                @if !limits.is_empty() { p { "Some buttons are off. " (limits.join(" ")) } }
+                p { @if let Some(overview) = &overview { "As of " (time_of_day(overview.now_ms)) ". " } a href="" { "Refresh" } }
+            }
         }
     };
-    document(&format!("{title} · {}", plain(site)), &html! {}, &body).into_response()
+    let script = html! { script src={ (SCRIPT_PATH) "?" (const { version(SCRIPT) }) } defer {} };
+    (status, document(&format!("{title} · {}", plain(site)), &script, &body)).into_response()
+}
+
+/// Shows an error in place of a page.
+fn problem(error: &Error) -> (StatusCode, Markup) {
+    let (status, title) = match (error.kind, error.sqlstate.as_deref()) {
+        (_, Some("42501")) => (StatusCode::FORBIDDEN, "Your role may not do this"),
+        (_, Some("57014")) => (StatusCode::SERVICE_UNAVAILABLE, "This takes too long for a page"),
+        (Kind::NotFound, _) => (StatusCode::NOT_FOUND, "Not found"),
+        (Kind::Usage | Kind::Invalid, _) => (StatusCode::BAD_REQUEST, "This cannot be done"),
+        (Kind::Conflict | Kind::Differs, _) => (StatusCode::CONFLICT, "This cannot be done"),
+        _ => (StatusCode::SERVICE_UNAVAILABLE, "This cannot be done now"),
+    };
+    (status, html! { h1 { (title) } (error_text(error)) })
+}
+
+/// Shows an error with its hint.
+pub fn error_text(error: &Error) -> Markup {
+    html! {
+        p { (sentence(&error.message)) }
+        @if let Some(hint) = &error.hint { p { (sentence(hint)) } }
+    }
 }
 
 fn link(to: &str, title: &str, count: Option<u64>, current: &str) -> Markup {
@@ -63,10 +160,9 @@ fn link(to: &str, title: &str, count: Option<u64>, current: &str) -> Markup {
 
 fn no_answer(error: &Error, overview: Option<&Overview>) -> Markup {
     html! {
-        div.trouble.critical role="alert" {
+        div.trouble.critical {
             h2 { span.mark { "■" } " The site does not answer" }
-            p { (sentence(&error.message)) }
-            @if let Some(hint) = &error.hint { p { (sentence(hint)) } }
+            (error_text(error))
             @if let Some(overview) = overview { p { "This page shows its state as of " (time_of_day(overview.now_ms)) "." } }
         }
     }
@@ -130,7 +226,7 @@ fn document(title: &str, head: &Markup, body: &Markup) -> Html<String> {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
                 title { (title) }
-                link rel="stylesheet" href={ (STYLE_PATH) "?" (STYLE_VERSION) };
+                link rel="stylesheet" href={ (STYLE_PATH) "?" (const { version(STYLE) }) };
                 (head)
             }
             body { (body) }

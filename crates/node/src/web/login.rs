@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 use gundb_transport::grpc::Token;
 
 use crate::error::Result;
+use crate::peers::config::ConsoleRights;
 use crate::store::transaction::random;
-use crate::web::reader::Reader;
+use crate::web::reader::Readers;
 
 /// Time for which a login link works.
 const LINK_LASTS: Duration = Duration::from_secs(86_400);
@@ -26,8 +27,16 @@ pub struct Person {
     pub name: Option<String>,
     /// Token with which the person logged in, if not by a link. It must still be valid at each request.
     pub token: Option<Token>,
-    /// Readings with this person's rights.
-    pub reader: Arc<Reader>,
+    pub rights: ConsoleRights,
+    /// The site, with this person's role.
+    pub site: Arc<Readers>,
+}
+
+impl Person {
+    /// Returns the name for events and for the log.
+    pub fn actor(&self) -> String {
+        self.name.clone().or_else(|| std::env::var("USER").ok()).unwrap_or_else(|| "gundb web".to_owned())
+    }
 }
 
 #[derive(Default)]
@@ -114,7 +123,7 @@ mod tests {
 
     fn person() -> Person {
         let source = Source::Database { url: String::new(), role: None };
-        Person { name: Some("ana".to_owned()), token: None, reader: Reader::new(source) }
+        Person { name: Some("ana".to_owned()), token: None, rights: ConsoleRights::Look, site: Readers::new(source) }
     }
 
     #[test]

@@ -1,11 +1,13 @@
 //! The console: pages that show in a browser which site is stuck, why, and what mends it.
 //!
 //! Invariants: nobody sees a page without a login, on loopback neither. One reading of the site serves all viewers, and
-//! nothing is read while nobody looks. Every name and value from the site is shown as text. Pages only read.
+//! nothing is read while nobody looks. Every name and value from the site is shown as text. Only an
+//! [`action::Action`] changes anything, after its statement was shown.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `server` | connections and routes |
+//! | `server` | connections |
+//! | `routes` | the address of each page |
 //! | `guard` | checks of each request, and headers of each response |
 //! | `login` | login links and browser sessions |
 //! | `people` | persons who log in with a token |
@@ -14,25 +16,32 @@
 //! | `overview` | one reading of the site |
 //! | `reader` | readings that all viewers share |
 //! | `trouble` | what needs a person, worst first |
+//! | `action` | the list of what buttons can do, and who may press them |
+//! | `plan`, `settle` | what an action would do now |
+//! | `deed` | changes, each as SQL and as a command |
 //! | `paging` | parts of long lists |
 //! | `layout` | the frame of all pages, and pages without a login |
-//! | `sites`, `waiting` | the pages |
+//! | `pages` | the pages |
 //! | `text` | names, times and numbers for people |
 
+mod action;
+mod deed;
 mod form;
 mod guard;
 mod layout;
 mod login;
 mod overview;
+mod pages;
 mod paging;
 mod people;
+mod plan;
 mod reader;
+mod routes;
 mod server;
-mod sites;
+mod settle;
 mod source;
 mod text;
 mod trouble;
-mod waiting;
 
 use std::net::SocketAddr;
 

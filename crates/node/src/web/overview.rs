@@ -6,8 +6,9 @@ use gundb_core::health::{Finding, Status};
 use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
 
-use crate::error::{Error, Result};
-use crate::site::{PeerStatus, Pending, Site};
+use crate::error::{Error, Kind, Result};
+use crate::site::inspect::Inspect;
+use crate::site::{KnownSite, PeerStatus, Pending};
 
 /// State of a site at one moment.
 #[derive(Debug, Default)]
@@ -16,6 +17,9 @@ pub struct Overview {
     pub now_ms: u64,
     /// Name of the site.
     pub name: String,
+    pub access: Access,
+    /// All known sites, including this one.
+    pub known: Vec<KnownSite>,
     pub peers: Vec<PeerStatus>,
     /// Names of the sites that are known here but are no peers.
     pub others: Vec<String>,
@@ -23,6 +27,19 @@ pub struct Overview {
     pub waiting: Vec<Waiting>,
     /// Parts that could not be read, with the reasons.
     pub unreadable: Vec<Unreadable>,
+}
+
+/// The way in which the console reaches the site, which limits what it can change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Access {
+    #[default]
+    Full,
+    /// A database that takes no changes.
+    Standby,
+    /// An edge store that another process writes to.
+    BesideDaemon,
+    /// An edge store whose peers nobody serves.
+    WithoutDaemon,
 }
 
 /// Part of a site's state.
@@ -48,11 +65,13 @@ pub struct Waiting {
     pub site: Option<String>,
     /// Name of the event's stream.
     pub stream: Option<String>,
+    /// Name of the stream that it waits for, if any site has declared that.
+    pub missing: Option<String>,
 }
 
 impl Overview {
     /// Reads a site. `peers` is the result of `gundb peer list`.
-    pub fn read(site: &dyn Site, peers: Result<Vec<Value>>) -> Result<Overview> {
+    pub fn read(site: &dyn Inspect, peers: Result<Vec<Value>>, access: Access) -> Result<Overview> {
         let mut unreadable = Vec::new();
         let now_ms = site.now_ms()?;
         let known = optional(Part::Sites, site.sites(), &mut unreadable)?;
@@ -70,13 +89,26 @@ impl Overview {
         let stream_name = |id| Ok((id, site.stream_name(id)?.unwrap_or_else(|| id.to_string())));
         let streams: BTreeMap<StreamId, String> = streams.into_iter().map(stream_name).collect::<Result<_>>()?;
         let site_name = |id: SiteId| names.get(&id).map_or_else(|| id.to_string(), |name| (*name).to_owned());
+        let lacks_streams = pending.iter().any(|one| one.kind == "stream");
+        let missing = if lacks_streams { site.missing_streams().unwrap_or_default() } else { Vec::new() };
+        // A transaction may have events of several streams, so only its reason says which one is missing.
+        let is_awaited = |reason: &str, name: &str| {
+            let forms = [format!("\"{name}\""), name.to_owned(), StreamId::of_name(name).to_string()];
+            forms.iter().any(|form| reason.starts_with(&format!("stream {form} does not exist")))
+        };
         let with_names = |pending: Pending| Waiting {
             site: pending.dot.map(|dot| site_name(dot.site)),
             stream: pending.dot.and_then(|dot| streams.get(&dot.stream).cloned()),
+            missing: missing.iter().find(|name| is_awaited(&pending.reason, name)).cloned(),
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview { now_ms, name, peers, others, alerts, waiting, unreadable })
+        Ok(Overview { now_ms, name, access, known, peers, others, alerts, waiting, unreadable })
+    }
+
+    /// Returns the name of a site, or its UUID.
+    pub fn site_name(&self, site: SiteId) -> String {
+        self.known.iter().find(|known| known.id == site).map_or_else(|| site.to_string(), |known| known.name.clone())
     }
 
     /// Returns true if this part could be read.
@@ -85,11 +117,15 @@ impl Overview {
     }
 }
 
-/// Returns a part of the state. A missing right, a lock or a timeout leaves out only this part.
+/// Returns true for a missing right, a lock or a timeout, after which other parts of the site can still be read.
+pub fn concerns_a_part(error: &Error) -> bool {
+    error.kind == Kind::Busy || matches!(error.sqlstate.as_deref(), Some("42501" | "55P03" | "57014"))
+}
+
+/// Returns a part of the state, or notes why it cannot be read.
 fn optional<T: Default>(part: Part, read: Result<T>, unreadable: &mut Vec<Unreadable>) -> Result<T> {
-    const SKIPPED: [&str; 3] = ["42501", "55P03", "57014"];
     match read {
-        Err(error) if error.sqlstate.as_deref().is_some_and(|state| SKIPPED.contains(&state)) => {
+        Err(error) if concerns_a_part(&error) => {
             unreadable.push(Unreadable { part, error });
             Ok(T::default())
         }

@@ -22,6 +22,11 @@ impl Paging {
         Paging { skipped: (page.clamp(1, last) - 1) * size, size, total }
     }
 
+    /// Returns the number of entries before this page.
+    pub fn skipped(&self) -> usize {
+        self.skipped
+    }
+
     pub fn is_first(&self) -> bool {
         self.skipped == 0
     }

@@ -14,7 +14,7 @@ use crate::peers::command::CommandError;
 use crate::peers::config::Config;
 use crate::peers::grants::Grants;
 use crate::web::login::Person;
-use crate::web::reader::Reader;
+use crate::web::reader::Readers;
 use crate::web::source::Source;
 
 /// Age at which the configuration is read again, if somebody looks.
@@ -30,7 +30,7 @@ pub struct People {
 struct State {
     read_at: Instant,
     /// Readings by the role whose rights they have.
-    readers: BTreeMap<Option<String>, Arc<Reader>>,
+    readers: BTreeMap<Option<String>, Arc<Readers>>,
 }
 
 impl People {
@@ -57,9 +57,8 @@ impl People {
         }
         let shown = Credentials { token: Some(token.clone()), ..Credentials::default() };
         let grant = self.grants.authenticate(&shown).ok()?.grant;
-        grant.console?;
-        let role = grant.role;
-        let reader = state.readers.entry(role.clone()).or_insert_with(|| Reader::new(self.source.with_role(role)));
-        Some(Person { name: Some(grant.name), token: Some(token.clone()), reader: Arc::clone(reader) })
+        let (rights, role) = (grant.console?, grant.role);
+        let site = state.readers.entry(role.clone()).or_insert_with(|| Readers::new(self.source.with_role(role)));
+        Some(Person { name: Some(grant.name), token: Some(token.clone()), rights, site: Arc::clone(site) })
     }
 }

@@ -6,12 +6,15 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use tokio::sync::watch;
+use maud::{Markup, html};
+use tokio::sync::{Semaphore, watch};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
 use crate::web::overview::Overview;
+use crate::web::pages::{conflicts, streams};
 use crate::web::source::Source;
+use crate::web::text::sentence;
 
 /// Minimum age at which a reading is replaced.
 const FRESH: Duration = Duration::from_secs(2);
@@ -19,57 +22,116 @@ const FRESH: Duration = Duration::from_secs(2);
 const REST: u32 = 50;
 /// Maximum time that a page waits for a reading.
 const PATIENCE: Duration = Duration::from_secs(4);
+/// Maximum pages and actions that use the site at the same time, besides the shared readings.
+const QUESTIONS_MAX: usize = 4;
 
-pub struct Reader {
-    source: Source,
-    state: Mutex<State>,
+/// The site as the persons with one role see it.
+pub struct Readers {
+    pub overview: Arc<Reader<Overview>>,
+    pub streams: Arc<Reader<streams::Listed>>,
+    pub conflicts: Arc<Reader<conflicts::Found>>,
+    pub source: Source,
+    questions: Arc<Semaphore>,
 }
 
-#[derive(Default)]
-struct State {
-    latest: Option<Arc<Overview>>,
-    /// Error of the last reading, if it failed.
-    error: Option<Error>,
+pub struct Reader<T> {
+    source: Source,
+    read: fn(&Source) -> Result<T>,
+    state: Mutex<State<T>>,
+}
+
+struct State<T> {
+    last: Reading<T>,
     /// Earliest time of the next reading.
     next: Option<Instant>,
     /// The current reading, whose end closes the channel.
     running: Option<watch::Receiver<()>>,
+    /// True if the site was changed after the last reading began.
+    is_outdated: bool,
 }
 
 /// The newest reading.
-#[derive(Clone)]
-pub struct Reading {
+pub struct Reading<T> {
     /// The last successful reading.
-    pub overview: Option<Arc<Overview>>,
+    pub value: Option<Arc<T>>,
     /// Reason why there is no newer one.
     pub error: Option<Error>,
 }
 
-impl Reader {
-    pub fn new(source: Source) -> Arc<Reader> {
-        Arc::new(Reader { source, state: Mutex::default() })
+impl Readers {
+    pub fn new(source: Source) -> Arc<Readers> {
+        Arc::new(Readers {
+            overview: Reader::new(source.clone(), Source::read),
+            streams: Reader::new(source.clone(), |source| source.inspect(streams::Listed::read)),
+            conflicts: Reader::new(source.clone(), |source| source.inspect(conflicts::Found::read)),
+            source,
+            questions: Arc::new(Semaphore::new(QUESTIONS_MAX)),
+        })
+    }
+
+    /// Uses the site for one person.
+    pub async fn ask<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&Source) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let turn = tokio::time::timeout(2 * PATIENCE, Arc::clone(&self.questions).acquire_owned()).await;
+        let turn = turn.map_err(|_| Error::new(Kind::Busy, "the site is busy with other pages").hint("Try again."))?;
+        let source = self.source.clone();
+        let answer = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            catch_corruption(|| question(&source))
+        });
+        answer.await.map_err(|why| Error::new(Kind::Storage, why.to_string()))?
+    }
+
+    /// Makes the next pages show what an action has changed.
+    pub fn outdate(&self) {
+        self.overview.lock().is_outdated = true;
+        self.streams.lock().is_outdated = true;
+        self.conflicts.lock().is_outdated = true;
+    }
+}
+
+impl<T> Reading<T> {
+    /// Shows the last successful reading, with the reason if there should be a newer one.
+    pub fn shown(self, show: impl FnOnce(&T) -> Markup) -> Result<Markup> {
+        match (self.value, self.error) {
+            (Some(value), error) => Ok(html! {
+                @if let Some(error) = error { p.trouble { "This is an earlier state: " (sentence(&error.message)) } }
+                (show(&value))
+            }),
+            (None, error) => Err(error.unwrap_or_else(no_answer)),
+        }
+    }
+}
+
+fn no_answer() -> Error {
+    Error::new(Kind::Storage, "the site has not answered yet")
+}
+
+impl<T: Send + Sync + 'static> Reader<T> {
+    fn new(source: Source, read: fn(&Source) -> Result<T>) -> Arc<Reader<T>> {
+        let state = State { last: Reading { value: None, error: None }, next: None, running: None, is_outdated: false };
+        Arc::new(Reader { source, read, state: Mutex::new(state) })
     }
 
     /// Returns the newest reading. Reads the site first if the last reading is too old.
-    pub async fn look(self: &Arc<Reader>) -> Reading {
+    pub async fn look(self: &Arc<Self>) -> Reading<T> {
         let Some(mut ended) = self.begin() else { return self.lock().reading() };
         // The sender never sends, so the channel only closes.
         match tokio::time::timeout(PATIENCE, ended.changed()).await {
             Ok(_) => self.lock().reading(),
-            Err(_) => {
-                let error = Error::new(Kind::Storage, "the site has not answered yet");
-                Reading { error: Some(error), ..self.lock().reading() }
-            }
+            Err(_) => Reading { error: Some(no_answer()), ..self.lock().reading() },
         }
     }
 
     /// Begins a reading if one is due. Returns the channel that closes at its end, or None if the last one is fresh.
-    fn begin(self: &Arc<Reader>) -> Option<watch::Receiver<()>> {
+    fn begin(self: &Arc<Self>) -> Option<watch::Receiver<()>> {
         let mut state = self.lock();
         if let Some(running) = state.running.as_ref().filter(|running| running.has_changed().is_ok()) {
             return Some(running.clone());
         }
-        if state.next.is_some_and(|next| Instant::now() < next) {
+        if !std::mem::take(&mut state.is_outdated) && state.next.is_some_and(|next| Instant::now() < next) {
             return None;
         }
         let (ends, ended) = watch::channel(());
@@ -77,34 +139,34 @@ impl Reader {
         let reader = Arc::clone(self);
         tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
-            let read = catch_corruption(|| reader.source.read());
+            let read = catch_corruption(|| (reader.read)(&reader.source));
             reader.finish(read, begun.elapsed());
             drop(ends);
         });
         Some(ended)
     }
 
-    fn finish(&self, read: Result<Overview>, took: Duration) {
+    fn finish(&self, read: Result<T>, took: Duration) {
         let mut state = self.lock();
         state.running = None;
         state.next = Some(Instant::now() + FRESH.max(took * REST));
         match read {
-            Ok(overview) => (state.latest, state.error) = (Some(Arc::new(overview)), None),
+            Ok(value) => state.last = Reading { value: Some(Arc::new(value)), error: None },
             Err(error) => {
                 // A failure says nothing about the duration of the next reading.
                 state.next = Some(Instant::now() + FRESH);
-                state.error = Some(error);
+                state.last.error = Some(error);
             }
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, State<T>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
-    fn reading(&self) -> Reading {
-        Reading { overview: self.latest.clone(), error: self.error.clone() }
+impl<T> State<T> {
+    fn reading(&self) -> Reading<T> {
+        Reading { value: self.last.value.clone(), error: self.last.error.clone() }
     }
 }

@@ -1,14 +1,16 @@
 //! The site that the pages show: an edge store or a database.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::error::Result;
 use crate::peers::command::{peer, report};
+use crate::peers::config;
 use crate::site::Site;
+use crate::site::inspect::Inspect;
 use crate::site::postgres::Database;
 use crate::store::{Edge, Options};
-use crate::web::overview::Overview;
+use crate::web::overview::{Access, Overview};
 
 #[derive(Clone)]
 pub enum Source {
@@ -29,26 +31,45 @@ impl Source {
         }
     }
 
-    /// Reads everything that the pages show.
-    pub fn read(&self) -> Result<Overview> {
+    /// Returns the directory and the configuration file of an edge store.
+    pub fn files(&self) -> Option<(&Path, PathBuf)> {
         match self {
-            Source::Store { directory, options } => {
-                let edge = Edge::open_to_read(directory, *options)?;
-                let configuration = directory.join(crate::peers::config::FILE_NAME);
-                Overview::read(
-                    &edge,
-                    peer::list(&configuration, &directory.join(report::FILE_NAME)).map_err(Into::into),
-                )
-            }
-            Source::Open { edge, directory, configuration } => Overview::read(
-                &**edge,
-                peer::list(configuration, &directory.join(report::FILE_NAME)).map_err(Into::into),
-            ),
-            Source::Database { url, role } => {
-                let database = Database::open_to_read(url, role.as_deref())?;
-                let overview = Overview::read(&database, database.peers());
-                Box::new(database).close().and(overview)
-            }
+            Source::Store { directory, .. } => Some((directory, directory.join(config::FILE_NAME))),
+            Source::Open { directory, configuration, .. } => Some((directory, configuration.clone())),
+            Source::Database { .. } => None,
         }
     }
+
+    /// Opens the site for reading.
+    pub fn inspect<T>(&self, read: impl FnOnce(&dyn Inspect) -> Result<T>) -> Result<T> {
+        match self {
+            Source::Store { directory, options } => read(&Edge::open_to_read(directory, *options)?),
+            Source::Open { edge, .. } => read(&**edge),
+            Source::Database { url, role } => with_database(url, role.as_deref(), |database| read(database)),
+        }
+    }
+
+    /// Reads the overview.
+    pub fn read(&self) -> Result<Overview> {
+        if let Source::Database { url, role } = self {
+            return with_database(url, role.as_deref(), |database| {
+                let access = if database.is_standby()? { Access::Standby } else { Access::Full };
+                Overview::read(database, database.peers(), access)
+            });
+        }
+        let (directory, configuration) = self.files().unwrap_or((Path::new(""), PathBuf::new()));
+        let report = directory.join(report::FILE_NAME);
+        let access = match self {
+            Source::Open { .. } => Access::Full,
+            _ if report::read(&report).is_some() => Access::BesideDaemon,
+            _ => Access::WithoutDaemon,
+        };
+        self.inspect(|site| Overview::read(site, peer::list(&configuration, &report).map_err(Into::into), access))
+    }
+}
+
+fn with_database<T>(url: &str, role: Option<&str>, read: impl FnOnce(&Database) -> Result<T>) -> Result<T> {
+    let database = Database::open_to_read(url, role)?;
+    let value = read(&database);
+    Box::new(database).close().and(value)
 }

@@ -3,6 +3,7 @@
 //! Invariant: text that comes from a site is escaped, cut to a maximum length, isolated in its writing direction, and
 //! has no control characters.
 
+use gundb_core::Hlc;
 use gundb_core::restamp::duration_text;
 use maud::{Markup, html};
 
@@ -21,10 +22,23 @@ pub fn sentence(text: &str) -> Markup {
     html! { bdi { (visible(text, TEXT_MAX)) } }
 }
 
+/// Shows the value of a column.
+pub fn value(value: Option<&str>) -> Markup {
+    value.map_or_else(|| html! { i { "null" } }, sentence)
+}
+
+/// Shows a statement in full. Characters that would hide or turn a part of it are replaced.
+pub fn statement(text: &str) -> Markup {
+    html! { pre { (visible(&text.replace(turns, "\u{fffd}"), usize::MAX)) } }
+}
+
+fn turns(c: char) -> bool {
+    matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 /// Returns a name for places without markup, such as the title. Leaves out characters that change the direction.
 pub fn plain(name: &str) -> String {
-    let turns = |c: &char| matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    visible(&name.chars().filter(|c| !turns(c)).collect::<String>(), NAME_MAX)
+    visible(&name.replace(turns, ""), NAME_MAX)
 }
 
 fn visible(text: &str, max: usize) -> String {
@@ -57,6 +71,19 @@ pub fn count(count: u64, noun: &str) -> String {
 /// Formats the time since a moment, both in milliseconds since 1970: `3 minutes`.
 pub fn age(now_ms: u64, then_ms: u64) -> String {
     duration_text(now_ms.saturating_sub(then_ms))
+}
+
+/// Formats a size: `118.3 MB`.
+pub fn bytes(bytes: u64) -> String {
+    match [(1e9, "GB"), (1e6, "MB"), (1e3, "kB")].into_iter().find(|(unit, _)| bytes as f64 >= *unit) {
+        Some((unit, name)) => format!("{:.1} {name}", bytes as f64 / unit),
+        None => count(bytes, "byte"),
+    }
+}
+
+/// Formats the time of a stamp: `2026-12-12 14:03:07 UTC`.
+pub fn moment(hlc: Hlc) -> String {
+    format!("{} {}", hlc.time_text().split('T').next().unwrap_or_default(), time_of_day(hlc.millis()))
 }
 
 /// Formats the time of day of a moment in UTC: `10:32:04 UTC`.

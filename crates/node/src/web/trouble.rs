@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use gundb_core::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
 
 use crate::site::PeerStatus;
+use crate::web::action::Action;
 use crate::web::overview::{Overview, Part, Waiting};
 use crate::web::text::{age, count};
 
@@ -54,6 +55,7 @@ pub struct Trouble {
     pub why: Option<String>,
     /// The next step, as text.
     pub what_to_do: Option<String>,
+    pub remedy: Option<Action>,
 }
 
 /// State of a peer.
@@ -85,6 +87,7 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
                 Some("42501") => Some("Ask the database's owner for the role pg_monitor.".to_owned()),
                 _ => unreadable.error.hint.clone(),
             },
+            remedy: None,
         });
     }
     for alert in &overview.alerts {
@@ -106,6 +109,7 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
                 since_ms: None,
                 why: None,
                 what_to_do: alert.what_to_do.clone(),
+                remedy: None,
             });
         }
     }
@@ -119,6 +123,10 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
                 since_ms: peer.since_ms,
                 why,
                 what_to_do: what_to_do.map(str::to_owned),
+                remedy: match peer.is_paused {
+                    true => Some(Action::Resume { peer: peer.name.clone() }),
+                    false => peer.is_dialled.then(|| Action::Try { peer: peer.name.clone() }),
+                },
             });
         }
     }
@@ -144,7 +152,7 @@ pub fn condition(peer: &PeerStatus, now_ms: u64) -> Condition {
     };
     let silence_ms = peer.since_ms.or(peer.contact_ms).map(|since| now_ms.saturating_sub(since));
     match peer.state.as_deref() {
-        _ if peer.is_paused => warning("paused".to_owned(), peer.error.as_ref(), "Resume it: gundb peer resume NAME"),
+        _ if peer.is_paused => warning("paused".to_owned(), peer.error.as_ref(), "Resume it."),
         None => unknown("unknown: no daemon is running", None),
         Some("unknown") => unknown("unknown", peer.problem.as_ref()),
         Some("connected") if peer.obstacle.is_some() => warning(
@@ -188,9 +196,20 @@ fn of_waiting(waiting: &[Waiting]) -> Vec<Trouble> {
             since_ms: all.iter().filter_map(|one| one.pending.since_ms).min(),
             why: all.first().map(|one| one.pending.reason.clone()),
             what_to_do: Some(what_to_do.to_owned()),
+            remedy: all.first().and_then(|first| remedy(first)),
         }
     };
     groups.into_iter().map(trouble).collect()
+}
+
+/// Returns the action that may end the wait.
+pub fn remedy(waiting: &Waiting) -> Option<Action> {
+    match waiting.pending.kind.as_str() {
+        "key" | "row" | "event" | "table" => Some(Action::Retry),
+        "time" => Some(Action::Accept),
+        "stream" => waiting.missing.clone().map(|stream| Action::Declare { stream }),
+        _ => None,
+    }
 }
 
 /// Returns the urgency of a kind of `gundb pending`, with what waits, how, and the next step.
@@ -312,6 +331,7 @@ mod tests {
             },
             site: Some(site.to_owned()),
             stream: None,
+            missing: None,
         };
         let alert = |check: &str| Finding::new(check, Status::Warning, check.to_owned(), "");
         let overview = Overview {

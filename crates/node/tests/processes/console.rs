@@ -1,10 +1,9 @@
 //! The console as browsers use it: `gundb web` and `gundb run --web` as processes, and requests by HTTP.
 
+use crate::browser::{Browser, button};
 use crate::site::{Site, free_port, token, token_of, until};
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
-use std::time::Duration;
 use tempfile::TempDir;
 
 /// Name that a page must show as text.
@@ -18,18 +17,6 @@ struct Console {
     browser: Browser,
     /// Path that logs in once.
     link: String,
-}
-
-/// A client of the pages at this host and port.
-struct Browser {
-    address: String,
-}
-
-/// A response, with its headers in lower case.
-struct Response {
-    status: u16,
-    headers: String,
-    body: String,
 }
 
 impl Drop for Console {
@@ -60,40 +47,6 @@ impl Console {
     }
 }
 
-impl Browser {
-    fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Response {
-        let host = headers.iter().find(|(name, _)| *name == "Host").map_or(self.address.as_str(), |(_, host)| host);
-        let others = headers.iter().filter(|(name, _)| *name != "Host");
-        let others: String = others.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-        let length = form.len();
-        let mut stream = TcpStream::connect(&self.address).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
-        let head = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\n{others}Content-Length: {length}\r\n");
-        write!(stream, "{head}Connection: close\r\n\r\n{form}").unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        let (headers, body) = response.split_once("\r\n\r\n").unwrap();
-        let status = headers.split(' ').nth(1).unwrap().parse().unwrap();
-        Response { status, headers: headers.to_lowercase(), body: body.to_owned() }
-    }
-
-    /// Returns the cookie of a successful login.
-    fn cookie(&self, response: &Response) -> String {
-        assert_eq!(response.status, 200, "{}", response.body);
-        let cookie = response.headers.lines().find_map(|line| line.strip_prefix("set-cookie: ")).unwrap();
-        assert!(cookie.contains("httponly") && cookie.contains("samesite=strict"), "{cookie}");
-        let port = self.address.rsplit(':').next().unwrap();
-        assert!(cookie.starts_with(&format!("gundb-{port}=")), "{cookie}");
-        cookie.split(';').next().unwrap().to_owned()
-    }
-
-    fn page(&self, path: &str, cookie: &str) -> String {
-        let response = self.send("GET", path, &[("Cookie", cookie)], "");
-        assert_eq!(response.status, 200, "{path}: {}", response.body);
-        response.body
-    }
-}
-
 #[test]
 fn pages_show_peers_and_what_to_do() {
     let console = Console::start("boat", |site| {
@@ -117,7 +70,9 @@ fn names_are_shown_as_text() {
         site.says(&["peer", "add", "turned\u{202e}round", "grpc://127.0.0.1:9"]);
     });
     let cookie = console.log_in();
-    for path in ["/", "/waiting", "/waiting?kind=%3Cimg%3E&site=%ff&page=1000000000"] {
+    for path in
+        ["/", "/streams", "/conflicts", "/devices", "/waiting", "/waiting?kind=%3Cimg%3E&site=%ff&page=1000000000"]
+    {
         let page = console.browser.page(path, &cookie);
         assert!(!page.contains("<img") && page.contains("&lt;img src=x"), "{page}");
     }
@@ -208,10 +163,10 @@ fn a_large_overview_fits_on_a_small_page() {
     });
     let cookie = console.log_in();
     let page = console.browser.page("/", &cookie);
-    assert!(page.contains("1 to 60 of 300"), "{page}");
+    assert!(page.contains("1 to 50 of 300"), "{page}");
     assert!(page.len() <= 30_000, "{} bytes", page.len());
-    let last = console.browser.page("/?page=5", &cookie);
-    assert!(last.contains("241 to 300 of 300") && !last.contains("Next page"), "{last}");
+    let last = console.browser.page("/?page=6", &cookie);
+    assert!(last.contains("251 to 300 of 300") && !last.contains("Next page"), "{last}");
 }
 
 #[test]
@@ -255,8 +210,87 @@ fn daemon_serves_several_users_and_shows_the_lag() {
     boat.says(&["sync", "--once", "shore"]);
     until("the lag is shown", || browser.page("/", &cookie).contains("up to 1,23"));
 
+    // Who may only look has no buttons, and cannot make one up.
+    assert!(browser.page("/", &cookie).contains("Some buttons are off"));
+    for method in ["GET", "POST"] {
+        assert_eq!(browser.send(method, "/action?do=revoke&site=boat", &[("Cookie", &cookie)], "").status, 403);
+    }
+
     // Without the grant, the person is out.
     shore.configure(&format!("{listen}{peer}"));
     until("the person is out", || browser.send("GET", "/", &[("Cookie", &cookie)], "").status == 303);
     at_shore.stop();
+}
+
+#[test]
+fn a_conflict_is_settled_only_as_it_was_shown() {
+    let write =
+        |site: &Site, data: &str| drop(site.says(&["append", "visits", "Seen", "--key", MARKUP, "--data", data]));
+    let console = Console::start("hub", |hub| {
+        let root = TempDir::new().unwrap();
+        let (clinic, bundles) = (Site::new(root.path(), "clinic", &["visits"]), root.path().join("bundles"));
+        write(&clinic, r#"{"phone": "0170"}"#);
+        clinic.says(&["bundle", "export", bundles.to_str().unwrap()]);
+        hub.says(&["stream", "create", "visits"]);
+        hub.says(&["view", "create", "patient", "visits", r#"{"phone": {"fold": "lww", "value": "phone"}}"#]);
+        write(hub, r#"{"phone": "0151"}"#);
+        let bundle = std::fs::read_dir(bundles).unwrap().next().unwrap().unwrap().path();
+        hub.says(&["bundle", "import", bundle.to_str().unwrap()]);
+    });
+    let (browser, site, cookie) = (&console.browser, &console.site, console.log_in());
+    assert!(site.says(&["view", "conflicts", "patient"]).contains("0170"));
+    let take = button(&browser.page("/conflicts", &cookie), "Take this");
+    let question = browser.page(&take, &cookie);
+    assert!(question.contains("gundb append visits Seen") && !question.contains("<img"), "{question}");
+    write(site, "{}");
+    let again = browser.confirm(&take, &question, &cookie).body;
+    assert!(again.contains("Nothing was written"), "{again}");
+    assert!(browser.confirm(&take, &again, &cookie).body.contains("Done"));
+    assert!(site.says(&["view", "show", "patient"]).contains("0170"));
+    assert!(browser.page("/conflicts", &cookie).contains("No conflicts"));
+    assert_eq!(browser.confirm(&take, &again, &cookie).status, 409);
+
+    // A view that counts would count the event twice.
+    let events = browser.page("/events?stream=visits", &cookie);
+    assert!(events.contains("4 events") && !events.contains("<img"), "{events}");
+    assert!(browser.run(&button(&events, "Revert"), &cookie).body.contains("Done"));
+    site.says(&["view", "create", "seen", "visits", r#"{"times": {"fold": "count"}}"#]);
+    let question = browser.page(&take, &cookie);
+    assert!(
+        question.contains("would also change times of seen by 1") && question.contains("gundb revert"),
+        "{question}"
+    );
+}
+
+#[test]
+fn bad_addresses_get_their_reasons() {
+    let console = Console::start("hub", |hub| {
+        hub.says(&["stream", "create", "visits"]);
+        hub.says(&["view", "create", "seen", "visits", r#"{"times": {"fold": "count"}}"#, "--key", "n::bigint"]);
+        hub.says(&["append", "visits", "Seen", "--data", r#"{"n": 1}"#]);
+    });
+    let cookie = console.log_in();
+    for (path, status, said) in [
+        ("/events", 400, "lacks the field"),
+        ("/events?stream=gone", 404, "gone"),
+        ("/events?stream=visits&site=paris", 400, "UUID"),
+        ("/rows?table=%ff", 404, "no view"),
+        ("/rows?table=seen&page=1000000000", 200, "key=1"),
+        ("/row?table=seen&key=2", 404, "never had a row"),
+        ("/row?table=seen&key=one", 400, "invalid key"),
+        ("/row?table=seen&key=1&at=yesterday", 200, "change 1 of 1"),
+        ("/action?do=drop", 400, "names no action"),
+        ("/action?do=try&peer=shore", 409, "No daemon"),
+        ("/action?do=invite&name=a&address=&push=&pull=&days=-1", 400, "no number of days"),
+    ] {
+        let response = console.browser.send("GET", path, &[("Cookie", &cookie)], "");
+        assert!(
+            response.status == status && response.body.contains(said),
+            "{path}: {} {}",
+            response.status,
+            response.body
+        );
+    }
+    let dropped = console.browser.run("/action?do=pause&peer=gone", &cookie);
+    assert!(dropped.status == 400 && dropped.body.contains("gone"), "{}", dropped.body);
 }

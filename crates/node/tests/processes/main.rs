@@ -1,6 +1,7 @@
 //! Real processes over loopback and directories: `gundb run`, `gundb sync --once`, `gundb peer`, and the console.
 
 mod application;
+mod browser;
 mod carried;
 mod console;
 mod daemons;

@@ -1,5 +1,8 @@
 //! The command line, over a store in a file and over a PostgreSQL site.
 
+#[path = "../../../../crates/node/tests/processes/browser.rs"]
+mod browser;
+mod console;
 mod files;
 mod postgres;
 mod script;

@@ -32,10 +32,10 @@ async fn both(directory: &std::path::Path, cluster: &Cluster) -> [Store; 2] {
 }
 
 /// A running command, and the lines that it prints.
-struct Going(Kept, Receiver<String>);
+pub struct Going(Kept, Receiver<String>);
 
 impl Going {
-    fn begin(store: &Store, arguments: &[&str]) -> Going {
+    pub fn begin(store: &Store, arguments: &[&str]) -> Going {
         let mut child = store.command(arguments).stdout(Stdio::piped()).spawn().expect("the command line");
         let (told, lines) = channel();
         let output = BufReader::new(child.stdout.take().expect("its output"));
@@ -43,7 +43,7 @@ impl Going {
         Going(Kept(child), lines)
     }
 
-    fn next(&self) -> Value {
+    pub fn next(&self) -> Value {
         json(&self.1.recv_timeout(PATIENCE).expect("a line in time"))
     }
 }

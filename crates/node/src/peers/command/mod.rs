@@ -7,9 +7,13 @@
 //! | [`sync`] | a single sync |
 //! | [`ask`] | asks peers what they hold |
 //! | [`peer`] | adds, lists, pauses and drops peers |
+//! | [`invite`] | invites a device |
+//! | [`nudge`] | asks the daemon to try a peer at once |
 //! | [`report`] | the status of peers as a file |
 
 pub mod ask;
+pub mod invite;
+pub mod nudge;
 pub mod peer;
 pub mod report;
 pub mod run;

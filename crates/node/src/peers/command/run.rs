@@ -3,7 +3,7 @@
 //! SIGTERM and SIGINT stop it after it has closed all sessions. SIGHUP, or a change of the configuration file, makes it
 //! reload the file. If the new configuration is invalid, it reports that and keeps the previous one.
 
-use crate::peers::command::{CommandError, report};
+use crate::peers::command::{CommandError, nudge, report};
 use crate::peers::config::Config;
 use crate::peers::daemon::{Daemon, DaemonError};
 use gundb_core::bundle::WireLimits;
@@ -110,6 +110,7 @@ pub fn run<A: Application>(
                 }
             }
         }
+        report.parent().into_iter().flat_map(nudge::take).for_each(|name| daemon.sync_now(&name));
         if let Some(why) = daemon.listening_ended() {
             daemon.stop();
             return Err(CommandError::Deaf { why });

@@ -9,6 +9,7 @@ use futures_util::StreamExt;
 use gundb_transport::postgres::link::Connected;
 use gundb_transport::postgres::{Target, UrlError};
 use tokio::runtime::Runtime;
+use tokio_postgres::SimpleQueryMessage;
 use tokio_postgres::types::{ToSql, Type};
 
 use crate::error::{Error, Kind, Result};
@@ -74,6 +75,16 @@ impl Connection {
     pub fn run(&self, statement: &str) -> Result<()> {
         let ran = self.runtime.block_on(self.connected.client.batch_execute(statement));
         ran.map_err(|error| fault::of_statement(error, &self.target))
+    }
+
+    /// Runs statements without parameters. Returns the first value that they select.
+    pub fn script(&self, statements: &str) -> Result<Option<String>> {
+        let ran = self.runtime.block_on(self.connected.client.simple_query(statements));
+        let value = ran.map_err(|error| fault::of_statement(error, &self.target))?.into_iter().find_map(|message| {
+            let SimpleQueryMessage::Row(row) = message else { return None };
+            row.try_get(0).ok()?.map(str::to_owned)
+        });
+        Ok(value)
     }
 
     /// Runs statements in a transaction, which is rolled back if they fail.

@@ -172,7 +172,7 @@ fn object(batch: &mut String, event: &New) -> Result<()> {
 /// Columns that represent an event.
 const EVENT: &str = "e.dot::text, e.hlc::text, e.id::text, e.type, e.key, e.data::text, e.meta::text";
 
-fn event(row: &Record) -> Result<ReadEvent> {
+pub fn event(row: &Record) -> Result<ReadEvent> {
     Ok(ReadEvent {
         dot: row.parsed(0)?,
         hlc: row.parsed(1)?,

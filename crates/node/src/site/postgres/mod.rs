@@ -13,6 +13,7 @@
 //! | `values` | column values, parsed from PostgreSQL's JSON |
 //! | `bundles` | export and import of bundles |
 //! | `figures` | statistics, pending events, damage |
+//! | `inspect` | reads for people who look around |
 //! | [`peers`] | the site's peers |
 //! | [`init`] | turns a database into a site |
 
@@ -22,6 +23,7 @@ mod events;
 mod fault;
 mod figures;
 pub mod init;
+mod inspect;
 pub mod peers;
 mod values;
 mod views;

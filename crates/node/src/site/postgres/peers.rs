@@ -41,6 +41,11 @@ impl Database {
         })
     }
 
+    /// Exchanges events with a peer at once. Returns the reasons if that has not finished within ten seconds.
+    pub fn try_peer(&self, name: &str) -> Result<Vec<String>> {
+        self.connection.row("SELECT gundb.sync_now($1)", &[Value::Text(name)]).map(|_| self.connection.warnings())
+    }
+
     /// Pauses or resumes a peer.
     pub fn pause_peer(&self, name: &str, paused: bool) -> Result<()> {
         let function = if paused { "gundb.pause_peer" } else { "gundb.resume_peer" };

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::{Lane, SiteId, StreamId};
 use maud::{Markup, html};
 
-use crate::web::form::{encoded, field};
-use crate::web::overview::{Overview, Part, Waiting};
+use crate::web::form::{encoded, filled};
+use crate::web::layout::Viewer;
+use crate::web::overview::{Part, Waiting};
 use crate::web::paging::Paging;
 use crate::web::text::{age, name, number, plain, sentence};
-use crate::web::trouble::{Mark, kind_of};
+use crate::web::trouble::{Mark, kind_of, remedy};
 
 /// Maximum entries on one page.
 const ENTRIES_MAX: usize = 50;
@@ -23,8 +24,13 @@ enum Behind {
     AtLeast(u64),
 }
 
-pub fn page(overview: &Overview, query: &str) -> Markup {
-    let [kind, site] = ["kind", "site"].map(|name| field(query, name).filter(|value| !value.is_empty()));
+pub fn page(viewer: &Viewer, query: &str) -> Markup {
+    html! { div #live { (content(viewer, query)) } }
+}
+
+fn content(viewer: &Viewer, query: &str) -> Markup {
+    let overview = &viewer.overview;
+    let [kind, site] = ["kind", "site"].map(|name| filled(query, name));
     let all = ordered(&overview.waiting);
     let is_chosen = |one: &Waiting| {
         kind.as_ref().is_none_or(|kind| one.pending.kind == *kind)
@@ -50,7 +56,7 @@ pub fn page(overview: &Overview, query: &str) -> Markup {
         } @else {
             (filter(&overview.waiting, kind.as_deref(), site.as_deref()))
             @if chosen.is_empty() { p { "No entry matches this selection." } }
-            @for (one, behind) in paging.entries(&chosen) { (entry(one, *behind, overview.now_ms)) }
+            @for (one, behind) in paging.entries(&chosen) { (entry(viewer, one, *behind)) }
             (paging.links("/waiting", &rest.concat()))
         }
     }
@@ -101,7 +107,7 @@ fn filter(waiting: &[Waiting], kind: Option<&str>, site: Option<&str>) -> Markup
     }
 }
 
-fn entry(waiting: &Waiting, behind: Behind, now_ms: u64) -> Markup {
+fn entry(viewer: &Viewer, waiting: &Waiting, behind: Behind) -> Markup {
     let pending = &waiting.pending;
     let (mark, noun, state, what_to_do) = kind_of(&pending.kind);
     html! {
@@ -116,7 +122,7 @@ fn entry(waiting: &Waiting, behind: Behind, now_ms: u64) -> Markup {
                 @if let Some(stream) = &waiting.stream { ", stream " (name(stream)) }
                 @if let Some(view) = &pending.view { ", view " (name(view)) }
                 @if let Some(key) = &pending.key { ", key " (name(key)) }
-                @if let Some(since_ms) = pending.since_ms { ", for " (age(now_ms, since_ms)) }
+                @if let Some(since_ms) = pending.since_ms { ", for " (age(viewer.overview.now_ms, since_ms)) }
             }
             p { "Reason: " (sentence(&pending.reason)) }
             @if mark != Mark::Unknown {
@@ -130,6 +136,7 @@ fn entry(waiting: &Waiting, behind: Behind, now_ms: u64) -> Markup {
                 }
             }
             p { "What to do: " (what_to_do) }
+            @if let Some(remedy) = remedy(waiting) { p { (viewer.button(&remedy)) } }
         }
     }
 }

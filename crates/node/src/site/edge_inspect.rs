@@ -1,0 +1,141 @@
+//! [`Inspect`] for an edge store.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use gundb_core::forget::Log;
+use gundb_core::{Event, StreamId};
+use uuid::Uuid;
+
+use crate::error::Result;
+use crate::site::inspect::{
+    Cells, Conflict, Consumer, Inspect, OpenCode, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX,
+    too_long,
+};
+use crate::site::trust::Trust;
+use crate::site::{ReadEvent, Site};
+use crate::store::Edge;
+use crate::store::reader::Reader;
+use crate::store::transaction::now_ms;
+use crate::view::{Change, Row, View, shown};
+
+fn cut(text: &str, chars_max: usize) -> String {
+    text.chars().take(chars_max).collect()
+}
+
+fn cells(row: &Row, view: &View) -> Cells {
+    row.texts(view).map(|(name, text)| (name.to_owned(), text.map(|text| cut(&text, VALUE_CHARS_MAX)))).collect()
+}
+
+fn for_readers(edge: &Edge, stream: &str, mut events: Vec<Event>, chars_max: usize) -> Result<Vec<ReadEvent>> {
+    edge.shown().definitions.stream(stream)?.upcast(&mut events)?;
+    Ok(events.into_iter().map(|event| ReadEvent { data: cut(&event.data, chars_max), ..event.into() }).collect())
+}
+
+/// Returns a check that fails once the time of a search is over.
+fn in_time() -> impl Fn() -> Result<()> {
+    let end = Instant::now() + SEARCH_MAX;
+    move || if Instant::now() < end { Ok(()) } else { Err(too_long()) }
+}
+
+impl Inspect for Edge {
+    fn trust(&self) -> &dyn Trust {
+        self
+    }
+
+    fn codes(&self) -> Result<Vec<OpenCode>> {
+        let open = self.invitations()?.into_iter().filter(|one| one.expires_ms > now_ms());
+        let mut codes: Vec<_> = open.map(|one| OpenCode { name: one.terms.name, expires_ms: one.expires_ms }).collect();
+        codes.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(codes)
+    }
+
+    fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
+        let (shown, mut events) = (self.shown(), BTreeMap::new());
+        shown.clock.iter().for_each(|dot| *events.entry(dot.stream).or_default() += dot.seq);
+        let streams = shown.definitions.streams.iter().map(|(name, stream)| StreamSize {
+            name: name.clone(),
+            events: Some(events.get(&stream.id).copied().unwrap_or(0)),
+            ..StreamSize::default()
+        });
+        Ok(streams.collect())
+    }
+
+    fn missing_streams(&self) -> Result<Vec<String>> {
+        let definitions = self.shown().definitions;
+        Ok(definitions.known.values().filter(|name| !definitions.streams.contains_key(*name)).cloned().collect())
+    }
+
+    fn consumers(&self) -> Result<Vec<Consumer>> {
+        let clock = Edge::clock(self);
+        let consumers = self.positions()?.into_iter().map(|(name, stream, position)| {
+            let id = StreamId::of_name(&stream);
+            let heads = clock.iter().filter(|dot| dot.stream == id);
+            let lag = heads.map(|dot| dot.seq.saturating_sub(position.get(dot.site, id, dot.lane))).sum();
+            Consumer { name, stream: Some(stream), lag: Some(lag) }
+        });
+        Ok(consumers.collect())
+    }
+
+    fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
+        let (id, in_time) = (self.shown().definitions.stream(stream)?.id, in_time());
+        let is_selected = |event: &Event| {
+            selection.kind.as_ref().is_none_or(|kind| event.kind == *kind)
+                && selection.site.is_none_or(|site| event.dot.site == site)
+        };
+        let mut events = match &selection.key {
+            Some(key) => self.log()?.events_of_key(id, key, usize::MAX)?,
+            None => self.last_events(id, selection.site, events_max, |event| in_time().map(|()| is_selected(event)))?,
+        };
+        events.retain(is_selected);
+        events.sort_by(|a, b| Event::cmp_total(b, a));
+        events.truncate(events_max);
+        for_readers(self, stream, events, VALUE_CHARS_MAX)
+    }
+
+    fn events(&self, stream: &str, ids: &[Uuid], chars_max: usize) -> Result<Vec<ReadEvent>> {
+        let (snapshot, mut events) = (self.snapshot()?, Vec::new());
+        for id in ids {
+            let first = snapshot.events_of_id(StreamId::of_name(stream), id)?.into_iter().next();
+            events.extend(first.map(|(_, event)| event));
+        }
+        for_readers(self, stream, events, chars_max)
+    }
+
+    fn version(&self, stream: &str, key: &str) -> Result<u64> {
+        let events = self.log()?.events_of_key(StreamId::of_name(stream), key, usize::MAX)?;
+        Ok(events.iter().map(|event| event.id).collect::<BTreeSet<_>>().len() as u64)
+    }
+
+    fn tables(&self) -> Result<Vec<Table>> {
+        let views = self.views()?.into_iter();
+        Ok(views.map(|(name, definition)| Table { name, stream: definition.stream, tracked_key: None }).collect())
+    }
+
+    fn rows(&self, table: &Table, skipped: usize, rows_max: usize) -> Result<(usize, Vec<(String, Cells)>)> {
+        let (view, in_time) = (Edge::view(self, &table.name)?, in_time());
+        let (mut total, mut rows) = (0, Vec::new());
+        self.each_view_row(&view, &mut |row| {
+            if total >= skipped && rows.len() < rows_max {
+                rows.push((shown(&row.key), cells(&row, &view)));
+            }
+            total += 1;
+            in_time()
+        })?;
+        Ok((total, rows))
+    }
+
+    fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {
+        let view = Edge::view(self, &table.name)?;
+        let step = |Change { id, hlc, values, .. }| Step {
+            id,
+            hlc,
+            row: values.map(|values| cells(&Row { key: Vec::new(), values }, &view)),
+        };
+        Ok(Edge::view_history(self, &table.name, key)?.into_iter().map(step).collect())
+    }
+
+    fn conflicts(&self, table: &Table, key: Option<&str>) -> Result<Vec<Conflict>> {
+        self.view_conflicts(&table.name, key, &in_time())
+    }
+}

@@ -1,0 +1,198 @@
+//! [`Inspect`] for a database.
+
+use uuid::Uuid;
+
+use crate::error::Result;
+use crate::site::ReadEvent;
+use crate::site::inspect::{
+    Cells, Conflict, Consumer, Inspect, OpenCode, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX,
+};
+use crate::site::postgres::connection::{Record, Value, parsed, quoted, rubbish};
+use crate::site::postgres::figures::millis;
+use crate::site::postgres::views::Known;
+use crate::site::postgres::{Database, events};
+use crate::site::trust::Trust;
+
+/// Returns the columns of a stream's table `e` that [`events::event`] reads. $1 is the stream's name.
+fn event_columns(chars_max: usize) -> String {
+    format!(
+        "gundb.dot(e.site, gundb.stream_id($1), e.lane, e.seq)::text, e.hlc::text, e.id::text, e.type, e.key,
+         pg_catalog.left(gundb.upcast($1, e.type, e.data)::text, {chars_max}), pg_catalog.left(e.meta::text, 65536)"
+    )
+}
+
+/// Returns the expression that [`cells`] reads, for a JSON object.
+fn cells_of(object: &str) -> String {
+    format!(
+        "(SELECT pg_catalog.json_agg(ARRAY[c.key, pg_catalog.left(c.value, {VALUE_CHARS_MAX})])
+            FROM pg_catalog.json_each_text({object}) c)::text"
+    )
+}
+
+fn cells(row: &Record, at: usize) -> Result<Option<Cells>> {
+    row.optional(at)?.map(serde_json::from_str).transpose().map_err(rubbish)
+}
+
+fn number(row: &Record, at: usize) -> Result<Option<u64>> {
+    row.optional(at)?.map(parsed).transpose()
+}
+
+fn owned(row: &Record, at: usize) -> Result<Option<String>> {
+    Ok(row.optional(at)?.map(str::to_owned))
+}
+
+impl Database {
+    /// Returns true if the server is a standby.
+    pub fn is_standby(&self) -> Result<bool> {
+        self.connection.value("SELECT pg_catalog.pg_is_in_recovery()::text", &[])
+    }
+
+    fn all<T>(&self, statement: &str, values: &[Value<'_>], one: impl Fn(&Record) -> Result<T>) -> Result<Vec<T>> {
+        self.connection.rows(statement, values)?.iter().map(one).collect()
+    }
+
+    fn table_of(&self, stream: &str) -> Result<String> {
+        self.connection.value("SELECT gundb.stream_regclass($1)::text", &[Value::Text(stream)])
+    }
+}
+
+impl Inspect for Database {
+    fn trust(&self) -> &dyn Trust {
+        &self.connection
+    }
+
+    fn codes(&self) -> Result<Vec<OpenCode>> {
+        let expires = millis("expires");
+        let statement = format!(
+            "SELECT name, {expires} FROM gundb.invitation WHERE expires > pg_catalog.now() ORDER BY name COLLATE \"C\""
+        );
+        self.all(&statement, &[], |row| Ok(OpenCode { name: row.parsed(0)?, expires_ms: row.parsed(1)? }))
+    }
+
+    fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
+        let statement = "SELECT name, rows::text, bytes::text, bytes_a_day::text, problem
+                           FROM gundb.stream ORDER BY name COLLATE \"C\"";
+        self.all(statement, &[], |row| {
+            let (events, bytes, bytes_a_day) = (number(row, 1)?, number(row, 2)?, number(row, 3)?);
+            Ok(StreamSize { name: row.parsed(0)?, events, bytes, bytes_a_day, problem: owned(row, 4)? })
+        })
+    }
+
+    fn missing_streams(&self) -> Result<Vec<String>> {
+        let statement = "SELECT name FROM gundb.declared_streams() EXCEPT SELECT name FROM gundb.stream_table";
+        self.all(statement, &[], |row| row.parsed(0))
+    }
+
+    fn consumers(&self) -> Result<Vec<Consumer>> {
+        let statement = "SELECT name, stream, lag::text FROM gundb.consumer ORDER BY name COLLATE \"C\"";
+        self.all(statement, &[], |row| {
+            Ok(Consumer { name: row.parsed(0)?, stream: owned(row, 1)?, lag: number(row, 2)? })
+        })
+    }
+
+    fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
+        let statement = format!(
+            "SELECT {} FROM (SELECT * FROM ONLY {} e
+                              WHERE ($2 IS NULL OR e.type = $2) AND ($3 IS NULL OR e.key = $3)
+                                AND ($4 IS NULL OR e.site = $4::uuid)
+                              ORDER BY e.hlc DESC LIMIT {events_max}) e ORDER BY e.hlc DESC",
+            event_columns(VALUE_CHARS_MAX),
+            self.table_of(stream)?
+        );
+        let site = selection.site.map(|site| site.to_string());
+        let values = [Some(stream), selection.kind.as_deref(), selection.key.as_deref(), site.as_deref()];
+        self.all(&statement, &values.map(Value::Maybe), events::event)
+    }
+
+    fn events(&self, stream: &str, ids: &[Uuid], chars_max: usize) -> Result<Vec<ReadEvent>> {
+        let statement = format!(
+            "SELECT DISTINCT ON (e.id) {} FROM ONLY {} e WHERE e.id = ANY ($2::uuid[]) ORDER BY e.id, e.hlc, e.site",
+            event_columns(chars_max),
+            self.table_of(stream)?
+        );
+        let ids: Vec<String> = ids.iter().map(Uuid::to_string).collect();
+        self.all(&statement, &[Value::Text(stream), Value::Texts(Some(&ids))], events::event)
+    }
+
+    fn version(&self, stream: &str, key: &str) -> Result<u64> {
+        let table = self.table_of(stream)?;
+        let statement = format!("SELECT pg_catalog.count(DISTINCT id)::text FROM ONLY {table} WHERE key = $1");
+        self.connection.value(&statement, &[Value::Text(key)])
+    }
+
+    fn tables(&self) -> Result<Vec<Table>> {
+        let statement = "SELECT v.relation::text COLLATE \"C\", v.stream, NULL FROM gundb.view_definitions() v
+                          UNION ALL
+                         SELECT t.\"table\"::text, t.stream,
+                                (SELECT pg_catalog.json_agg(a.attname ORDER BY pg_catalog.array_position(p.conkey, a.attnum))
+                                   FROM pg_catalog.pg_constraint p
+                                   JOIN pg_catalog.pg_attribute a ON a.attrelid = p.conrelid AND a.attnum = ANY (p.conkey)
+                                  WHERE p.conrelid = t.\"table\" AND p.contype = 'p')::text
+                           FROM gundb.tracked_tables() t
+                          ORDER BY 1";
+        self.all(statement, &[], |row| {
+            let tracked_key = row.optional(2)?.map(serde_json::from_str).transpose().map_err(rubbish)?;
+            Ok(Table { name: row.parsed(0)?, stream: row.parsed(1)?, tracked_key })
+        })
+    }
+
+    fn rows(&self, table: &Table, skipped: usize, rows_max: usize) -> Result<(usize, Vec<(String, Cells)>)> {
+        let names = match &table.tracked_key {
+            Some(names) => names.clone(),
+            None => Known::find(&self.connection, &table.name)?
+                .view
+                .parsed
+                .key
+                .0
+                .into_iter()
+                .map(|part| part.name)
+                .collect(),
+        };
+        let order = names.iter().map(|name| format!("r.{}", quoted(name))).collect::<Vec<_>>().join(", ");
+        // As `gundb.view_history` takes it.
+        let key = match table.tracked_key.is_some() && names.len() > 1 {
+            true => format!("pg_catalog.jsonb_build_array({order})::text"),
+            false => format!("pg_catalog.concat_ws(', ', {order})"),
+        };
+        let (name, cells_of_row) = (&table.name, cells_of("pg_catalog.row_to_json(r.*)"));
+        let statement = format!(
+            "SELECT {key}, {cells_of_row}
+               FROM (SELECT * FROM {name} r ORDER BY {order} OFFSET {skipped} LIMIT {rows_max}) r ORDER BY {order}"
+        );
+        let rows = self.all(&statement, &[], |row| {
+            let mut cells = cells(row, 1)?.unwrap_or_default();
+            cells.retain(|(name, _)| !names.contains(name));
+            Ok((row.parsed(0)?, cells))
+        })?;
+        Ok((self.connection.value(&format!("SELECT pg_catalog.count(*)::text FROM {name}"), &[])?, rows))
+    }
+
+    fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {
+        let cells_of_row = cells_of("h.\"row\"::json");
+        let statement =
+            format!("SELECT h.id::text, h.hlc::text, {cells_of_row} FROM gundb.view_history($1::regclass, $2) h");
+        self.all(&statement, &[Value::Text(&table.name), Value::Text(key)], |row| {
+            Ok(Step { id: row.parsed(0)?, hlc: row.parsed(1)?, row: cells(row, 2)? })
+        })
+    }
+
+    fn conflicts(&self, table: &Table, key: Option<&str>) -> Result<Vec<Conflict>> {
+        let found = match table.tracked_key {
+            Some(_) => "SELECT * FROM gundb.table_conflicts($1::regclass, $2)",
+            None => {
+                "SELECT 'lww' AS kind, * FROM gundb.conflicts($1::regclass, $2)
+                  UNION ALL
+                 SELECT 'delete', key, NULL, event, NULL, \"delete\", NULL FROM gundb.delete_conflicts($1::regclass, $2)"
+            }
+        };
+        let statement = format!(
+            "SELECT kind, key, \"column\", gundb.id_of(winner)::text, winner_value, gundb.id_of(other)::text, other_value
+               FROM ({found}) c"
+        );
+        self.all(&statement, &[Value::Text(&table.name), Value::Maybe(key)], |row| {
+            let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: owned(row, at + 1)? });
+            let (kind, key) = (row.parsed(0)?, row.parsed(1)?);
+            Ok(Conflict { kind, key, column: owned(row, 2)?, winner: side(3)?, other: side(5)? })
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! Conflicts of a view's rows. They are not stored, but found from the events, as [`gundb_core::fold`] defines them.
+
+use gundb_core::Datum;
+use gundb_core::fold::{EventPosition, Fold, conflicts, delete_conflicts};
+use gundb_core::view::{decode_key, encode_key};
+
+use crate::error::Result;
+use crate::site::inspect::{Conflict, Side};
+use crate::store::Edge;
+use crate::store::reader::Reader;
+use crate::view::folding::{contexts, living};
+use crate::view::{key_values, shown};
+
+impl Edge {
+    /// Returns the conflicts of one row or of all. `go_on` is called for each row, and its error ends the search.
+    pub fn view_conflicts(
+        &self,
+        name: &str,
+        key: Option<&str>,
+        go_on: &dyn Fn() -> Result<()>,
+    ) -> Result<Vec<Conflict>> {
+        let (view, snapshot, mut found) = (self.view(name)?, self.snapshot()?, Vec::new());
+        if !view.shape.folds.contains(&Fold::Lww) && !view.shape.deletes {
+            return Ok(found);
+        }
+        let contexts = contexts(&snapshot, view.stream);
+        let side = |mark: EventPosition, value: Option<Datum>| -> Result<Side> {
+            Ok(Side { id: self.event(&mark.dot(view.stream))?.id, value: value.map(|value| value.to_string()) })
+        };
+        let mut search = |bytes: &[u8]| -> Result<()> {
+            let (events, key) = (living(&snapshot, &view, bytes, None)?, shown(&decode_key(bytes)?));
+            for one in conflicts(&view.shape.folds, &events, &contexts) {
+                let column = view.parsed.columns.0.get(one.column).map(|column| column.name.clone());
+                let (winner, other) = (side(one.winner, one.winner_value)?, side(one.other, one.other_value)?);
+                found.push(Conflict { kind: "lww".to_owned(), key: key.clone(), column, winner, other });
+            }
+            for one in delete_conflicts(&events, &contexts) {
+                let (winner, other) = (side(one.event, None)?, side(one.delete, None)?);
+                found.push(Conflict { kind: "delete".to_owned(), key: key.clone(), column: None, winner, other });
+            }
+            contexts.check().and_then(|()| go_on())
+        };
+        match key {
+            Some(key) => search(&encode_key(&key_values(&view, key)?))?,
+            None => snapshot.each_row(view.group, &mut |key, _| search(key).map(|()| true))?,
+        }
+        Ok(found)
+    }
+}

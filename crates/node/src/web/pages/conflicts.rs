@@ -1,0 +1,131 @@
+//! The page Conflicts: both values, who wrote them, and a button for each.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use maud::{Markup, html};
+use uuid::Uuid;
+
+use crate::error::{Error, Result};
+use crate::site::ReadEvent;
+use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table, too_long};
+use crate::web::action::Action;
+use crate::web::form::address;
+use crate::web::layout::Viewer;
+use crate::web::overview::concerns_a_part;
+use crate::web::pages::{origin, row_address};
+use crate::web::paging::Paging;
+use crate::web::text::{count, name, sentence, time_of_day, value};
+
+/// Maximum conflicts on one page.
+const CONFLICTS_MAX: usize = 20;
+
+/// One search of all views and tracked tables.
+pub struct Found {
+    searched_ms: u64,
+    conflicts: Vec<Listed>,
+    /// Views and tables that could not be searched, with the reasons.
+    left_out: Vec<(String, Error)>,
+}
+
+/// A conflict with its two events.
+pub struct Listed {
+    table: String,
+    conflict: Conflict,
+    winner: Option<ReadEvent>,
+    other: Option<ReadEvent>,
+}
+
+impl Found {
+    pub fn read(site: &dyn Inspect) -> Result<Found> {
+        let mut found = Found { searched_ms: site.now_ms()?, conflicts: Vec::new(), left_out: Vec::new() };
+        let begun = Instant::now();
+        for table in site.tables()? {
+            let conflicts =
+                if begun.elapsed() < 2 * SEARCH_MAX { site.conflicts(&table, None) } else { Err(too_long()) };
+            match conflicts.and_then(|conflicts| Listed::of(site, &table, conflicts)) {
+                Err(error) if concerns_a_part(&error) => found.left_out.push((table.name, error)),
+                listed => found.conflicts.extend(listed?),
+            }
+        }
+        Ok(found)
+    }
+}
+
+pub fn page(viewer: &Viewer, found: &Found, query: &str) -> Markup {
+    let paging = Paging::of(query, found.conflicts.len(), CONFLICTS_MAX);
+    html! {
+        div #live {
+            h1 {
+                @match (found.conflicts.len() as u64, found.left_out.is_empty()) {
+                    (0, true) => "No conflicts",
+                    (0, false) => "No conflicts were found",
+                    (conflicts, true) => (count(conflicts, "conflict")),
+                    (conflicts, false) => { "At least " (count(conflicts, "conflict")) },
+                }
+            }
+            p {
+                "A conflict is a write that lost against another, although neither author had seen the other's. Searched at "
+                (time_of_day(found.searched_ms)) "."
+            }
+            @for (table, error) in found.left_out.iter().take(CONFLICTS_MAX) {
+                p.trouble {
+                    a href=(address("/rows", &[("table", table)])) { (name(table)) } " was not searched: "
+                    (sentence(&error.message)) ". The page of a row shows its conflicts, and "
+                    code { "gundb view conflicts NAME" } " all of them."
+                }
+            }
+            @if found.left_out.len() > CONFLICTS_MAX { p { "In all, " (found.left_out.len()) " were not searched." } }
+            @for conflict in paging.entries(&found.conflicts) { (conflict.shown(viewer)) }
+            (paging.links("/conflicts", ""))
+        }
+    }
+}
+
+impl Listed {
+    pub fn of(site: &dyn Inspect, table: &Table, conflicts: Vec<Conflict>) -> Result<Vec<Listed>> {
+        let ids: Vec<Uuid> = conflicts.iter().flat_map(|one| [one.winner.id, one.other.id]).collect();
+        let events = if ids.is_empty() { Vec::new() } else { site.events(&table.stream, &ids, 0)? };
+        let events: BTreeMap<Uuid, ReadEvent> = events.into_iter().map(|event| (event.id, event)).collect();
+        let listed = conflicts.into_iter().map(|conflict| Listed {
+            table: table.name.clone(),
+            winner: events.get(&conflict.winner.id).cloned(),
+            other: events.get(&conflict.other.id).cloned(),
+            conflict,
+        });
+        Ok(listed.collect())
+    }
+
+    pub fn shown(&self, viewer: &Viewer) -> Markup {
+        let Conflict { kind, key, column, winner, other } = &self.conflict;
+        let side = |title: &str, this: &Side, event: &Option<ReadEvent>, label: Option<&str>, that: &Side| {
+            let (table, key, column) = (self.table.clone(), key.clone(), column.clone());
+            let has_value = column.is_some() || this.value.is_some();
+            let settle =
+                Action::Settle { table, key, column: column.unwrap_or_default(), chosen: this.id, other: that.id };
+            html! {
+                div {
+                    h3 { (title) }
+                    @if has_value { p { b { (value(this.value.as_deref())) } } }
+                    @if let Some(event) = event { p { (name(&event.kind)) " " (origin(event, &viewer.overview)) } }
+                    @if let Some(label) = label { p { (viewer.labelled_button(&settle, label)) } }
+                }
+            }
+        };
+        // The value that lost a clash belongs to another row, so only the application can choose a new one.
+        let [keep, take] = ["Keep this", "Take this"].map(|label| (kind != "clash").then_some(label));
+        html! {
+            section.trouble.warning {
+                h2 {
+                    a href=(row_address(&self.table, key)) { (name(&self.table)) " / " (name(key)) }
+                    @if let Some(column) = column { " / " (name(column)) }
+                }
+                @if kind == "clash" { p { "Another row had this unique value first. Give this row another one." } }
+                div.sides {
+                    (side("Stands", winner, &self.winner, keep, other))
+                    (side("Also written, unseen by the other", other, &self.other, take, winner))
+                }
+            }
+        }
+    }
+}

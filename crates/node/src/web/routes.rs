@@ -1,0 +1,144 @@
+//! The address of each page, and what answers it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, Extension, Path, RawQuery, State};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION, SET_COOKIE};
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodRouter, get, post};
+use axum::{Router, middleware};
+use gundb_transport::grpc::Token;
+use maud::Markup;
+
+use crate::error::Result;
+use crate::site::inspect::Inspect;
+use crate::web::form::field;
+use crate::web::guard::{cookie, guard};
+use crate::web::layout::{self, Viewer};
+use crate::web::login::Person;
+use crate::web::pages::{confirm, conflicts, devices, events, row, rows, sites, streams, waiting};
+use crate::web::server::App;
+
+/// Maximum bytes of a form.
+const FORM_BYTES_MAX: usize = 16 << 10;
+/// Pause after a wrong token, which slows down guesses.
+const AFTER_WRONG_TOKEN: Duration = Duration::from_secs(1);
+
+pub fn routes(app: Arc<App>) -> Router {
+    Router::new()
+        .route("/", of_overview("Sites", sites::page))
+        .route("/waiting", of_overview("Waiting", waiting::page))
+        .route("/streams", get(streams_page))
+        .route("/events", of_site("Streams", events::page))
+        .route("/rows", of_site("Streams", rows::page))
+        .route("/row", of_site("Streams", row::page))
+        .route("/conflicts", get(conflicts_page))
+        .route("/devices", of_site("Devices", devices::page))
+        .route("/action", get(confirm::ask).post(confirm::run))
+        .route("/login", get(login_page).post(login_by_token))
+        .route("/login/{secret}", get(login))
+        .route("/logout", post(logout))
+        .route(layout::STYLE_PATH, file("text/css; charset=utf-8", layout::STYLE))
+        .route(layout::SCRIPT_PATH, file("text/javascript; charset=utf-8", layout::SCRIPT))
+        .fallback(async || layout::not_found())
+        .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
+        .layer(middleware::from_fn_with_state(Arc::clone(&app), guard))
+        .with_state(app)
+}
+
+/// Serves a page that shows only the shared overview.
+fn of_overview(title: &'static str, page: fn(&Viewer, &str) -> Markup) -> MethodRouter<Arc<App>> {
+    get(async move |Extension(person): Extension<Person>, RawQuery(query): RawQuery| {
+        let content = async |viewer: Viewer| Ok(page(&viewer, &query.unwrap_or_default()));
+        layout::page(person, title, content).await
+    })
+}
+
+/// Serves a page that asks the site itself.
+fn of_site(title: &'static str, page: fn(&Viewer, &dyn Inspect, &str) -> Result<Markup>) -> MethodRouter<Arc<App>> {
+    get(async move |Extension(person): Extension<Person>, RawQuery(query): RawQuery| {
+        let site = Arc::clone(&person.site);
+        let content = async |viewer: Viewer| {
+            site.ask(move |source| source.inspect(|site| page(&viewer, site, &query.unwrap_or_default()))).await
+        };
+        layout::page(person, title, content).await
+    })
+}
+
+async fn streams_page(Extension(person): Extension<Person>, RawQuery(query): RawQuery) -> Response {
+    let reader = Arc::clone(&person.site.streams);
+    let content = async |_| reader.look().await.shown(|all| streams::page(all, &query.unwrap_or_default()));
+    layout::page(person, "Streams", content).await
+}
+
+async fn conflicts_page(Extension(person): Extension<Person>, RawQuery(query): RawQuery) -> Response {
+    let reader = Arc::clone(&person.site.conflicts);
+    let content = async |viewer: Viewer| {
+        reader.look().await.shown(|found| conflicts::page(&viewer, found, &query.unwrap_or_default()))
+    };
+    layout::page(person, "Conflicts", content).await
+}
+
+/// Serves a file whose address changes with its content.
+fn file(kind: &'static str, content: &'static str) -> MethodRouter<Arc<App>> {
+    get(async move || ([(CONTENT_TYPE, kind), (CACHE_CONTROL, "max-age=31536000, immutable")], content))
+}
+
+async fn login_page(State(app): State<Arc<App>>) -> Response {
+    layout::login(app.people.is_some())
+}
+
+async fn login_by_token(State(app): State<Arc<App>>, form: Bytes) -> Response {
+    let token = field(&String::from_utf8_lossy(&form), "token").as_deref().and_then(Token::of_text);
+    match token.and_then(|token| app.people.as_ref()?.person(&token)) {
+        Some(person) => begin(&app, person),
+        None => {
+            tokio::time::sleep(AFTER_WRONG_TOKEN).await;
+            layout::refused("No person has this token.")
+        }
+    }
+}
+
+/// Begins a session, and leads on to the pages.
+fn begin(app: &App, person: Person) -> Response {
+    match app.logins.begin(person) {
+        Ok(secret) => {
+            let cookie = format!("{}={secret}; Path=/; HttpOnly; SameSite=Strict", app.cookie);
+            ([(SET_COOKIE, cookie)], layout::welcome()).into_response()
+        }
+        Err(error) => layout::failed(&error),
+    }
+}
+
+/// Logs in by a link. Only a person's own visit uses the link up, and no preview of it.
+async fn login(
+    State(app): State<Arc<App>>,
+    Path(secret): Path<String>,
+    method: Method,
+    headers: HeaderMap,
+    person: Option<Extension<Person>>,
+) -> Response {
+    let is_preview = method == Method::HEAD || headers.contains_key("sec-purpose") || headers.contains_key("purpose");
+    if is_preview {
+        return layout::login(app.people.is_some());
+    }
+    match app.logins.accept(&secret) {
+        Some(invited) => begin(&app, invited),
+        // Reloading the page, or a restart of the browser.
+        None if person.is_some() => (StatusCode::SEE_OTHER, [(LOCATION, "/")]).into_response(),
+        None => {
+            layout::refused("This link was used already, or is older than a day. To get another one, run: gundb web")
+        }
+    }
+}
+
+async fn logout(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
+    if let Some(secret) = cookie(&headers, &app.cookie) {
+        app.logins.end(secret);
+    }
+    let cookie = format!("{}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict", app.cookie);
+    (StatusCode::SEE_OTHER, [(SET_COOKIE, cookie.as_str()), (LOCATION, "/login")]).into_response()
+}

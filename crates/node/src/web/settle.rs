@@ -1,0 +1,179 @@
+//! Plans the end of a conflict.
+//!
+//! The chosen value is written again, by an author who has seen both. Where that is impossible, or would change
+//! anything else, the event that was not chosen is reverted instead.
+
+use std::slice;
+
+use gundb_core::fold::{Effect, Fold, FoldValue, LifeAction, Operation};
+use gundb_core::view::{Column, EventView, Reading};
+use gundb_core::{Datum, Hlc, Json, Limits, SiteId};
+use uuid::Uuid;
+
+use crate::error::{Error, Kind, Result};
+use crate::site::ReadEvent;
+use crate::site::inspect::{Conflict, Inspect, Side, Table, VALUE_CHARS_MAX};
+use crate::store::New;
+use crate::view::shown;
+use crate::web::deed::Deed;
+use crate::web::plan::{Plan, described, event};
+use crate::web::text::plain;
+
+/// Maximum characters of data that a person is shown before it is written again.
+const DATA_CHARS_MAX: usize = 20_000;
+
+/// The fields of [`Action::Settle`](crate::web::action::Action::Settle).
+pub struct Choice {
+    pub table: String,
+    pub key: String,
+    pub column: String,
+    pub chosen: Uuid,
+    pub other: Uuid,
+}
+
+/// A deed that writes the chosen value again, or the reason why there is none.
+type Rewrite = std::result::Result<Deed, String>;
+
+pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
+    let table = site.table(&choice.table)?;
+    let chosen_event = event(site, &table.stream, choice.chosen, DATA_CHARS_MAX)?;
+    // Counted before the row is read, so that the append fails if an event arrives in between.
+    let version = chosen_event.key.as_deref().map(|key| site.version(&table.stream, key)).transpose()?;
+    let basis = site.history(&table, &choice.key)?.into_iter().map(|step| step.id).collect();
+    let is_it = |one: &Conflict| {
+        let ids = [one.winner.id, one.other.id];
+        one.column.as_deref().unwrap_or_default() == choice.column
+            && (ids == [choice.chosen, choice.other] || ids == [choice.other, choice.chosen])
+    };
+    let conflict = site.conflicts(&table, Some(&choice.key))?.into_iter().find(is_it).ok_or_else(|| {
+        Error::new(Kind::Conflict, "the row has changed, and no longer has this conflict")
+            .hint("Nothing was written. Look at the row again.")
+    })?;
+    let chosen = if conflict.winner.id == choice.chosen { &conflict.winner } else { &conflict.other };
+    let rewrite = match (&conflict.column, &table.tracked_key) {
+        (None, _) => Err("The conflict concerns the whole row.".to_owned()),
+        (Some(_), Some(_)) if chosen.id == conflict.winner.id => {
+            Err("The table has this value, so writing it again would make no event.".to_owned())
+        }
+        (Some(column), Some(key_columns)) => Ok(Deed::Update {
+            table: table.name.clone(),
+            key: key_of(key_columns, &choice.key)?,
+            column: column.clone(),
+            value: chosen.value.clone(),
+            actor: actor.to_owned(),
+        }),
+        (Some(column), None) => repeat(site, &table, (column, chosen), chosen_event, version, actor)?,
+    };
+    let title = format!("Settle {} / {}", plain(&table.name), plain(&choice.key));
+    Ok(match rewrite {
+        Ok(deed) => {
+            let (column, value) = (plain(&choice.column), chosen.value.as_deref().unwrap_or("null"));
+            Plan { title, notes: vec![format!("At all sites, {column} will be {value}")], deed, basis }
+        }
+        Err(why) => {
+            let other = described(site, &event(site, &table.stream, choice.other, VALUE_CHARS_MAX)?)?;
+            let notes = vec![why, format!("Instead, the other event is reverted, with all that it did: {other}")];
+            Plan { title, notes, deed: Deed::Revert { stream: table.stream, id: choice.other }, basis }
+        }
+    })
+}
+
+/// Returns the columns of a tracked table's key with their values. Several values come as a JSON array.
+fn key_of(columns: &[String], key: &str) -> Result<Vec<(String, String)>> {
+    let values = match columns {
+        [_] => vec![key.to_owned()],
+        _ => {
+            let values: Vec<serde_json::Value> = serde_json::from_str(key).unwrap_or_default();
+            values.iter().map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned)).collect()
+        }
+    };
+    if values.len() != columns.len() {
+        return Err(Error::new(Kind::Invalid, format!("the key does not have {} values", columns.len())));
+    }
+    Ok(columns.iter().cloned().zip(values).collect())
+}
+
+/// Plans to append the chosen event once more.
+fn repeat(
+    site: &dyn Inspect,
+    table: &Table,
+    (name, chosen): (&str, &Side),
+    event: ReadEvent,
+    expected_version: Option<u64>,
+    actor: &str,
+) -> Result<Rewrite> {
+    let meta = serde_json::json!({ "actor": actor }).to_string();
+    let [Ok(data), Ok(parsed_meta)] = [&event.data, &meta].map(|text| Json::parse(text, Limits::default())) else {
+        return Ok(Err("The event is too large to be written again from here.".to_owned()));
+    };
+    // The new event has another id and stamp, and a view may read those.
+    let (key, kind, site_id) = (event.key.as_deref(), event.kind.as_str(), own_site(site)?);
+    let again = EventView { key, kind, id: Uuid::nil(), site: site_id, hlc: Hlc::MIN, data: &data, meta: &parsed_meta };
+    let (mut settles, mut besides) = (false, Vec::new());
+    for other in site.tables()?.into_iter().filter(|other| other.stream == table.stream) {
+        let view = site.view(&other.name)?;
+        let Reading::Event { key, effect, .. } = view.parsed.read(&again) else { continue };
+        let operations = match effect {
+            Effect::Fold(operations) if !view.is_reduced() => Some(operations),
+            Effect::Life(life) => match life.action {
+                LifeAction::Write { begins: false, columns, .. } => Some(columns),
+                _ => None,
+            },
+            _ => None,
+        };
+        let Some(operations) = operations else {
+            besides.push(format!("change the view {}", plain(&other.name)));
+            continue;
+        };
+        let mut row = Vec::new();
+        site.view_rows(&other.name, Some(&shown(&key)), &mut |found| {
+            row = found.values;
+            Ok(())
+        })?;
+        for (at, (column, operations)) in view.parsed.columns.0.iter().zip(&operations).enumerate() {
+            if other.name == table.name && column.name == name {
+                settles = !row.is_empty() && writes(operations, chosen, row.get(at));
+            } else {
+                let changes = operations.iter().filter_map(|operation| change(column, operation, row.get(at)));
+                besides.extend(
+                    changes.map(|how| format!("change {} of {} {how}", plain(&column.name), plain(&other.name))),
+                );
+            }
+        }
+    }
+    Ok(match (settles, besides.is_empty()) {
+        (false, _) => Err("Writing this event again would not give the column its value.".to_owned()),
+        (true, false) => Err(format!("Writing this event again would also {}.", besides.join(", and "))),
+        (true, true) => {
+            let (stream, ReadEvent { kind, key, data, .. }) = (table.stream.clone(), event);
+            Ok(Deed::Append(New { stream, kind, key, data, meta: Some(meta), id: None, expected_version }))
+        }
+    })
+}
+
+fn own_site(site: &dyn Inspect) -> Result<SiteId> {
+    let own = site.sites()?.into_iter().find(|known| known.is_own);
+    Ok(own.map_or(SiteId(Uuid::nil()), |own| own.id))
+}
+
+/// Returns true if the operations make a column show the chosen value. With `by`, a write that has lost loses again.
+fn writes(operations: &[Operation], chosen: &Side, now: Option<&FoldValue>) -> bool {
+    matches!(operations, [Operation::Write { by, value }]
+        if value.as_ref().map(Datum::to_string) == chosen.value
+            && (by.is_none() || now == Some(&FoldValue::Datum(value.clone()))))
+}
+
+/// Says how a repeated operation changes a column, if it can.
+fn change(column: &Column, operation: &Operation, now: Option<&FoldValue>) -> Option<String> {
+    match (column.fold, operation, now) {
+        (Fold::Min | Fold::Max | Fold::Fww | Fold::Merge, ..) => None,
+        (_, Operation::Write { value, .. }, Some(FoldValue::Datum(now))) if value == now => None,
+        (_, Operation::Write { value, .. }, Some(FoldValue::Array(now))) if now == slice::from_ref(value) => None,
+        (_, Operation::Write { value, .. }, _) => {
+            Some(format!("to {}", value.as_ref().map_or_else(|| "null".to_owned(), |value| plain(&value.to_string()))))
+        }
+        (Fold::Sum, Operation::Give(amount), _) => Some(format!("by {amount}")),
+        (_, Operation::Count, _) => Some("by 1".to_owned()),
+        _ => Some("once more".to_owned()),
+    }
+}

@@ -1,0 +1,68 @@
+//! A client of the console, by HTTP.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+/// A client of the pages at this host and port.
+pub struct Browser {
+    pub address: String,
+}
+
+/// A response, with its headers in lower case.
+pub struct Response {
+    pub status: u16,
+    pub headers: String,
+    pub body: String,
+}
+
+impl Browser {
+    pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Response {
+        let host = headers.iter().find(|(name, _)| *name == "Host").map_or(self.address.as_str(), |(_, host)| host);
+        let others = headers.iter().filter(|(name, _)| *name != "Host");
+        let others: String = others.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+        let length = form.len();
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        let head = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\n{others}Content-Length: {length}\r\n");
+        write!(stream, "{head}Connection: close\r\n\r\n{form}").unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        let (headers, body) = response.split_once("\r\n\r\n").unwrap();
+        let status = headers.split(' ').nth(1).unwrap().parse().unwrap();
+        Response { status, headers: headers.to_lowercase(), body: body.to_owned() }
+    }
+
+    /// Returns the cookie of a successful login.
+    pub fn cookie(&self, response: &Response) -> String {
+        assert_eq!(response.status, 200, "{}", response.body);
+        let cookie = response.headers.lines().find_map(|line| line.strip_prefix("set-cookie: ")).unwrap();
+        assert!(cookie.contains("httponly") && cookie.contains("samesite=strict"), "{cookie}");
+        let port = self.address.rsplit(':').next().unwrap();
+        assert!(cookie.starts_with(&format!("gundb-{port}=")), "{cookie}");
+        cookie.split(';').next().unwrap().to_owned()
+    }
+
+    pub fn page(&self, path: &str, cookie: &str) -> String {
+        let response = self.send("GET", path, &[("Cookie", cookie)], "");
+        assert_eq!(response.status, 200, "{path}: {}", response.body);
+        response.body
+    }
+
+    /// Sends the form of the page that has shown an action's statement.
+    pub fn confirm(&self, action: &str, page: &str, cookie: &str) -> Response {
+        let seen = page.split("name=\"seen\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
+        self.send("POST", action, &[("Cookie", cookie)], &format!("seen={}", seen.unwrap_or_else(|| panic!("{page}"))))
+    }
+
+    /// Opens an action, and confirms it.
+    pub fn run(&self, action: &str, cookie: &str) -> Response {
+        self.confirm(action, &self.page(action, cookie), cookie)
+    }
+}
+
+/// Returns the address of the first button with a label.
+pub fn button(page: &str, label: &str) -> String {
+    let (before, _) = page.split_once(&format!("\">{label}</a>")).unwrap_or_else(|| panic!("no {label} in {page}"));
+    before.rsplit('"').next().unwrap().replace("&amp;", "&")
+}
