@@ -18,6 +18,10 @@ if [[ ${1-} == stop ]]; then
     # shellcheck source=tests/cluster.sh
     source tests/cluster.sh
     cluster_stop_kept "$kept"
+    # After a restart of the machine the number may belong to another process.
+    if console=$(cat "$cluster_home/console.pid" 2>/dev/null) && [[ /proc/$console/fd/1 -ef $cluster_home/console.link ]]; then
+        kill "$console"
+    fi
     exit
 fi
 # shellcheck source=examples/airports.sh
@@ -303,7 +307,15 @@ look_further() {
     fi
     [[ ! -e $kept ]] || "$0" stop
     cluster_keep "$kept"
+    "$program" --store "postgres://postgres@127.0.0.1:$(<"$cluster_home/jfk/port")/postgres" web \
+        >"$cluster_home/console.link" 2>"$cluster_home/console.log" </dev/null &
+    printf '%s\n' $! >"$cluster_home/console.pid"
+    until [[ -s $cluster_home/console.link ]]; do
+        kill -0 $! 2>/dev/null || { cat "$cluster_home/console.log" >&2; return 1; }
+        sleep 0.1
+    done
     printf 'All of it is still there:\n\n'
+    printf '    %s    # the console of jfk, in a browser\n' "$(<"$cluster_home/console.link")"
     for airport in "${airports[@]}"; do printf '    psql postgresql://postgres@127.0.0.1:%s/postgres    # %s\n' "$(<"$cluster_home/$airport/port")" "$airport"; done
     printf '    %s --store %s/weather view show days\n' "$program" "$cluster_home"
     printf '    %s --store %s/weather sync --once lga\n' "$program" "$cluster_home"

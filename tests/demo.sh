@@ -34,6 +34,8 @@ mapfile -t commands < <(said 'psql ' && said '[^ ]*gundb ')
 for command in "${commands[@]}"; do
     runs "$command </dev/null" || wrong "this does not run, as the demo says: $command"
 done
+opens() { python3 -c 'import sys, urllib.request as u; u.build_opener(u.ProxyHandler({})).open(sys.argv[1])' "$1" 2>/dev/null; }
+opens "$(said http://)" || wrong "the link to the console does not log in"
 examples/demo.sh stop
 ! runs "${commands[0]} </dev/null" || wrong "a server was kept, and is there after its end"
 [[ ! -e $DEMO_KEPT ]] || wrong "what was kept is still noted"
