@@ -129,6 +129,10 @@ test-python: extension-15 ## The Python package on real sites, mypy, ruff (argum
 test-applications: extension-15 ## Test suites of Django and SQLAlchemy projects, plain and with all tables tracked (TESTS=… for some)
 	@tests/applications.sh $(TESTS)
 
+test-console: $(VERSIONS:%=extension-%) ## The console in Chromium, also without script and mouse (arguments: tests/console.sh -k NAME)
+	@$(PROGRAM)
+	@tests/console.sh
+
 test-demo: extension-15 ## The demo: that it is true, plain in a log, and told where it goes wrong
 	@$(PROGRAM)
 	@tests/demo.sh
@@ -206,6 +210,10 @@ bench-forget: setup ## Forgetting 1,000 events among ten million, beside reverti
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/forget.sh
 
+bench-console: setup binary ## The console's first page with 300 peers and 1,000 streams, and what 50 viewers cost
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/console.sh
+
 compare-tables: extension-18 ## What two sites show after clashing writes: a tracked table beside logical replication in both directions
 	@benches/clashes.sh
 
@@ -257,7 +265,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-postgis compare-tables sim sim-tables sim-forget \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-tables lint \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

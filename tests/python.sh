@@ -21,8 +21,8 @@ fi
 "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --no-index --force-reinstall "./$package"
 exec 8>&-
 
-"$venv/bin/ruff" check --no-cache "$package"
-"$venv/bin/ruff" format --no-cache --check --quiet "$package"
+"$venv/bin/ruff" check --no-cache "$package" tests/console benches/console.py
+"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console benches/console.py
 "$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests"
 
 # shellcheck source=tests/cluster.sh

@@ -7,6 +7,7 @@
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
+#   setup.sh browser installs Chromium and its driver
 #   setup.sh arm64   installs the cross compiler and qemu
 #
 # Invariants: existing software is left alone, so a second run takes no time. Every step is reported. Only Debian
@@ -48,6 +49,11 @@ list_missing() {
     fi
     if [[ ${1-} == postgis ]]; then
         need postgresql-15-postgis-3 test -e /usr/lib/postgresql/15/lib/postgis-3.so
+        return
+    fi
+    if [[ ${1-} == browser ]]; then
+        need chromium have chromium
+        need chromium-driver have chromedriver
         return
     fi
     if [[ ${1-} == deploy ]]; then
@@ -168,7 +174,7 @@ if [[ ${1-} == lint ]]; then
         say "installing $ACTIONLINT into target/actionlint"
         micromamba create --yes --quiet --prefix "$PWD/target/actionlint" --channel conda-forge "$ACTIONLINT"
     fi
-elif [[ ${1-} == deploy || ${1-} == arm64 ]]; then
+elif [[ ${1-} == deploy || ${1-} == arm64 || ${1-} == browser ]]; then
     :
 elif [[ ${1-} == postgis ]]; then
     cp -a --update /usr/lib/postgresql/15/lib/postgis-3.so target/pg/15/lib/postgresql/15/lib/

@@ -1,0 +1,107 @@
+"""Measures the console over the server that console.sh has started: console.py PROGRAM SERVER ROUNDS."""
+
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.client import HTTPConnection
+from pathlib import Path
+from urllib.parse import urlsplit
+
+VIEWERS = 50
+# Seconds between the requests of a viewer, as in the page's script.
+EVERY = 5
+# Seconds of each measurement.
+SECONDS = 20
+
+
+class Console:
+    def __init__(self, program: str) -> None:
+        store = f"postgres://postgres@127.0.0.1:{os.environ['PGPORT']}/postgres"
+        command = [program, "--store", store, "web", "--listen", "127.0.0.1:0"]
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        assert self.process.stdout
+        self.link = urlsplit(self.process.stdout.readline().strip())
+        connection = HTTPConnection(self.link.netloc)
+        connection.request("GET", self.link.path)
+        self.cookie = connection.getresponse().headers["Set-Cookie"].split(";")[0]
+
+    def first_page(self) -> bytes:
+        connection = HTTPConnection(self.link.netloc)
+        connection.request("GET", "/", headers={"Cookie": self.cookie})
+        page = connection.getresponse().read()
+        assert b"of 300" in page, page
+        return page
+
+    @contextmanager
+    def watched(self) -> Iterator[None]:
+        end = threading.Event()
+
+        def watch() -> None:
+            while not end.wait(EVERY / VIEWERS):
+                self.first_page()
+
+        thread = threading.Thread(target=watch)
+        thread.start()
+        yield
+        end.set()
+        thread.join()
+
+
+def share_of_core(pids: list[int], seconds: int) -> float:
+    """Returns the processor time of processes and of their children that have ended, in per cent."""
+
+    def used() -> int:
+        fields = [Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split() for pid in pids]
+        return sum(int(ticks) for one in fields for ticks in one[11:15])
+
+    before = used()
+    time.sleep(seconds)
+    return (used() - before) / os.sysconf("SC_CLK_TCK") / seconds * 100
+
+
+def p99_of_appends() -> float:
+    with tempfile.TemporaryDirectory() as folder:
+        command = ["pgbench", "--no-vacuum", "--protocol=prepared", "--client=4", f"--time={SECONDS}", "--log", "-f-"]
+        script = b"INSERT INTO stream_1 (type) VALUES ('Noted');"
+        subprocess.run(command, input=script, cwd=folder, capture_output=True, check=True)
+        times = [int(line.split()[2]) for log in Path(folder).iterdir() for line in log.read_text().splitlines()]
+    return statistics.quantiles(times, n=100)[98]
+
+
+def row(title: str, figure: float, unit: str, bar: float) -> None:
+    print(f"{title:<52} {figure:7.2f} {unit:<3} ≤ {bar:<5} {'met' if figure <= bar else 'NOT MET'}", flush=True)
+
+
+def main(program: str, server: str, rounds: str) -> None:
+    console = Console(program)
+    pids = [console.process.pid, int(Path(server, "data/postmaster.pid").read_text().split()[0])]
+    try:
+        row("the first page", len(console.first_page()) / 1000, "kB", 30)
+        times = []
+        for _ in range(101):
+            begun = time.monotonic()
+            console.first_page()
+            times.append(time.monotonic() - begun)
+        row("… made from the last reading", statistics.median(times) * 1000, "ms", 50)
+        with console.watched():
+            row("50 viewers, console and database, of a core", share_of_core(pids, 3 * SECONDS), "%", 2)
+        time.sleep(EVERY)
+        row("no viewer, the console", share_of_core(pids[:1], SECONDS), "%", 0)
+        ratios = []
+        for _ in range(int(rounds)):
+            with console.watched():
+                beside = p99_of_appends()
+            ratios.append(beside / p99_of_appends())
+        title = f"p99 of appends, beside them and not ({min(ratios):.2f} to {max(ratios):.2f})"
+        row(title, statistics.median(ratios), "", 1.05)
+    finally:
+        console.process.terminate()
+
+
+main(*sys.argv[1:])
