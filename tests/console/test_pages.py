@@ -158,7 +158,8 @@ def test_what_waits_is_mended(sites: Sites, browser: Browser) -> None:
         return
 
     # These servers have no schema for streams that arrive.
-    sites.clinic.sql("SELECT gundb.create_stream('samples'); SELECT gundb.append('samples', 'Taken')")
+    sites.clinic.gundb("stream", "create", "samples")
+    sites.clinic.gundb("append", "samples", "Taken")
     sites.clinic.gundb("bundle", "export", str(sites.home / "bundles"))
     sites.hub.gundb("bundle", "import", *map(str, (sites.home / "bundles").iterdir()))
     browser.press("Continue")
@@ -184,7 +185,8 @@ def test_a_device_is_invited_revoked_and_taken_back(sites: Sites, browser: Brows
     assert code not in browser.text() and code not in (tmp_path / "log").read_text()
     run(PROGRAM, "--store", str(tmp_path / "tablet"), "join", code, "--address", f"file://{tmp_path}/stick")
 
-    assert "clinic" in browser.run("Lost or stolen", near="clinic")
+    assert sites.clinic.sql("SELECT gundb.site_id()") in browser.run("Lost or stolen", near="clinic")
+    browser.shows("Done: Revoke clinic")
     browser.press("Continue")
     browser.shows("revoked", "at hub")
     browser.run("Take back")

@@ -19,6 +19,9 @@ use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
 use crate::view::{Change, Row, View, shown};
 
+/// Maximum events that are read by the index of keys. The newest of a more frequent key are found from the stream's end.
+const KEY_EVENTS_MAX: usize = 2_000;
+
 fn cut(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max).collect()
 }
@@ -81,11 +84,13 @@ impl Inspect for Edge {
         let (id, in_time) = (self.shown().definitions.stream(stream)?.id, in_time());
         let is_selected = |event: &Event| {
             selection.kind.as_ref().is_none_or(|kind| event.kind == *kind)
+                && (selection.key.is_none() || event.key == selection.key)
                 && selection.site.is_none_or(|site| event.dot.site == site)
         };
-        let mut events = match &selection.key {
-            Some(key) => self.log()?.events_of_key(id, key, usize::MAX)?,
-            None => self.last_events(id, selection.site, events_max, |event| in_time().map(|()| is_selected(event)))?,
+        let of_key = selection.key.as_deref().map(|key| self.log()?.events_of_key(id, key, KEY_EVENTS_MAX));
+        let mut events = match of_key.transpose()? {
+            Some(all) if all.len() < KEY_EVENTS_MAX => all,
+            _ => self.last_events(id, selection.site, events_max, |event| in_time().map(|()| is_selected(event)))?,
         };
         events.retain(is_selected);
         events.sort_by(|a, b| Event::cmp_total(b, a));

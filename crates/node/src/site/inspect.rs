@@ -1,6 +1,7 @@
 //! Reads for people who look around: sizes, newest events, rows with their history, conflicts.
 //!
-//! Invariant: every result is bounded. Values are cut at [`VALUE_CHARS_MAX`], and a search ends after [`SEARCH_MAX`].
+//! Invariant: values in lists are cut at [`VALUE_CHARS_MAX`], and a search through a stream or a view ends after
+//! [`SEARCH_MAX`]. The events of one row are read whole.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -17,7 +17,7 @@ use crate::store::Edge;
 /// Columns of [`Trust::sites`], as in `gundb.site`.
 pub const SITE_COLUMNS: [&str; 3] = ["name", "site", "fingerprint"];
 /// Columns of [`Trust::revocations`], as in `gundb.revocation`.
-pub const REVOCATION_COLUMNS: [&str; 5] = ["name", "revoked_by", "revoked", "counts", "not_heard"];
+pub const REVOCATION_COLUMNS: [&str; 6] = ["name", "revoked_by", "revoked", "counts", "not_heard", "site"];
 /// Columns of [`Trust::revoked_events`], as in `gundb.revoked_events`.
 pub const EVENT_COLUMNS: [&str; 7] = ["stream", "id", "time", "type", "key", "data", "reverted"];
 
@@ -83,6 +83,7 @@ impl Trust for Edge {
                 time(one.revoked.millis()),
                 one.counts.to_string(),
                 one.not_heard.join(", "),
+                one.site.to_string(),
             ];
             row.map(Some).to_vec()
         };
@@ -157,7 +158,7 @@ impl Trust for Connection {
 
     fn revocations(&self) -> Result<Rows> {
         let statement =
-            "SELECT name, revoked_by, revoked::text, counts::text, pg_catalog.array_to_string(not_heard, ', ')
+            "SELECT name, revoked_by, revoked::text, counts::text, pg_catalog.array_to_string(not_heard, ', '), site::text
                            FROM gundb.revocations()";
         texts(self, statement, &[], REVOCATION_COLUMNS.len(), Some(2))
     }

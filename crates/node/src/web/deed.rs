@@ -16,6 +16,7 @@ use crate::site::postgres::connection::{Connection, quoted};
 use crate::site::trust::Trust;
 use crate::store::{Edge, New};
 use crate::web::source::Source;
+use crate::web::text::turns;
 
 pub enum Deed {
     Try(String),
@@ -31,12 +32,12 @@ pub enum Deed {
         id: Uuid,
     },
     Append(New),
-    /// Sets a column of a tracked table.
+    /// Changes a column of a tracked table from the first value to the second.
     Update {
         table: String,
         key: Vec<(String, String)>,
         column: String,
-        value: Option<String>,
+        values: [Option<String>; 2],
         actor: String,
     },
     Invite(Wish),
@@ -55,10 +56,16 @@ pub struct Outcome {
     pub code: Option<String>,
 }
 
-/// Quotes a text for SQL, whatever `standard_conforming_strings` is.
+/// Quotes a text for SQL, whatever `standard_conforming_strings` is. Invisible characters become escapes.
 fn literal(text: &str) -> String {
-    let escape = if text.contains('\\') { "E" } else { "" };
-    format!("{escape}'{}'", text.replace('\\', "\\\\").replace('\'', "''"))
+    let escaped = text.chars().map(|c| match c {
+        '\'' => "''".to_owned(),
+        '\\' => "\\\\".to_owned(),
+        c if c.is_control() || turns(c) => format!("\\u{:04x}", u32::from(c)),
+        c => c.to_string(),
+    });
+    let escaped: String = escaped.collect();
+    format!("{}'{escaped}'", if escaped.contains('\\') { "E" } else { "" })
 }
 
 /// Quotes a text for a shell, if necessary.
@@ -95,13 +102,15 @@ impl Deed {
                 let rest = given([("key", key), ("meta", meta), ("expected_version", version)], named);
                 format!("SELECT gundb.append({stream}, {kind}, {data}{rest});")
             }
-            Deed::Update { table, key, column, value, actor } => {
+            Deed::Update { table, key, column, values, actor } => {
                 let context = literal(&serde_json::json!({ "actor": actor }).to_string());
-                let value = value.as_deref().map_or_else(|| "NULL".to_owned(), literal);
+                let [old, new] =
+                    values.each_ref().map(|value| value.as_deref().map_or_else(|| "NULL".to_owned(), literal));
                 let key = key.iter().map(|(column, value)| format!("{} = {}", quoted(column), literal(value)));
                 let (column, key) = (quoted(column), key.collect::<Vec<_>>().join(" AND "));
                 format!(
-                    "BEGIN;\nSET LOCAL gundb.context = {context};\nUPDATE {table} SET {column} = {value} WHERE {key};\nCOMMIT;"
+                    "BEGIN;\nSET LOCAL gundb.context = {context};\nUPDATE {table} SET {column} = {new}\n \
+                     WHERE {key} AND {column} IS NOT DISTINCT FROM {old} RETURNING true;\nCOMMIT;"
                 )
             }
             Deed::Invite(Wish { name, address, push, pull, valid, .. }) => {
@@ -161,9 +170,6 @@ impl Deed {
     }
 
     fn at_database(&self, connection: &Connection) -> Result<Outcome> {
-        if let Deed::Invite(Wish { address: Some(address), .. }) = self {
-            peer::prepare_here(address)?;
-        }
         connection.run("SET statement_timeout = '30s'; SET lock_timeout = '5s'")?;
         let value = connection.script(&self.sql())?;
         let mut outcome = Outcome { notes: connection.warnings(), code: None };
@@ -173,7 +179,14 @@ impl Deed {
                 return Err(Error { hint: outcome.notes.pop(), ..error });
             }
             (Deed::Retry | Deed::Accept, Some(count)) => outcome.notes.push(applied(count.parse().unwrap_or(0))),
-            (Deed::Invite(_), code) => outcome.code = code,
+            (Deed::Update { .. }, None) => {
+                return Err(Error::new(Kind::Conflict, "the row has changed").hint("Nothing was written."));
+            }
+            (Deed::Invite(wish), code) => {
+                let prepared = wish.address.as_deref().map(peer::prepare_here).transpose();
+                outcome.notes.extend(prepared.err().map(|why| why.to_string()));
+                outcome.code = code;
+            }
             _ => {}
         }
         Ok(outcome)
@@ -213,6 +226,7 @@ mod tests {
     fn names_cannot_end_their_quotes() {
         let deed = Deed::Declare("a'); DROP TABLE t; --\\".to_owned());
         assert_eq!(deed.sql(), "SELECT gundb.create_stream(E'a''); DROP TABLE t; --\\\\');");
+        assert_eq!(literal("a\tb\u{202e}"), "E'a\\u0009b\\u202e'");
         assert_eq!(deed.command(), "gundb stream create 'a'\\''); DROP TABLE t; --\\'");
     }
 }

@@ -1,6 +1,6 @@
 // Keeps a page up to date while it is visible. Every page works without this.
 "use strict";
-const PARTS = ["pages", "answer", "live", "state"];
+const PARTS = ["pages", "answer", "live", "earlier", "state"];
 const byId = (id, page = document) => page.getElementById(id);
 const status = Object.assign(document.createElement("p"), { role: "status" });
 let isPaused = false, announcedAt = 0, heading = document.querySelector("h1")?.textContent;
@@ -24,7 +24,7 @@ async function refresh() {
   if (!isPaused && !document.hidden && !isInUse()) try {
     const page = await load(location.href);
     if (!byId("live", page)) throw new Error();
-    if (!isInUse()) for (const id of PARTS) byId(id).replaceWith(byId(id, page));
+    if (!isInUse()) for (const id of PARTS) byId(id)?.replaceWith(byId(id, page) ?? "");
     announce(document.querySelector("h1").textContent);
   } catch {
     const text = "This page cannot be brought up to date. It shows the state of the time at its end.";

@@ -78,11 +78,15 @@ impl Plan {
             }
             Action::Revoke { site } => {
                 let note = "Every site that hears of it refuses the device. Its events that arrive later are reverted.";
-                plan(format!("Revoke {}", plain(&site)), note, Deed::Revoke { site, undo: false })
+                plan(format!("Revoke {}", name_of(source, &site)?), note, Deed::Revoke { site, undo: false })
             }
             Action::TakeBack { site } => {
                 let note = "The device is let in again, and its reverted events come back.";
-                plan(format!("Take back the revocation of {}", plain(&site)), note, Deed::Revoke { site, undo: true })
+                plan(
+                    format!("Take back the revocation of {}", name_of(source, &site)?),
+                    note,
+                    Deed::Revoke { site, undo: true },
+                )
             }
         })
     }
@@ -93,6 +97,12 @@ impl Plan {
         (&self.notes, self.deed.sql(), &self.basis).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
+}
+
+/// Returns the name of a site that is given by its UUID, and any other text as it is.
+fn name_of(source: &Source, site: &str) -> Result<String> {
+    let name = site.parse().ok().map(|id| source.inspect(|site| site.site_name(id))).transpose()?;
+    Ok(plain(name.as_deref().unwrap_or(site)))
 }
 
 fn given(field: &str) -> Option<String> {

@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
-use crate::web::overview::Overview;
+use crate::web::overview::{Overview, concerns_a_part};
 use crate::web::pages::{conflicts, streams};
 use crate::web::source::Source;
 use crate::web::text::sentence;
@@ -97,10 +97,13 @@ impl<T> Reading<T> {
     pub fn shown(self, show: impl FnOnce(&T) -> Markup) -> Result<Markup> {
         match (self.value, self.error) {
             (Some(value), error) => Ok(html! {
-                @if let Some(error) = error { p.trouble { "This is an earlier state: " (sentence(&error.message)) } }
                 (show(&value))
+                div #earlier { @if let Some(error) = error { p.trouble { "This is an earlier state: " (sentence(&error.message)) } } }
             }),
-            (None, error) => Err(error.unwrap_or_else(no_answer)),
+            (None, Some(error)) if error != no_answer() => Err(error),
+            (None, _) => Ok(
+                html! { div #live { h1 { "The site is being read" } p { "This takes some more seconds." } } div #earlier {} },
+            ),
         }
     }
 }
@@ -153,8 +156,10 @@ impl<T: Send + Sync + 'static> Reader<T> {
         match read {
             Ok(value) => state.last = Reading { value: Some(Arc::new(value)), error: None },
             Err(error) => {
-                // A failure says nothing about the duration of the next reading.
-                state.next = Some(Instant::now() + FRESH);
+                // A lost connection says nothing about the duration of the next reading, but a timeout does.
+                if !concerns_a_part(&error) {
+                    state.next = Some(Instant::now() + FRESH);
+                }
                 state.last.error = Some(error);
             }
         }

@@ -14,7 +14,7 @@ use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, Side, Table, VALUE_CHARS_MAX};
 use crate::store::New;
-use crate::view::shown;
+use crate::view::{View, shown};
 use crate::web::deed::Deed;
 use crate::web::plan::{Plan, described, event};
 use crate::web::text::plain;
@@ -40,12 +40,13 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     // Counted before the row is read, so that the append fails if an event arrives in between.
     let version = chosen_event.key.as_deref().map(|key| site.version(&table.stream, key)).transpose()?;
     let basis = site.history(&table, &choice.key)?.into_iter().map(|step| step.id).collect();
-    let is_it = |one: &Conflict| {
+    let mut conflicts = site.conflicts(&table, Some(&choice.key))?;
+    conflicts.retain(|one| {
         let ids = [one.winner.id, one.other.id];
-        one.column.as_deref().unwrap_or_default() == choice.column
-            && (ids == [choice.chosen, choice.other] || ids == [choice.other, choice.chosen])
-    };
-    let conflict = site.conflicts(&table, Some(&choice.key))?.into_iter().find(is_it).ok_or_else(|| {
+        ids == [choice.chosen, choice.other] || ids == [choice.other, choice.chosen]
+    });
+    let is_it = |one: &&Conflict| one.column.as_deref().unwrap_or_default() == choice.column;
+    let conflict = conflicts.iter().find(is_it).ok_or_else(|| {
         Error::new(Kind::Conflict, "the row has changed, and no longer has this conflict")
             .hint("Nothing was written. Look at the row again.")
     })?;
@@ -59,7 +60,7 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
             table: table.name.clone(),
             key: key_of(key_columns, &choice.key)?,
             column: column.clone(),
-            value: chosen.value.clone(),
+            values: [conflict.winner.value.clone(), chosen.value.clone()],
             actor: actor.to_owned(),
         }),
         (Some(column), None) => repeat(site, &table, (column, chosen), chosen_event, version, actor)?,
@@ -68,11 +69,16 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     Ok(match rewrite {
         Ok(deed) => {
             let (column, value) = (plain(&choice.column), chosen.value.as_deref().unwrap_or("null"));
-            Plan { title, notes: vec![format!("At all sites, {column} will be {value}")], deed, basis }
+            let mut notes = vec![format!("At all sites, {column} will be {value}")];
+            if conflicts.len() > 1 && table.tracked_key.is_none() {
+                notes.push("The conflicts between these two events in other columns end too.".to_owned());
+            }
+            Plan { title, notes, deed, basis }
         }
         Err(why) => {
             let other = described(site, &event(site, &table.stream, choice.other, VALUE_CHARS_MAX)?)?;
-            let notes = vec![why, format!("Instead, the other event is reverted, with all that it did: {other}")];
+            let instead = format!("Instead, the other event is reverted, with all that it did: {other}");
+            let notes = vec![why, instead, "An earlier write that it had replaced may then show again.".to_owned()];
             Plan { title, notes, deed: Deed::Revert { stream: table.stream, id: choice.other }, basis }
         }
     })
@@ -103,36 +109,32 @@ fn repeat(
     actor: &str,
 ) -> Result<Rewrite> {
     let meta = serde_json::json!({ "actor": actor }).to_string();
-    let [Ok(data), Ok(parsed_meta)] = [&event.data, &meta].map(|text| Json::parse(text, Limits::default())) else {
+    let documents = [&event.data, &event.meta, &meta].map(|text| Json::parse(text, Limits::default()));
+    let [Ok(data), Ok(first_meta), Ok(new_meta)] = documents else {
         return Ok(Err("The event is too large to be written again from here.".to_owned()));
     };
-    // The new event has another id and stamp, and a view may read those.
-    let (key, kind, site_id) = (event.key.as_deref(), event.kind.as_str(), own_site(site)?);
-    let again = EventView { key, kind, id: Uuid::nil(), site: site_id, hlc: Hlc::MIN, data: &data, meta: &parsed_meta };
+    let (key, kind, data) = (event.key.as_deref(), event.kind.as_str(), &data);
+    let first = EventView { key, kind, id: event.id, site: event.dot.site, hlc: event.hlc, data, meta: &first_meta };
+    let again = EventView { id: Uuid::nil(), site: own_site(site)?, hlc: Hlc::MIN, meta: &new_meta, ..first };
     let (mut settles, mut besides) = (false, Vec::new());
     for other in site.tables()?.into_iter().filter(|other| other.stream == table.stream) {
+        if other.tracked_key.is_some() {
+            return Ok(Err(format!("The stream is the history of the table {}.", plain(&other.name))));
+        }
         let view = site.view(&other.name)?;
-        let Reading::Event { key, effect, .. } = view.parsed.read(&again) else { continue };
-        let operations = match effect {
-            Effect::Fold(operations) if !view.is_reduced() => Some(operations),
-            Effect::Life(life) => match life.action {
-                LifeAction::Write { begins: false, columns, .. } => Some(columns),
-                _ => None,
-            },
-            _ => None,
-        };
-        let Some(operations) = operations else {
+        if [&first, &again].iter().all(|event| !matches!(view.parsed.read(event), Reading::Event { .. })) {
+            continue;
+        }
+        // A view that reads the id, the site, the stamp or the metadata does not take it for the same event.
+        let same = operations(&view, &again).filter(|again| Some(again) == operations(&view, &first).as_ref());
+        let row = same.as_ref().map(|(key, _)| row_of(site, &other, key)).transpose()?.flatten();
+        let Some(((_, operations), row)) = same.zip(row) else {
             besides.push(format!("change the view {}", plain(&other.name)));
             continue;
         };
-        let mut row = Vec::new();
-        site.view_rows(&other.name, Some(&shown(&key)), &mut |found| {
-            row = found.values;
-            Ok(())
-        })?;
         for (at, (column, operations)) in view.parsed.columns.0.iter().zip(&operations).enumerate() {
             if other.name == table.name && column.name == name {
-                settles = !row.is_empty() && writes(operations, chosen, row.get(at));
+                settles = writes(operations, chosen, row.get(at));
             } else {
                 let changes = operations.iter().filter_map(|operation| change(column, operation, row.get(at)));
                 besides.extend(
@@ -149,6 +151,29 @@ fn repeat(
             Ok(Deed::Append(New { stream, kind, key, data, meta: Some(meta), id: None, expected_version }))
         }
     })
+}
+
+/// Returns the key of an event's row and its operations on each column, if that is all that the event does.
+fn operations(view: &View, event: &EventView<'_>) -> Option<(Vec<Datum>, Vec<Vec<Operation>>)> {
+    let Reading::Event { key, effect, .. } = view.parsed.read(event) else { return None };
+    match effect {
+        Effect::Fold(columns) if !view.is_reduced() => Some((key, columns)),
+        Effect::Life(life) => match life.action {
+            LifeAction::Write { begins: false, columns, .. } => Some((key, columns)),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns the values of a row; None if there is none, or if its key cannot be written as one text.
+fn row_of(site: &dyn Inspect, view: &Table, key: &[Datum]) -> Result<Option<Vec<FoldValue>>> {
+    let mut row = None;
+    let read = site.view_rows(&view.name, Some(&shown(key)), &mut |found| {
+        row = Some(found.values);
+        Ok(())
+    });
+    read.or_else(|error| if error.kind == Kind::Invalid { Ok(()) } else { Err(error) }).map(|()| row)
 }
 
 fn own_site(site: &dyn Inspect) -> Result<SiteId> {

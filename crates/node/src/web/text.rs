@@ -32,7 +32,8 @@ pub fn statement(text: &str) -> Markup {
     html! { pre { (visible(&text.replace(turns, "\u{fffd}"), usize::MAX)) } }
 }
 
-fn turns(c: char) -> bool {
+/// Returns true for characters that change the direction of writing.
+pub fn turns(c: char) -> bool {
     matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 

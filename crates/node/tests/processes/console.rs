@@ -222,11 +222,13 @@ fn daemon_serves_several_users_and_shows_the_lag() {
     at_shore.stop();
 }
 
-#[test]
-fn a_conflict_is_settled_only_as_it_was_shown() {
-    let write =
-        |site: &Site, data: &str| drop(site.says(&["append", "visits", "Seen", "--key", MARKUP, "--data", data]));
-    let console = Console::start("hub", |hub| {
+fn write(site: &Site, data: &str) {
+    site.says(&["append", "visits", "Seen", "--key", MARKUP, "--data", data]);
+}
+
+/// Starts the console of a store whose view has a conflict.
+fn with_conflict() -> Console {
+    Console::start("hub", |hub| {
         let root = TempDir::new().unwrap();
         let (clinic, bundles) = (Site::new(root.path(), "clinic", &["visits"]), root.path().join("bundles"));
         write(&clinic, r#"{"phone": "0170"}"#);
@@ -236,7 +238,12 @@ fn a_conflict_is_settled_only_as_it_was_shown() {
         write(hub, r#"{"phone": "0151"}"#);
         let bundle = std::fs::read_dir(bundles).unwrap().next().unwrap().unwrap().path();
         hub.says(&["bundle", "import", bundle.to_str().unwrap()]);
-    });
+    })
+}
+
+#[test]
+fn a_conflict_is_settled_only_as_it_was_shown() {
+    let console = with_conflict();
     let (browser, site, cookie) = (&console.browser, &console.site, console.log_in());
     assert!(site.says(&["view", "conflicts", "patient"]).contains("0170"));
     let take = button(&browser.page("/conflicts", &cookie), "Take this");
@@ -250,16 +257,28 @@ fn a_conflict_is_settled_only_as_it_was_shown() {
     assert!(browser.page("/conflicts", &cookie).contains("No conflicts"));
     assert_eq!(browser.confirm(&take, &again, &cookie).status, 409);
 
-    // A view that counts would count the event twice.
     let events = browser.page("/events?stream=visits", &cookie);
     assert!(events.contains("4 events") && !events.contains("<img"), "{events}");
     assert!(browser.run(&button(&events, "Revert"), &cookie).body.contains("Done"));
-    site.says(&["view", "create", "seen", "visits", r#"{"times": {"fold": "count"}}"#]);
-    let question = browser.page(&take, &cookie);
-    assert!(
-        question.contains("would also change times of seen by 1") && question.contains("gundb revert"),
-        "{question}"
-    );
+    assert!(browser.page("/conflicts", &cookie).contains("1 conflict"));
+}
+
+#[test]
+fn settling_tells_what_else_a_repeated_event_would_change() {
+    let console = with_conflict();
+    let (browser, site, cookie) = (&console.browser, &console.site, console.log_in());
+    let take = button(&browser.page("/conflicts", &cookie), "Take this");
+    for (columns, key, said) in [
+        (r#"{"times": {"fold": "count"}}"#, "@key", "change times of other by 1"),
+        (r#"{"seen": {"fold": "max", "value": "@hlc", "type": "text"}}"#, "@key", "change the view other"),
+        (r#"{"phone": {"fold": "lww", "value": "phone"}}"#, "@meta.actor", "change the view other"),
+        (r#"{"least": {"fold": "min", "value": "phone", "type": "text"}}"#, "@key", "gundb append"),
+    ] {
+        site.says(&["view", "create", "other", "visits", columns, "--key", key]);
+        let question = browser.page(&take, &cookie);
+        assert!(question.contains(said), "{columns}: {question}");
+        site.says(&["view", "drop", "other"]);
+    }
 }
 
 #[test]

@@ -6,9 +6,9 @@ use std::time::Instant;
 use maud::{Markup, html};
 use uuid::Uuid;
 
-use crate::error::{Error, Result};
+use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
-use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table, too_long};
+use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table};
 use crate::web::action::Action;
 use crate::web::form::address;
 use crate::web::layout::Viewer;
@@ -41,8 +41,11 @@ impl Found {
         let mut found = Found { searched_ms: site.now_ms()?, conflicts: Vec::new(), left_out: Vec::new() };
         let begun = Instant::now();
         for table in site.tables()? {
-            let conflicts =
-                if begun.elapsed() < 2 * SEARCH_MAX { site.conflicts(&table, None) } else { Err(too_long()) };
+            let conflicts = if begun.elapsed() < 2 * SEARCH_MAX {
+                site.conflicts(&table, None)
+            } else {
+                Err(Error::new(Kind::Busy, "the views before it have used up the time"))
+            };
             match conflicts.and_then(|conflicts| Listed::of(site, &table, conflicts)) {
                 Err(error) if concerns_a_part(&error) => found.left_out.push((table.name, error)),
                 listed => found.conflicts.extend(listed?),

@@ -17,10 +17,10 @@ const ENTRIES_MAX: usize = 50;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let overview = &viewer.overview;
-    let (known, revocations) = (texts::<3>(site.trust().sites()?), site.trust().revocations().map(texts::<5>));
+    let (known, revocations) = (texts::<3>(site.trust().sites()?), site.trust().revocations().map(texts::<6>));
     let is_own = |id: &str| overview.known.iter().any(|known| known.is_own && known.id.to_string() == id);
     let is_revoked =
-        |name: &str| revocations.iter().flatten().any(|[revoked, _, _, counts, _]| revoked == name && counts == "true");
+        |id: &str| revocations.iter().flatten().any(|[.., counts, _, site]| site == id && counts == "true");
     let devices: Vec<_> = known.iter().filter(|[_, id, _]| !is_own(id)).collect();
     let codes = part(site.codes(), |codes| {
         let row = |code: &OpenCode| {
@@ -31,13 +31,12 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         list(query, &codes, "No code is open.", &["Device", "Valid for", "State"], row)
     })?;
     let device = |[device, id, fingerprint]: &&[String; 3]| {
-        // Names need not be unique.
-        let is_unique = known.iter().filter(|[other, ..]| other == device).count() == 1;
-        let revoke = Action::Revoke { site: if is_unique { device } else { id }.clone() };
+        // A site chooses its own name, which may be that of another.
+        let revoke = Action::Revoke { site: id.clone() };
         vec![
             name(device),
             html! { @if fingerprint.is_empty() { "unknown" } @else { code { (fingerprint) } } },
-            if is_unique && is_revoked(device) {
+            if is_revoked(id) {
                 html! { "revoked" }
             } else {
                 viewer.button(&revoke)
@@ -45,8 +44,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         ]
     };
     let devices = list(query, &devices, "No other site is known here.", &["Site", "Key", "Revoke"], device);
-    let revocation = |[device, by, time, counts, not_heard]: &[String; 5]| {
-        let site = device.clone();
+    let revocation = |[device, by, time, counts, not_heard, site]: &[String; 6]| {
+        let site = site.clone();
         vec![
             name(device),
             html! { "at " (name(by)) ", " (time) @if counts != "true" { "; it does not count here" } },
