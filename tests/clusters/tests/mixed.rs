@@ -47,6 +47,13 @@ async fn servers_of_both_versions_converge() {
     world.write_during(&mut random, async |_| tokio::time::sleep(Duration::from_secs(2)).await).await;
     world.converge(PATIENCE).await;
     world.assert_well().await;
+    let keys = "SELECT string_agg(message, '') FROM gundb.health WHERE \"check\" = 'keys'";
+    let mut named = 0;
+    for site in &world.sites {
+        let said = site.session().await.value(keys).await;
+        named += usize::from(said.contains("Peers of earlier releases, without keys: site"));
+    }
+    assert_eq!(named, 2, "each new site names its old peers");
 }
 
 async fn hub(postgres: &Postgres) -> (Cluster, Session, String) {
