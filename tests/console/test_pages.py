@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
-from browser import Browser
+from browser import Browser, until
 from selenium.webdriver import Keys
 from selenium.webdriver.common.by import By
 
@@ -183,6 +183,7 @@ def test_a_device_is_invited_revoked_and_taken_back(sites: Sites, browser: Brows
     browser.press("Continue")
     browser.shows("not used yet")
     assert code not in browser.text() and code not in (tmp_path / "log").read_text()
+    until(lambda: any(tmp_path.glob("stick/hub--tablet/hello")), lambda: "the daemon has not written to the stick")
     run(PROGRAM, "--store", str(tmp_path / "tablet"), "join", code, "--address", f"file://{tmp_path}/stick")
 
     assert sites.clinic.sql("SELECT gundb.site_id()") in browser.run("Lost or stolen", near="clinic")
