@@ -13,6 +13,7 @@ cluster_use console
 psql -X -q -v ON_ERROR_STOP=1 >/dev/null <<'SQL'
 CREATE EXTENSION gundb;
 SET synchronous_commit = off;
+SET client_min_messages = warning;
 SELECT format('SELECT gundb.create_stream(%L)', 'stream_' || n), format('SELECT gundb.append(%L, %L)', 'stream_' || n, 'Noted')
   FROM generate_series(1, 1000) n \gexec
 SELECT count(gundb.add_peer('clinic-' || n, 'file:///media/stick')) FROM generate_series(1, 300) n;

@@ -18,8 +18,8 @@ use crate::web::text::sentence;
 
 /// Minimum age at which a reading is replaced.
 const FRESH: Duration = Duration::from_secs(2);
-/// A reading is replaced after this many times its duration, so that readings take at most 2 % of the time.
-const REST: u32 = 50;
+/// A reading is replaced after this many times its duration, so that readings and pages take at most 2 % of a core.
+const REST: u32 = 100;
 /// Maximum time that a page waits for a reading.
 const PATIENCE: Duration = Duration::from_secs(4);
 /// Maximum pages and actions that use the site at the same time, besides the shared readings.

@@ -13,7 +13,7 @@ use crate::web::trouble::{Condition, Mark, Trouble, condition, troubles};
 
 /// Maximum troubles and sites on one page.
 const TROUBLES_MAX: usize = 25;
-const SITES_MAX: usize = 50;
+const SITES_MAX: usize = 40;
 
 pub fn page(viewer: &Viewer, query: &str) -> Markup {
     html! { div #live { (content(viewer, query)) } }
