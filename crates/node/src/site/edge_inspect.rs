@@ -19,7 +19,7 @@ use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
 use crate::view::{Change, Row, View, shown};
 
-/// Maximum events that are read by the index of keys. The newest of a more frequent key are found from the stream's end.
+/// Maximum events that are read by the index of keys. A more frequent key is searched from the stream's end.
 const KEY_EVENTS_MAX: usize = 2_000;
 
 fn cut(text: &str, chars_max: usize) -> String {

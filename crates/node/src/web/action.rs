@@ -10,7 +10,7 @@ use crate::error::{Error, Kind, Result};
 use crate::peers::config::ConsoleRights;
 use crate::web::form::{address, fields};
 
-/// What a person asks for. In an address, the field `do` has the variant's name.
+/// A person's request. In an address, the field `do` has the variant's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
 pub enum Action {

@@ -1,4 +1,4 @@
-//! What an action would do now.
+//! The effect that an action would have now.
 //!
 //! Invariant: a plan runs only if it equals the one that its person has seen.
 
