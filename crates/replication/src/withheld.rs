@@ -1,6 +1,6 @@
 //! Reports of events that are withheld from a peer of protocol 1, which would take a shortened event for a fork.
 //!
-//! That protocol has no message for it. So the peer is told in the two texts that it shows to people: the reason of a
+//! Protocol 1 has no message for it. So the peer is told in the two texts that it shows to people: the reason of a
 //! refusal, and the software in a hello.
 
 use gundb_core::sync::message::Hello;

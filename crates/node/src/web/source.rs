@@ -1,6 +1,6 @@
 //! The site that the pages show: an edge store or a database.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::error::Result;
@@ -31,15 +31,6 @@ impl Source {
         }
     }
 
-    /// Returns the directory and the configuration file of an edge store.
-    pub fn files(&self) -> Option<(&Path, PathBuf)> {
-        match self {
-            Source::Store { directory, .. } => Some((directory, directory.join(config::FILE_NAME))),
-            Source::Open { directory, configuration, .. } => Some((directory, configuration.clone())),
-            Source::Database { .. } => None,
-        }
-    }
-
     /// Opens the site for reading.
     pub fn inspect<T>(&self, read: impl FnOnce(&dyn Inspect) -> Result<T>) -> Result<T> {
         match self {
@@ -51,13 +42,16 @@ impl Source {
 
     /// Reads the overview.
     pub fn read(&self) -> Result<Overview> {
-        if let Source::Database { url, role } = self {
-            return with_database(url, role.as_deref(), |database| {
-                let access = if database.is_standby()? { Access::Standby } else { Access::Full };
-                Overview::read(database, database.peers(), access)
-            });
-        }
-        let (directory, configuration) = self.files().unwrap_or((Path::new(""), PathBuf::new()));
+        let (directory, configuration) = match self {
+            Source::Store { directory, .. } => (directory, directory.join(config::FILE_NAME)),
+            Source::Open { directory, configuration, .. } => (directory, configuration.clone()),
+            Source::Database { url, role } => {
+                return with_database(url, role.as_deref(), |database| {
+                    let access = if database.is_standby()? { Access::Standby } else { Access::Full };
+                    Overview::read(database, database.peers(), access)
+                });
+            }
+        };
         let report = directory.join(report::FILE_NAME);
         let access = match self {
             Source::Open { .. } => Access::Full,
