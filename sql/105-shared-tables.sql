@@ -96,8 +96,8 @@ CREATE FUNCTION gundb.table_conflicts("table" regclass, key text DEFAULT NULL)
     RETURNS TABLE (kind text, key text, "column" text, winner gundb.dot, winner_value text, other gundb.dot, other_value text)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_table_conflicts';
 COMMENT ON FUNCTION gundb.table_conflicts(regclass, text) IS
-    'Returns the writes to a tracked table that lost, as gundb.conflict does. key: only of this key. Reads the whole '
-    'stream, or the events of the key. Needs SELECT on the table and on its stream''s.';
+    'Returns the writes to a tracked table that lost, as gundb.conflict does. key: only of this key. Reads the '
+    'events of the keys that were written concurrently. Needs SELECT on the table and on its stream''s.';
 
 CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid
     LANGUAGE sql STABLE PARALLEL SAFE ROWS 2

@@ -58,7 +58,8 @@ CREATE FUNCTION gundb.conflicts(view regclass, key text DEFAULT NULL)
 COMMENT ON FUNCTION gundb.conflicts(regclass, text) IS
     'Returns conflicts in the lww columns of a view: values that lost against another one although neither author had '
     'seen the other''s write. A write whose author has seen both ends the conflict. key: only of this key. Reads the '
-    'whole stream, or the events of the key. Needs SELECT on the view''s table and on the stream''s.';
+    'events of the keys that were written concurrently; the whole stream if the view''s key is not the event''s, or '
+    'until gundb.review_conflicts has seen the view. Needs SELECT on the view''s table and on the stream''s.';
 
 CREATE FUNCTION gundb.delete_conflicts(view regclass, key text DEFAULT NULL)
     RETURNS TABLE (key text, event gundb.dot, "delete" gundb.dot)
@@ -66,8 +67,7 @@ CREATE FUNCTION gundb.delete_conflicts(view regclass, key text DEFAULT NULL)
 COMMENT ON FUNCTION gundb.delete_conflicts(regclass, text) IS
     'Returns rows of a view that one author deleted while another, who had not seen that, changed them. Such a row '
     'stays, without the events that the delete had seen. To end the conflict, append an event that writes the whole '
-    'row, or delete it again. key: only of this key. Reads the whole stream, or the events of the key. Needs SELECT '
-    'on the view''s table and on the stream''s.';
+    'row, or delete it again. key: only of this key. Cost and rights are as for gundb.conflicts.';
 
 CREATE FUNCTION gundb.id_conflicts(stream text) RETURNS TABLE (id uuid, dots gundb.dot[])
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -122,8 +122,8 @@ CREATE VIEW gundb.conflict AS
     SELECT 'orphan', t.stream, o.child, o.key, o.columns, NULL, NULL, NULL, o.parent_key, NULL, NULL, NULL, NULL, NULL, NULL
       FROM gundb.tracked_tables() t, LATERAL gundb.orphans(t."table") o;
 COMMENT ON VIEW gundb.conflict IS
-    'Conflicts between sites, in all views, tracked tables and streams that the caller may read completely. It reads '
-    'all these streams each time. For less, call gundb.conflicts(view), gundb.delete_conflicts(view), '
+    'Conflicts between sites, in all views, tracked tables and streams that the caller may read completely. It looks '
+    'at all ids of these streams each time. For less, call gundb.conflicts(view), gundb.delete_conflicts(view), '
     'gundb.table_conflicts(table), gundb.orphans(table) or gundb.id_conflicts(stream).';
 GRANT SELECT ON gundb.conflict TO PUBLIC;
 

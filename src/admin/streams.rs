@@ -320,6 +320,7 @@ sql_function! {
                 catalog::clear_view_states(view.number)?;
                 crate::view::empty(view.relation)?;
             }
+            catalog::clear_contested(None)?;
             catalog::forget_positions()?;
             catalog::forget_applied()?;
             catalog::delete_orders(None)?;
@@ -405,6 +406,8 @@ sql_function! {
     /// `end_restore()`
     fn gundb_end_restore(call) {
         shared::database()?.set_restoring(false);
+        // Events were loaded without being merged.
+        catalog::clear_contested(None)?;
         // Sessions may have cached streams before their views were restored.
         for stream in catalog::streams()? {
             // SAFETY: the table exists: it was found in this transaction.

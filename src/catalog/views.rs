@@ -225,6 +225,7 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
 pub fn delete_view(record: &ViewRecord) -> Result<()> {
     clear_view(record.number)?;
     set_view_upcasts(record.relation, &[])?;
+    super::clear_contested(Some(record.relation))?;
     as_owner(|| {
         spi::connect(|spi| {
             let args = [arg::oid(record.relation)];

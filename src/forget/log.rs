@@ -20,7 +20,7 @@ use crate::view::online_build::with_stream;
 use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Clock, Dot, Epoch, Event, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Epoch, Event, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -167,8 +167,16 @@ impl Log for Database {
 }
 
 impl LogMut for Database {
-    fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<()> {
-        let table = self.locked(stream)?.0.table;
+    fn append(&mut self, stream: StreamId, mut events: Vec<NewEvent>) -> Result<()> {
+        let (&StreamTable { table, ref name, .. }, _) = self.locked(stream)?;
+        // Content that is restored has to fit the present schema.
+        let upcasts = stream::upcasts(table, name)?;
+        for event in events.iter_mut().filter(|event| upcasts.has_type(&event.kind)) {
+            let stored = Json::parse(&event.data, Limits { bytes: usize::MAX, ..Limits::default() }).ok();
+            if let Some(new) = stored.and_then(|stored| upcasts.apply(&event.kind, &stored)) {
+                event.data = new.to_string();
+            }
+        }
         let label = stream::label(table)?;
         let insert = |spi: &spi::Spi| appending(table, || catalog::append_events(spi, &label, &events));
         // The worker gives orders too, so they fire the triggers that events of other sites fire.
@@ -187,6 +195,13 @@ impl LogMut for Database {
             let update = || in_replica_mode(table, || catalog::update_contents(&label, &after));
             if spi::as_table_owner(table, update)? == after.len() { Ok(()) } else { Err(not_written(&label)) }
         })?;
+        // A key that is forgotten must not stay in a note.
+        let lost = changes.iter().filter_map(|(before, after)| before.key.as_ref().filter(|_| after.key.is_none()));
+        for key in lost.collect::<BTreeSet<_>>() {
+            if self.events_of_key(order.stream, key, 1)?.is_empty() {
+                catalog::forget_contested(order.stream, key)?;
+            }
+        }
         let Some(tracked) = tracking::table::of_stream(name)? else { return Ok(()) };
         let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned().collect();
         tracking::merge::refresh(tracked, keys, self.event(order)?.as_ref())

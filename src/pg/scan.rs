@@ -82,6 +82,8 @@ pub enum EventScan<'a> {
     Keys { index: pg_sys::Oid },
     /// Events of a key with a stamp of at least `from`, by the same index, in order of stamps.
     KeyFrom { index: pg_sys::Oid, key: &'a str, from: Hlc },
+    /// Events of a key with a stamp less than `before`, by the same index, the latest first.
+    KeyBefore { index: pg_sys::Oid, key: &'a str, before: Hlc },
     /// Events with a stamp of at least `from`, by the index over hlc, in order of stamps.
     From { index: pg_sys::Oid, from: Hlc },
     /// Events with an id, by the index that begins with it.
@@ -126,6 +128,11 @@ unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility,
                 let from = compares(1, Strategy::AtLeast, to_stored(from.to_bits()));
                 (index, vec![equals_text(text), from], Some(text))
             }
+            EventScan::KeyBefore { index, key: text, before } => {
+                let text = varlena(text.as_bytes());
+                let before = compares(1, Strategy::Less, to_stored(before.to_bits()));
+                (index, vec![equals_text(text), before], Some(text))
+            }
             EventScan::From { index, from } => {
                 (index, vec![compares(0, Strategy::AtLeast, to_stored(from.to_bits()))], None)
             }
@@ -142,6 +149,9 @@ unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility,
             }
         };
         let mut scan = IndexWalk::begin(relation, index, at, keys.len());
+        if matches!(which, EventScan::KeyBefore { .. }) {
+            scan.direction = pg_sys::ScanDirection::BackwardScanDirection;
+        }
         scan.walk(&mut keys, found).map(drop)?;
         scan.end();
         if let Some(made) = made {
@@ -215,6 +225,7 @@ unsafe fn snapshot(at: Visibility) -> (pg_sys::Snapshot, Box<pg_sys::SnapshotDat
 
 /// An index scan that serves one lookup after the other, since starting a scan costs about as much as a lookup.
 pub struct IndexWalk {
+    direction: pg_sys::ScanDirection::Type,
     scan: pg_sys::IndexScanDesc,
     rows: RowReader,
     /// Memory in which the scan began. The scan allocates more while it runs.
@@ -235,7 +246,12 @@ impl IndexWalk {
             let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, keys as i32, 0);
             #[cfg(feature = "pg18")]
             let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, core::ptr::null_mut(), keys as i32, 0);
-            IndexWalk { scan, rows, memory: pg_sys::CurrentMemoryContext }
+            IndexWalk {
+                scan,
+                rows,
+                memory: pg_sys::CurrentMemoryContext,
+                direction: pg_sys::ScanDirection::ForwardScanDirection,
+            }
         }
     }
 
@@ -255,7 +271,7 @@ impl IndexWalk {
     unsafe fn walk(&mut self, keys: &mut [pg_sys::ScanKeyData], found: Found) -> Result<ControlFlow<()>> {
         unsafe {
             pg_sys::index_rescan(self.scan, keys.as_mut_ptr(), keys.len() as i32, core::ptr::null_mut(), 0);
-            while pg_sys::index_getnext_slot(self.scan, pg_sys::ScanDirection::ForwardScanDirection, self.rows.slot) {
+            while pg_sys::index_getnext_slot(self.scan, self.direction, self.rows.slot) {
                 if self.rows.pass(found)?.is_break() {
                     return Ok(ControlFlow::Break(()));
                 }
@@ -625,6 +641,7 @@ unsafe fn precedes(
 }
 
 enum Strategy {
+    Less,
     Equal,
     AtLeast,
     Greater,
@@ -633,6 +650,7 @@ enum Strategy {
 impl Strategy {
     fn number(&self) -> u16 {
         match self {
+            Strategy::Less => pg_sys::BTLessStrategyNumber as u16,
             Strategy::Equal => pg_sys::BTEqualStrategyNumber as u16,
             Strategy::AtLeast => pg_sys::BTGreaterEqualStrategyNumber as u16,
             Strategy::Greater => pg_sys::BTGreaterStrategyNumber as u16,
@@ -667,6 +685,7 @@ unsafe fn equals_text(text: pg_sys::Datum) -> pg_sys::ScanKeyData {
 /// Returns a condition on a column of the index, in which (site, lane, seq) have the same positions as in the table.
 unsafe fn compares(column: usize, strategy: Strategy, value: i64) -> pg_sys::ScanKeyData {
     let function = match strategy {
+        Strategy::Less => pg_sys::F_INT8LT,
         Strategy::Equal => pg_sys::F_INT8EQ,
         Strategy::AtLeast => pg_sys::F_INT8GE,
         Strategy::Greater => pg_sys::F_INT8GT,

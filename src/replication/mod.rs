@@ -38,6 +38,7 @@ mod incoming;
 pub mod lanes;
 pub mod link_configuration;
 pub mod peer;
+mod reports;
 mod restamp;
 pub mod session;
 pub mod settings;

@@ -62,6 +62,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     let events = ahead.iter().map(take_out).collect::<Result<Vec<_>>>()?;
     let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
     catalog::forget_after(bound)?;
+    catalog::clear_contested(None)?;
     let mut last = Hlc::MIN;
     heads::each(None, Visibility::Latest, |_, _, _, head| last = last.max(head.hlc))?;
     let kept = heads::clock(None, Visibility::Latest)?;

@@ -15,6 +15,7 @@ use crate::trust::keyring;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::{Clock, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
+use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
@@ -126,6 +127,10 @@ impl Store for Database {
 
     fn trust_generation(&self) -> Result<u64> {
         Ok(shared::database()?.peers_generation().into())
+    }
+
+    fn reporter(&self) -> Option<&dyn Reporter<Failure>> {
+        Some(self)
     }
 }
 

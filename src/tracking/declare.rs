@@ -105,7 +105,7 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     // SAFETY: as above.
     with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &snapshot, None) })?;
-    Ok(tracked)
+    catalog::skip_search(table).map(|()| tracked)
 }
 
 /// Tracks a table whose history exists. If other sites share it, the table follows the history; else the other way.
@@ -123,6 +123,8 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if is_shared {
         join::give_rows(&tracked, options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
+        // That has noted the contested keys.
+        catalog::skip_search(table)?;
     } else {
         sync::write(&tracked, &[])?;
     }
@@ -322,6 +324,7 @@ sql_function! {
         let stream_table = stream::table_by_name(&tracked.stream)?;
         as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::forget_late_rows(Some(table))?;
+        catalog::clear_contested(Some(table))?;
         Ok(call.void())
     }
 }

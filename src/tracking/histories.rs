@@ -142,6 +142,32 @@ impl Histories<'_> {
         Ok(Some(changes))
     }
 
+    /// Returns the position of a key's last event before a stamp.
+    pub fn last_before(&self, key: &str, before: Hlc) -> Result<Option<EventPosition>> {
+        let mut last = None;
+        let found = |event: &Stored| {
+            last = Some(event.mark);
+            Ok(ControlFlow::Break(()))
+        };
+        // SAFETY: the relation is open.
+        unsafe { scan::walk(self.relation, EventScan::KeyBefore { index: self.by_key, key, before }, self.at, found)? };
+        Ok(last)
+    }
+
+    /// Returns false if these changes can have no conflict with each other or with the events up to `earlier`, since
+    /// each author had seen all before.
+    pub fn are_contested<'c>(&self, earlier: Option<EventPosition>, changes: impl Iterator<Item = &'c Change>) -> bool {
+        let mut marks = Vec::from_iter(earlier);
+        for change in changes {
+            if !change.is_plain() {
+                return true;
+            }
+            marks.push(change.mark);
+        }
+        marks.sort();
+        !marks.is_sorted_by(|a, b| self.contexts.follows(a, b))
+    }
+
     /// Passes one key, or each, to `found` with its changes of all sites.
     pub fn each(&self, key: Option<&str>, mut found: impl FnMut(&str, Vec<Change>) -> Result<()>) -> Result<()> {
         if let Some(key) = key {
@@ -189,7 +215,7 @@ impl Histories<'_> {
 /// An event whose data and meta are still jsonb.
 pub struct RawChange {
     id: Uuid,
-    mark: EventPosition,
+    pub mark: EventPosition,
     kind: String,
     data: Vec<u8>,
     meta: Vec<u8>,

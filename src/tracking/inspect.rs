@@ -109,10 +109,15 @@ sql_function! {
         may_read(tracked.stream_table()?)?;
         let rows = call.rows();
         with_histories(&tracked, Visibility::Snapshot, |histories| {
-            histories.each(call.text(1), |key, changes| {
+            let mut list = |key: &str, changes| {
                 conflicts(histories, key, changes).iter().for_each(|row| rows.push(row));
                 Ok(())
-            })
+            };
+            let noted = if call.text(1).is_none() { catalog::contested_keys(table, 0)? } else { None };
+            match noted {
+                Some(keys) => keys.iter().try_for_each(|key| histories.each(Some(key), &mut list)),
+                None => histories.each(call.text(1), list),
+            }
         })?;
         Ok(rows.done())
     }

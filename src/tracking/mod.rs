@@ -33,7 +33,7 @@ mod declarations;
 mod declare;
 mod events;
 pub mod forget;
-mod histories;
+pub mod histories;
 pub mod inspect;
 mod join;
 pub mod keys;

@@ -36,6 +36,8 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     let access = catalog::row_access(table)?;
     // Otherwise events could arrive unseen for a row that is about to come back.
     advisory::lock_rows(table, pg_sys::ShareLock)?;
+    // A revert may take back what had settled a conflict.
+    catalog::note_contested(table, stream.id, &Vec::from_iter(keys.iter().cloned()))?;
     let rows = with_histories(&tracked, Visibility::Latest, |histories| {
         keys.into_iter().map(|key| write(histories, &access, &key).map(|row| (key, row))).collect()
     })?;

@@ -126,6 +126,12 @@ impl Wanted {
         Ok(Wanted::One { bytes: encode_key(&key), key })
     }
 
+    /// Returns the key of a view whose key is the event's own.
+    pub fn of_event_key(text: String) -> Wanted {
+        let key = vec![Datum::Text(text)];
+        Wanted::One { bytes: encode_key(&key), key }
+    }
+
     fn is(&self, bytes: &[u8]) -> bool {
         match self {
             Wanted::One { bytes: wanted, .. } => bytes == wanted,

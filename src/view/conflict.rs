@@ -1,20 +1,24 @@
 //! Conflicts: values of a `lww` column that lost to a winner whose author had not seen them, and rows that one author
 //! deleted and another changed. [`gundb_core::fold`] defines both.
 //!
-//! They are not stored, but found from the events whenever somebody asks.
+//! They are found from the events whenever somebody asks: from those of the keys that merging has noted, or from the
+//! whole stream if the view's key has no index or its [review](crate::review) is still to come.
 
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
+use crate::state::stream::Stream;
 use crate::view::as_of::{AsOf, Wanted};
 use crate::view::batch::key_text;
 use crate::view::contexts::{Contexts, contexts};
+use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
 use crate::view::reading::may_read;
 use crate::view::table::ViewTable;
-use crate::{admin, sql_function};
-use gundb_core::fold::{Fold, FoldEvent, conflicts, delete_conflicts};
+use crate::{admin, catalog, sql_function};
+use gundb_core::fold::{Fold, FoldEvent, conflicts, delete_conflicts, is_contested};
 use gundb_core::{Datum, StreamId};
 use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
 
 /// A row of the result without its first column, the key.
 type Conflict = Vec<Option<pg_sys::Datum>>;
@@ -69,8 +73,14 @@ fn of_each_key(
     with_stream(table, |relation, stream| {
         let past = AsOf::new(&view, stream, None)?;
         let contexts = contexts(stream.id);
+        let noted = match wanted.is_none() && is_noted(&view) && stream.by_key.is_some() {
+            true => catalog::contested_keys(view.relation, view.number)?,
+            false => None,
+        };
+        let each = |keys| BTreeSet::from_iter(keys).into_iter().map(|key| Some(Wanted::of_event_key(key))).collect();
+        let all = noted.map_or(vec![wanted], each);
         // SAFETY: the relation is open.
-        unsafe {
+        all.iter().try_for_each(|wanted| unsafe {
             past.each_key(relation, wanted.as_ref(), |key, events| {
                 let conflicts = found(&view, stream.id, &events, &contexts);
                 contexts.check()?;
@@ -79,7 +89,28 @@ fn of_each_key(
                 }
                 Ok(())
             })
-        }
+        })
     })?;
     Ok(rows.done())
+}
+
+/// Returns a test of whether a key of a [noted](is_noted) view is contested, as the active snapshot shows its events.
+///
+/// # Safety
+/// `relation` is the stream's table, and is open while the test is used.
+pub unsafe fn judge<'a>(
+    relation: pg_sys::Relation,
+    stream: &'a Stream,
+    view: &'a ViewTable,
+) -> Result<impl Fn(&str) -> Result<bool> + 'a> {
+    let (past, contexts) = (AsOf::new(view, stream, None)?, contexts(stream.id));
+    Ok(move |key: &str| {
+        let mut found = false;
+        let judge = |_: &[Datum], events: Vec<FoldEvent>| {
+            found = is_contested(&view.shape.folds, &events, &contexts);
+            contexts.check()
+        };
+        unsafe { past.each_key(relation, Some(&Wanted::of_event_key(key.to_owned())), judge)? };
+        Ok(found)
+    })
 }

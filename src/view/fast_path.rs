@@ -10,7 +10,7 @@ use crate::error::Result;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use crate::view::contexts::contexts;
-use crate::view::fold::{Source, encoded};
+use crate::view::fold::{Source, encoded, is_noted};
 use crate::view::key_locks;
 use crate::view::merge::Origin;
 use crate::view::states::States;
@@ -44,9 +44,14 @@ pub fn merge(source: Source, groups: &mut BTreeMap<Vec<u8>, Group>, origin: Orig
     };
     let Ok(before) = before else { return Ok(()) };
     let contexts = contexts(source.stream.id);
-    let merged = before.merge(&fold_events(entry.get().events.clone()), &contexts);
+    let events = fold_events(entry.get().events.clone());
+    let merged = before.merge(&events, &contexts);
+    let is_contested = is_noted(view) && before.is_contested_by(&events, &contexts);
     contexts.check()?;
     let Ok(Outcome::Merged(after)) = merged else { return Ok(()) };
+    if is_contested && after.exists() {
+        return Ok(());
+    }
     let Ok(values) = view.view.values(&after) else { return Ok(()) };
     let state = encoded(view, &after);
     if state == stored || !states.replace(&bytes, &state)? {

@@ -162,12 +162,20 @@ pub fn which<'a>(view: &ViewTable, stream: &Stream, key: &'a [Datum], after: Opt
 
 /// Returns the key as text if the view's key is the event's own.
 fn text_key<'a>(view: &ViewTable, key: &'a [Datum]) -> Option<&'a str> {
-    match (view.view.key.0.as_slice(), key) {
-        ([part], [Datum::Text(text)]) if part.path.root == Root::Key && part.datum_type == DatumType::Text => {
-            Some(text)
-        }
+    match key {
+        [Datum::Text(text)] if has_event_key(view) => Some(text),
         _ => None,
     }
+}
+
+/// Returns true if merging notes the keys of a view that may have conflicts.
+pub fn is_noted(view: &ViewTable) -> bool {
+    view.record.reducer.is_none() && view.shape.has_conflicts() && has_event_key(view)
+}
+
+/// Returns true if the view's key is the event's own.
+fn has_event_key(view: &ViewTable) -> bool {
+    matches!(view.view.key.0.as_slice(), [part] if part.path.root == Root::Key && part.datum_type == DatumType::Text)
 }
 
 /// Encodes a state. A key without events that count (all are reverted, or belong to other keys by their ids) is stored

@@ -10,11 +10,11 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
 use crate::state::transaction;
-use crate::view::batch::{left_out_records, shown};
+use crate::view::batch::{key_text, left_out_records, shown};
 use crate::view::constraint_errors::{Groups, Refusable};
 use crate::view::contexts::contexts;
 use crate::view::fast_path;
-use crate::view::fold::{Counted, Source, encoded, held_events, held_events_of};
+use crate::view::fold::{Counted, Source, encoded, held_events, held_events_of, is_noted};
 use crate::view::key_locks::{self, BatchContext, LockedKey};
 use crate::view::left_out;
 use crate::view::reducer_merge;
@@ -81,6 +81,8 @@ pub struct FoldedKeys {
     pub left_out: Vec<LeftOut>,
     /// Events whose ids another transaction may be storing too. Their keys must be checked once more.
     pub in_doubt: Vec<LateEvent>,
+    /// Keys that may have conflicts now.
+    pub contested: Vec<String>,
 }
 
 /// Merges a batch into a view. Returns how many of the `tried` events could not be folded this time either.
@@ -148,6 +150,7 @@ pub unsafe fn merge(
         if let Some(states) = &mut states {
             write::store(view, states, &folded.changed)?;
         }
+        catalog::note_contested(view.relation, stream.id, &folded.contested)?;
         if !anew.is_empty() {
             // A key that was forgotten must not stay in its state's row.
             catalog::delete_empty_states(view.number, &anew)?;
@@ -184,6 +187,8 @@ pub struct Merged {
     pub left_out: Vec<LeftOut>,
     /// See [`FoldedKeys::in_doubt`].
     pub in_doubt: Vec<LateEvent>,
+    /// See [`FoldedKeys::contested`].
+    pub contested: Vec<String>,
     /// Number of rows added, minus rows removed.
     pub growth: i64,
 }
@@ -218,9 +223,9 @@ unsafe fn fold_locked(source: Source, keys: BTreeMap<Vec<u8>, LockedKey>) -> Res
         let events = anew.remove(&bytes).unwrap_or_else(|| fold_events(events));
         KeyEvents { bytes, key, stored, events, are_all }
     });
-    let FoldedKeys { keys, left_out, mut in_doubt } = unsafe { fold_keys(source, keys.collect())? };
+    let FoldedKeys { keys, left_out, mut in_doubt, contested } = unsafe { fold_keys(source, keys.collect())? };
     in_doubt.append(&mut doubtful);
-    let mut merged = Merged { changed: Vec::new(), left_out, in_doubt, growth: 0 };
+    let mut merged = Merged { changed: Vec::new(), left_out, in_doubt, contested, growth: 0 };
     for FoldedKey { bytes, key, stored, state, values, existed } in keys {
         if state == stored {
             continue;
@@ -250,15 +255,21 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
         } else {
             RowState::decode(&stored).map_err(|error| internal(format!("a view's state is damaged: {error}")))?
         };
-        let existed = before.exists();
+        let (existed, is_noted) = (before.exists(), is_noted(view));
+        let mut is_contested = is_noted && (are_all || before.is_contested_by(&events, &contexts));
         let Folded { state, values, left_out } = match are_all {
             true => folder.fold(events),
             false => folder.merge(before, events, |_, others| {
+                is_contested = is_noted;
                 let others = others.iter().map(|mark| mark.dot(stream.id)).collect();
                 unsafe { held_events_of(source, (&bytes, &key), None, &others, &mut all.in_doubt) }
             })?,
         };
         contexts.check()?;
+        // The order of writes was judged with those that are left out.
+        if values.is_some() && (is_contested || is_noted && !left_out.is_empty()) {
+            all.contested.push(key_text(&key));
+        }
         let left_out = left_out.into_iter().map(|(mark, reason)| (mark, reason, "22003".into()));
         all.leave_out(stream, &key, left_out);
         let state = encoded(view, &state);

@@ -177,6 +177,7 @@ impl PeerConnection {
         }
         self.session.news_here();
         self.session.news_there();
+        self.session.report_now();
     }
 
     /// Queues a comparison; its result is stored under the token.

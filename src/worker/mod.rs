@@ -23,6 +23,7 @@
 //! | `launcher` | the process that starts a worker for each database |
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
+//! | `reviews` | schedule for reviewing the keys with conflicts |
 //! | `store` | this database as the sessions' store |
 //!
 //! Unsafe: background workers.
@@ -38,6 +39,7 @@ pub mod launcher;
 mod notices;
 mod orders;
 mod peers;
+mod reviews;
 mod revocations;
 mod store;
 mod tables;
@@ -158,6 +160,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut orders = orders::Orders::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
+    let mut reviews = reviews::Reviews::new();
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
@@ -187,7 +190,7 @@ fn work(mine: &Database) -> Result<bool> {
         }
         deferred.attend(mine)?;
         let keys_in = key_blocks.attend(mine.peers_generation())?;
-        let (orders_in, pack_in) = (orders.attend(mine)?, packing.attend()?);
+        let (orders_in, tidy_in) = (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?));
         let revocations_in = revocations.attend(mine)?;
         let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
@@ -196,7 +199,7 @@ fn work(mine: &Database) -> Result<bool> {
         has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;
         let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
-        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(pack_in)]);
+        let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(tidy_in)]);
         if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
             return Ok(false);
         }

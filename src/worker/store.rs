@@ -5,18 +5,26 @@ use crate::replication::store::Database;
 use crate::state::shared;
 use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
-use gundb_core::{Clock, StreamId};
+use gundb_core::report::{HeldReport, Report};
+use gundb_core::{Clock, SiteId, StreamId};
+use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Identity, Origin, Store, StoreError};
-use gundb_trust::{Admitted, Denial, OwnKeys, Visitor};
+use gundb_trust::{Admitted, Denial, Key, OwnKeys, Visitor};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 /// The database, with stream names cached for use outside transactions.
 #[derive(Default)]
 pub struct Transactions {
     names: BTreeMap<StreamId, String>,
+    /// This site's last report, which serves many peers.
+    report: RefCell<Option<Report>>,
 }
+
+/// Time for which that report is used again, for each peer in it.
+const REPORT_LASTS_MS: u64 = 30;
 
 impl Transactions {
     /// Reloads the names of all known streams.
@@ -77,6 +85,36 @@ impl Store for Transactions {
 
     fn trust_generation(&self) -> Result<u64, TransactionError> {
         Ok(shared::database_if_any().map_or(0, |mine| mine.peers_generation().into()))
+    }
+
+    fn reporter(&self) -> Option<&dyn Reporter<TransactionError>> {
+        Some(self)
+    }
+}
+
+impl Reporter<TransactionError> for Transactions {
+    fn now_ms(&self) -> u64 {
+        Database::default().now_ms()
+    }
+
+    fn own_report(&self) -> Result<Option<Report>, TransactionError> {
+        let lasts = |last: &Report| self.now_ms().abs_diff(last.now_ms) < last.peers.len() as u64 * REPORT_LASTS_MS;
+        if !self.report.borrow().as_ref().is_some_and(lasts) {
+            self.report.replace(transaction(|| Database::default().own_report())?);
+        }
+        Ok(self.report.borrow().clone())
+    }
+
+    fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>, TransactionError> {
+        transaction(|| Database::default().held_reports(site))
+    }
+
+    fn keep_reports(&self, reports: &[HeldReport]) -> Result<(), TransactionError> {
+        transaction(|| Database::default().keep_reports(reports))
+    }
+
+    fn known_keys(&self) -> Result<BTreeMap<SiteId, Key>, TransactionError> {
+        with_keys(|| Database::default().known_keys())
     }
 }
 

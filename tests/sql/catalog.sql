@@ -39,13 +39,13 @@ JOIN pg_extension e ON d.refobjid = e.oid AND e.extname = 'gundb'
 WHERE p.prosecdef AND NOT EXISTS (SELECT FROM unnest(p.proconfig) AS setting WHERE setting LIKE 'search_path=%')
 ORDER BY 1;
 
--- Tables with persistent state and sequences are dumped. The site's place, invitations and the temporary state of peers are not.
+-- Tables with persistent state and sequences are dumped. The site's place, invitations, the temporary state of peers, and notes that are made again are not.
 SELECT c.oid::regclass
 FROM pg_class c
 JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'
 JOIN pg_extension e ON d.refobjid = e.oid AND e.extname = 'gundb'
 WHERE c.relkind IN ('r', 'S') AND c.oid NOT IN ('gundb.event'::regclass, 'gundb.place'::regclass, 'gundb.peer_state'::regclass, 'gundb.comparison'::regclass)
-  AND c.relname NOT IN ('forget_original', 'forget_searched', 'invitation') AND c.oid <> ALL (coalesce(e.extconfig, '{}'))
+  AND c.relname NOT IN ('forget_original', 'forget_searched', 'invitation', 'report', 'contested', 'contested_search') AND c.oid <> ALL (coalesce(e.extconfig, '{}'))
 ORDER BY 1;
 
 -- Each operator has an argument of one of the extension's types, so none shadows one of PostgreSQL's.

@@ -87,3 +87,26 @@ RESET ROLE;
 SELECT a.state, a.answer FROM unnest(ARRAY[$$SELECT gundb.conflicts('moves')$$, $$SELECT gundb.conflicts(NULL)$$, $$SELECT gundb.delete_conflicts('moves')$$, $$SELECT gundb.delete_conflicts(NULL)$$, $$SELECT gundb.id_conflicts('nothing')$$, $$SELECT gundb.id_conflicts(NULL)$$]) AS statement, pg_temp.attempt(statement) AS a;
 DROP OWNED BY gundb_looker;
 DROP ROLE gundb_looker;
+
+-- After a review only the noted keys are read. It changes no result.
+CREATE TEMP TABLE listed AS SELECT * FROM gundb.conflict;
+SELECT gundb.review_conflicts();
+SELECT relation::regclass, key FROM gundb.contested ORDER BY 1, 2;
+SELECT count(*) > 0 AS some, count(*) = (SELECT count(*) FROM gundb.conflict) AS same FROM (TABLE listed INTERSECT ALL TABLE gundb.conflict) both_;
+-- A settled key loses its note with the next review. A revert brings both back.
+INSERT INTO moves (type, key, data) VALUES ('Placed', 'half', '{"place": "here"}') RETURNING id AS settling \gset
+SELECT gundb.review_conflicts();
+SELECT count(*) FROM gundb.contested WHERE key = 'half';
+SELECT count(*) FROM gundb.revert('moves', ARRAY[:'settling'::uuid]);
+SELECT key, winner_value, other_value FROM gundb.conflicts('stock') WHERE key = 'half';
+-- Without its note a conflict is not listed, until the view is rebuilt.
+DELETE FROM gundb.contested WHERE key = 'half';
+SELECT count(*) FROM gundb.conflicts('stock') WHERE key = 'half';
+SELECT gundb.rebuild_view('stock');
+SELECT count(*) FROM gundb.conflicts('stock') WHERE key = 'half';
+-- Keys are reviewed in steps, and a dropped view leaves no notes.
+INSERT INTO moves (type, key, data) SELECT 'Placed', 'a' || n, '{"place": "here"}' FROM generate_series(1, 450) n;
+SELECT gundb.review_conflicts();
+SELECT count(*) FROM gundb.conflicts('stock') WHERE key = 'half';
+SELECT gundb.drop_view('stock'), gundb.drop_view('shelf');
+SELECT count(*) FROM gundb.contested;

@@ -99,3 +99,13 @@ SELECT gundb.drop_view('own_view'), gundb.drop_stream('own');
 RESET ROLE;
 DROP OWNED BY regress_upcaster;
 DROP ROLE regress_upcaster;
+
+-- Forgotten content of an earlier version is restored in its new form.
+SELECT gundb.create_stream('people');
+SELECT gundb.define_event('people', 'Met', '{"required": ["name"]}');
+INSERT INTO people (type, key, data) VALUES ('Met', 'k', '{"name": "Ana"}');
+SELECT gundb.define_event('people', 'Met', '{"required": ["called"]}');
+SELECT gundb.define_upcast('people', 'Met', 2, '[{"rename": "name", "to": "called"}]');
+SELECT id AS forgotten FROM gundb.forget('people', 'k') \gset
+SELECT gundb.restore_forgotten(:'forgotten');
+SELECT data FROM people WHERE type = 'Met' ORDER BY hlc;

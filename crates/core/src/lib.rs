@@ -76,6 +76,7 @@ pub mod order;
 pub mod page;
 pub mod quantity;
 pub mod record;
+pub mod report;
 pub mod restamp;
 pub mod retry;
 pub mod schema;

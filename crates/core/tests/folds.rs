@@ -331,6 +331,30 @@ proptest! {
     }
 
     #[test]
+    fn no_key_becomes_contested_or_gets_a_conflict_without_a_note(
+        seed in any::<u64>(), size in 1..12usize, deletes in any::<bool>(), begins in any::<bool>(), batch in 1..4usize,
+    ) {
+        let world = World::new(seed, size, deletes || begins, false);
+        let World { events, contexts } = if begins { with_beginnings(world, seed) } else { world };
+        let (shape, mut events) = (Shape { folds: folds(), deletes: deletes || begins, begins }, group_by_id(events));
+        if Chance(seed).one_in(2) {
+            Chance(seed).shuffle(&mut events);
+        }
+        let ends = (0..events.len()).step_by(batch).map(|at| (at, events.len().min(at + batch)));
+        for (before, new, all) in ends.map(|(at, end)| (&events[..at], &events[at..end], &events[..end])) {
+            let state = RowState::refold(&shape, before, &contexts).unwrap();
+            let is_noted = is_contested(&shape.folds, before, &contexts) || match state.merge(new, &contexts).unwrap() {
+                Outcome::Merged(after) => after.exists() && state.is_contested_by(new, &contexts),
+                Outcome::Refold(_) => RowState::refold(&shape, all, &contexts).unwrap().exists(),
+            };
+            let has_conflict =
+                !conflicts(&shape.folds, all, &contexts).is_empty() || !delete_conflicts(all, &contexts).is_empty();
+            let is_contested = is_contested(&shape.folds, all, &contexts);
+            prop_assert!(has_conflict <= is_contested && is_contested <= is_noted, "after {} events", all.len());
+        }
+    }
+
+    #[test]
     fn reverts_remove_and_restore_events_in_any_order(
         seed in any::<u64>(), size in 1..16usize, deletes in any::<bool>(), same_ids in any::<bool>(), orders in any::<[u64; 2]>(),
     ) {

@@ -166,3 +166,32 @@ fn delete_wins_over_a_concurrent_change_in_a_view_with_begin() {
     a.append_one(yielded).unwrap();
     both_show(&[r#"{"name": "Lantern", "code": null}"#]);
 }
+
+#[test]
+fn all_conflicts_are_those_of_all_keys_whenever_events_arrive() {
+    let (mut random, directory) = (support::Random(support::seed()), tempfile::tempdir().unwrap());
+    let sites = ["a", "b", "c"].map(|name| support::create(&directory.path().join(name), name));
+    for site in &sites {
+        site.create_stream("s", false).unwrap();
+        site.create_view("v", support::every_fold("s")).unwrap();
+    }
+    let (mut keys, mut found) = (std::collections::BTreeSet::new(), 0);
+    for turn in 0..120 {
+        let [site, other] = [0, 1].map(|_| &sites[random.below(3) as usize]);
+        let event = support::something(&mut random, "s");
+        keys.extend(event.key.clone());
+        site.append_one(event).unwrap();
+        if turn % 40 == 39 {
+            // This drops the notes of settled keys.
+            other.rebuild_view("v").unwrap();
+        }
+        if random.percent(60) && !std::ptr::eq(site, other) {
+            support::carry(site, other);
+        }
+        let conflicts = |key: Option<&str>| other.view_conflicts("v", key, &|| Ok(())).unwrap();
+        let of_keys: Vec<_> = keys.iter().flat_map(|key| conflicts(Some(key))).collect();
+        assert_eq!(conflicts(None), of_keys, "in turn {turn}");
+        found += of_keys.len();
+    }
+    assert!(found > 0);
+}

@@ -15,6 +15,7 @@
 //! | `apply_plan` | the plan of what to write when transactions arrive |
 //! | [`session`] | exchange over a connection |
 //! | [`courier`] | exchange by bundles that are carried |
+//! | [`reports`] | what sites say about themselves, over both |
 //! | [`memory`] | a store in memory, for tests |
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -26,6 +27,7 @@ mod epoch_deltas;
 mod link_configuration;
 pub mod memory;
 mod page_reader;
+pub mod reports;
 pub mod scope;
 pub mod session;
 mod snapshot;
@@ -40,7 +42,7 @@ pub use page_reader::read;
 pub use session::client_session::{ClientSession, Next, Request, Response};
 pub use session::server_session::{Exchanged, ServerSession};
 pub use snapshot::{Coordinates, Snapshot};
-pub use store::{Cause, Identity, Listener, NodeStore, Origin, SharedStore, Store, StoreError};
+pub use store::{Cause, Identity, Links, Listener, NodeStore, Origin, SharedStore, Store, StoreError};
 // Earlier names.
 pub use {ClientSession as Caller, ServerSession as Called, import_bundle as take_in, open_buffered as open_kept};
 

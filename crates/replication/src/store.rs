@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use crate::BundleBuffer;
+use crate::reports::Reporter;
 use crate::scope::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
 use gundb_core::apply::Verdict;
+use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId, StreamId};
 use gundb_trust::{Admitted, Denial, Expected, OwnKeys, Recipient, Visitor};
@@ -37,6 +39,9 @@ pub struct Origin {
 
 /// Called after each commit. It must not block.
 pub type Listener = dyn Fn() + Send + Sync;
+
+/// Returns the present state of a site's peers.
+pub type Links = dyn Fn() -> Vec<Link> + Send + Sync;
 
 /// A store that several threads use.
 pub type SharedStore = Arc<dyn NodeStore + Send + Sync>;
@@ -94,6 +99,11 @@ pub trait Store {
     fn trust_generation(&self) -> Result<u64, Self::Error> {
         Ok(0)
     }
+
+    /// Returns the store's part in [reports](crate::reports); None if it exchanges none.
+    fn reporter(&self) -> Option<&dyn Reporter<Self::Error>> {
+        None
+    }
 }
 
 /// Storage that a node with a process of its own needs besides the events. Each call is durable when it returns.
@@ -106,6 +116,9 @@ pub trait NodeStore: BundleBuffer + Store<Error = StoreError> {
 
     /// Calls a listener after every commit from now on, as long as the listener lives.
     fn listen(&self, listener: Weak<Listener>);
+
+    /// Takes the peers in this site's reports from `links`, as long as that lives.
+    fn report_on(&self, _links: Weak<Links>) {}
 }
 
 /// Error of the storage backend, for people.

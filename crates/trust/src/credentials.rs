@@ -22,6 +22,8 @@ pub(crate) enum Purpose {
     Clear,
     /// A parcel that is sealed for this key.
     Sealed(Key),
+    /// A report, for whoever gets it.
+    Report,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -112,6 +114,7 @@ impl Purpose {
             Purpose::Answer(offer) => (b"gundb answer\0", offer),
             Purpose::Clear => (b"gundb clear\0", [0; 32]),
             Purpose::Sealed(receiver) => (b"gundb sealed\0", receiver.0),
+            Purpose::Report => (b"gundb report\0", [0; 32]),
         };
         [purpose, &context, digest, body].concat()
     }

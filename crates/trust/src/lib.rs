@@ -11,6 +11,7 @@
 //! | `credentials` | the signature on a message, and vouchers for a key |
 //! | [`line`] | signed hellos, and the encryption of a session |
 //! | [`parcel`] | sealed and signed parcels |
+//! | [`report`] | signatures of reports |
 //! | `code` | codes that people pass on |
 //! | `keyring` | the interface of a site |
 //! | `own` | this site's keys |
@@ -39,6 +40,7 @@ pub mod line;
 mod own;
 pub mod parcel;
 mod register;
+pub mod report;
 pub mod revocation;
 
 pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};

@@ -109,14 +109,16 @@ pub struct Batch<'a> {
     /// Rows that wait for unique values.
     blocked: BTreeMap<String, (Job<'a>, Vec<Holder>)>,
     late: Vec<(String, Lateness, AttemptError)>,
+    /// Keys of written rows that may have conflicts.
+    contested: Vec<String>,
     /// Reasons for late rows, by the site that began the table apart.
     apart: BTreeMap<SiteId, AttemptError>,
 }
 
 impl<'a> Batch<'a> {
     pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
-        let (jobs, waiting, done, blocked, late, apart) = Default::default();
-        Batch { histories, jobs, waiting, done, blocked, late, apart }
+        let (jobs, waiting, done, blocked, late, contested, apart) = Default::default();
+        Batch { histories, jobs, waiting, done, blocked, late, contested, apart }
     }
 
     pub fn add(&mut self, job: Job<'a>) -> Result<()> {
@@ -142,7 +144,7 @@ impl<'a> Batch<'a> {
             let reason = format!("it clashes with row \"{key}\" in constraint \"{name}\"");
             self.put_off(job, AttemptError::new(state::UNIQUE, reason))?;
         }
-        file(self.histories.tracked.table, &self.late)?;
+        self.file()?;
         are_written()?;
         Ok(keys)
     }
@@ -175,7 +177,14 @@ impl<'a> Batch<'a> {
                 Err(why) => jobs.into_iter().try_for_each(|job| self.refused(job, why.clone()))?,
             }
         }
-        file(table, &core::mem::take(&mut self.late))
+        self.file()
+    }
+
+    /// Lists the late rows and the contested keys so far.
+    fn file(&mut self) -> Result<()> {
+        let Histories { tracked, stream, .. } = self.histories;
+        catalog::note_contested(tracked.table, stream.id, &core::mem::take(&mut self.contested))?;
+        file(tracked.table, &core::mem::take(&mut self.late))
     }
 
     fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
@@ -191,6 +200,9 @@ impl<'a> Batch<'a> {
     }
 
     fn note(&mut self, job: Job<'a>, outcome: Outcome) -> Result<()> {
+        if matches!(outcome, Outcome::Written { is_contested: true, .. }) {
+            self.contested.push(job.key.clone());
+        }
         match outcome {
             Outcome::Written { apart: Some(site), .. } => {
                 if let Entry::Vacant(entry) = self.apart.entry(site) {
@@ -282,7 +294,7 @@ impl<'a> Batch<'a> {
         })?;
         for (key, (_, apart)) in keys.iter().zip(swapped.unwrap_or_default()) {
             if let Some((job, _)) = self.blocked.remove(key) {
-                self.note(job, Outcome::Written { is_long: false, apart })?;
+                self.note(job, Outcome::Written { is_long: false, apart, is_contested: true })?;
             }
         }
         Ok(())

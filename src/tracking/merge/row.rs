@@ -46,12 +46,15 @@ pub struct Wanted {
     pub is_long: bool,
     /// A site whose events of this key do not count, since it began the table apart.
     pub apart: Option<SiteId>,
+    /// True if the key may have conflicts.
+    pub is_contested: bool,
 }
 
 pub enum Outcome {
     Written {
         is_long: bool,
         apart: Option<SiteId>,
+        is_contested: bool,
     },
     Busy,
     /// Other rows have unique values that this one wants.
@@ -65,8 +68,8 @@ pub fn write(writer: &mut Writer, histories: &Histories, key: &str, lack: Lack) 
     if found == Found::Busy {
         return Ok(Outcome::Busy);
     }
-    let Wanted { row, is_long, apart } = wanted(writer, histories, key, &key_row, lack)?;
-    let written = Outcome::Written { is_long, apart };
+    let Wanted { row, is_long, apart, is_contested } = wanted(writer, histories, key, &key_row, lack)?;
+    let written = Outcome::Written { is_long, apart, is_contested };
     if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
         return Ok(written);
     }
@@ -121,24 +124,35 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
                 false => None,
             };
             if let Some(recent) = recent {
+                let earlier = match is_long {
+                    true => histories.last_before(key, arrived.since)?,
+                    false => first.iter().map(|event| event.mark).filter(|mark| mark.hlc < arrived.since).max(),
+                };
+                let since = recent.iter().filter(|change| change.mark.hlc >= arrived.since);
+                let is_contested = histories.are_contested(earlier, since);
                 let (apart, history) = (apart_in(&recent), histories.history(recent));
                 let patches = history.recent_patches(is_new, summed);
                 histories.check()?;
                 if let Some(patches) = patches {
-                    return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart });
+                    return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart, is_contested });
                 }
             }
             if is_long { histories.changes(key)? } else { first.iter().map(RawChange::decode).collect() }
         }
     };
-    let is_long = changes.len() >= LONG_HISTORY;
+    let (is_long, is_contested) = (changes.len() >= LONG_HISTORY, histories.are_contested(None, changes.iter()));
     let (apart, history) = (apart_in(&changes), histories.history(changes));
     let mut patches = history.patches(is_new);
     histories.check()?;
     if let (Some(patches), Lack::Columns(properties)) = (&mut patches, lack) {
         patches.retain(|property, _| properties.iter().any(|other| other == property));
     }
-    Ok(Wanted { row: patches.map(|patches| patched(writer, key_row, &patches)).transpose()?, is_long, apart })
+    Ok(Wanted {
+        row: patches.map(|patches| patched(writer, key_row, &patches)).transpose()?,
+        is_long,
+        apart,
+        is_contested,
+    })
 }
 
 /// Returns the row that the writer has found, or a new one with its defaults, with these changes.

@@ -42,6 +42,8 @@ pub enum Kind {
     SealedBundle,
     /// A hello that only its receiver and its sender can read.
     SealedHello,
+    /// Reports of sites.
+    Reports,
 }
 
 impl Kind {
@@ -63,11 +65,12 @@ impl Kind {
             Kind::Answer => 5,
             Kind::SealedBundle => 6,
             Kind::SealedHello => 7,
+            Kind::Reports => 8,
         }
     }
 
     fn of_number(number: u8) -> Option<Kind> {
-        let kinds = [Kind::Bundle, Kind::Hello, Kind::Receipt, Kind::Question, Kind::Answer];
+        let kinds = [Kind::Bundle, Kind::Hello, Kind::Receipt, Kind::Question, Kind::Answer, Kind::Reports];
         kinds.into_iter().chain([Kind::SealedBundle, Kind::SealedHello]).find(|kind| kind.number() == number)
     }
 }
@@ -82,6 +85,7 @@ impl fmt::Display for Kind {
             Kind::Answer => "answer",
             Kind::SealedBundle => "sealed bundle",
             Kind::SealedHello => "sealed hello",
+            Kind::Reports => "list of reports",
         })
     }
 }

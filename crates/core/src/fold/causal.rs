@@ -31,6 +31,11 @@ impl Latest {
         self.0.values().any(|last| marks.seen_by(last, causality))
     }
 
+    /// Returns true if the event at `by` has seen all of these events.
+    pub(super) fn are_seen_by(&self, by: &EventPosition, causality: &impl Causality) -> bool {
+        self.0.values().all(|last| is_before(last, by, causality))
+    }
+
     pub(super) fn encode(&self, bytes: &mut Vec<u8>) {
         put_varint(bytes, self.0.len() as u64);
         self.0.values().for_each(|mark| mark.encode(bytes));

@@ -76,6 +76,30 @@ pub fn delete_conflicts(events: &[FoldEvent], causality: &impl Causality) -> Vec
     conflicts
 }
 
+/// Returns true if a key has a conflict, or may get one from events that [`RowState::is_contested_by`] lets pass: the
+/// winner of a `lww` column is not the only write that no other has seen, or a last event has not seen a delete.
+///
+/// [`RowState::is_contested_by`]: super::RowState::is_contested_by
+pub fn is_contested(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> bool {
+    if events.iter().any(|event| event.effect.life().is_some()) {
+        return is_contested(folds, &Life::of(folds, events, causality).1, causality);
+    }
+    let deletes = latest(events.iter().filter(|event| event.effect == Effect::Delete));
+    let lives = |event: &&FoldEvent| event.effect != Effect::Delete && !deletes.has_seen(&event.marks(), causality);
+    let living: Vec<&FoldEvent> = events.iter().filter(lives).collect();
+    let last_living = latest(living.iter().copied());
+    let misses_a_delete = |event: &&FoldEvent| {
+        !deletes.are_seen_by(&event.mark, causality) && !last_living.has_seen(&event.marks(), causality)
+    };
+    let has_rival = |column: usize| {
+        let (writes, mut last) = (writes(column, &living), Latest::default());
+        writes.iter().for_each(|write| last.note(write.marks.first));
+        let winner = writes.iter().max_by_key(|write| (&write.rank, write.marks.first)).map(|write| write.marks.first);
+        writes.iter().any(|write| Some(write.marks.first) != winner && !last.has_seen(&write.marks, causality))
+    };
+    living.iter().any(misses_a_delete) || folds.iter().enumerate().any(|(at, fold)| *fold == Fold::Lww && has_rival(at))
+}
+
 /// Returns the last event of each run.
 fn latest<'a>(events: impl Iterator<Item = &'a FoldEvent>) -> Latest {
     let mut latest = Latest::default();

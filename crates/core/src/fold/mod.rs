@@ -35,7 +35,7 @@ pub mod specification;
 
 use std::str::FromStr;
 
-pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts};
+pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts, is_contested};
 pub use event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
 pub use life::{LifeAction, LifeEffect, Replacement};
 pub use position::{Causality, Contexts, EventPosition, LazyContexts};

@@ -3,7 +3,7 @@
 //! Invariant: taking events one by one gives the same state as merging the states of two disjoint sets of events.
 
 use super::event::{FoldValue, Operation};
-use super::position::EventPosition;
+use super::position::{Causality, EventPosition, is_before};
 use super::rank::Rank;
 use super::{Fold, FoldError};
 use crate::bytes::{DecodeError, DecodeProblem, Reader, put_text, put_varint};
@@ -80,6 +80,21 @@ impl Plain {
             _ => return Err(FoldError::Operation { column }),
         };
         self.merge(fold, own, column)
+    }
+
+    /// Returns true if, of the winner of a `lww` column and one of these writes, the better has not seen the other.
+    pub(super) fn is_contested_by<'a>(
+        &self,
+        writes: impl Iterator<Item = (&'a Option<Datum>, EventPosition)>,
+        causality: &impl Causality,
+    ) -> bool {
+        let Plain::Written(written) = self else { return false };
+        let mut winner = written.as_ref().map(|written| (written.rank.clone(), written.mark));
+        writes.map(|(by, mark)| (Rank::of(by), mark)).any(|write| {
+            let Some(before) = winner.take() else { return winner.replace(write).is_some() };
+            let (worse, better) = if write > before { (before, write) } else { (write, before) };
+            !is_before(&worse.1, &winner.insert(better).1, causality)
+        })
     }
 
     /// Merges the state of a disjoint set of events.

@@ -90,6 +90,29 @@ impl<E, F: Fn(&Epoch) -> Result<Option<Clock>, E>> LazyContexts<E, F> {
     pub fn check(&self) -> Result<(), E> {
         self.error.take().map_or(Ok(()), Err)
     }
+
+    /// Returns true if the author of the event at `b` had seen the one at `a`, and all that its author had seen.
+    pub fn follows(&self, a: &EventPosition, b: &EventPosition) -> bool {
+        if a.run() == b.run() || !is_before(a, b, self) {
+            return a.run() == b.run() && a < b;
+        }
+        self.load(a);
+        let known = self.known.borrow();
+        let clock = |mark: &EventPosition| known.clocks.get(&mark.epoch_id()).unwrap_or(&known.empty);
+        let is_seen = |dot: &Dot| (dot.site, dot.lane.run()) == b.run() || clock(b).covers(dot);
+        clock(a).iter().all(|dot| dot.stream != known.stream || is_seen(&dot))
+    }
+
+    fn load(&self, mark: &EventPosition) {
+        if !self.known.borrow().knows(mark) {
+            let epoch = mark.epoch_id();
+            let clock = (self.load)(&epoch).unwrap_or_else(|error| {
+                self.error.borrow_mut().get_or_insert(error);
+                None
+            });
+            self.known.borrow_mut().insert(epoch, clock.unwrap_or_default());
+        }
+    }
 }
 
 impl<E, F: Fn(&Epoch) -> Result<Option<Clock>, E>> Causality for LazyContexts<E, F> {
@@ -98,14 +121,7 @@ impl<E, F: Fn(&Epoch) -> Result<Option<Clock>, E>> Causality for LazyContexts<E,
         if a.run() == b.run() {
             return a.hlc < b.hlc;
         }
-        if !self.known.borrow().knows(b) {
-            let epoch = b.epoch_id();
-            let clock = (self.load)(&epoch).unwrap_or_else(|error| {
-                self.error.borrow_mut().get_or_insert(error);
-                None
-            });
-            self.known.borrow_mut().insert(epoch, clock.unwrap_or_default());
-        }
+        self.load(b);
         self.known.borrow().happened_before(a, b)
     }
 }

@@ -6,7 +6,7 @@
 
 use super::causal::{Causal, Hit, LaneBounds, Latest};
 use super::event::{Effect, FoldEvent, FoldValue, Operation};
-use super::life::{Life, Verdict};
+use super::life::{Life, LifeAction, Verdict};
 use super::plain::Plain;
 use super::position::{Causality, EventPosition, Marks};
 use super::{Fold, FoldError};
@@ -28,6 +28,11 @@ pub struct Shape {
 }
 
 impl Shape {
+    /// Returns true if rows can have conflicts.
+    pub fn has_conflicts(&self) -> bool {
+        self.deletes || self.folds.contains(&Fold::Lww)
+    }
+
     /// Returns true if any row depends on contexts.
     pub fn is_causal(&self) -> bool {
         self.deletes || self.begins || self.folds.iter().any(|fold| fold.is_causal())
@@ -148,6 +153,37 @@ impl RowState {
             refold = refold.or(reason);
         }
         Ok(refold.map_or(Outcome::Merged(state), Outcome::Refold))
+    }
+
+    /// Returns true if merging these events may make a key [contested](super::is_contested) that was not. It is only
+    /// meaningful if they merge without a refold, and leave a row.
+    pub fn is_contested_by(&self, events: &[FoldEvent], causality: &impl Causality) -> bool {
+        let mut writes = Vec::with_capacity(events.len());
+        for event in events {
+            let columns = match &event.effect {
+                Effect::Fold(columns) => columns,
+                Effect::Life(effect) => match &effect.action {
+                    LifeAction::Write { columns, .. } => columns,
+                    _ => return true,
+                },
+                Effect::Delete => return true,
+            };
+            if !self.deletes.are_seen_by(&event.mark, causality) {
+                return true;
+            }
+            writes.push((event.mark, columns));
+        }
+        writes.sort_by_key(|(mark, _)| *mark);
+        self.columns.iter().enumerate().any(|(at, column)| {
+            let (Fold::Lww, ColumnState::Plain(plain)) = (column.fold, &column.state) else { return false };
+            let operations =
+                writes.iter().flat_map(|(mark, columns)| columns.get(at).into_iter().flatten().map(|one| (one, *mark)));
+            let writes = operations.filter_map(|(operation, mark)| match operation {
+                Operation::Write { by, .. } => Some((by, mark)),
+                _ => None,
+            });
+            plain.is_contested_by(writes, causality)
+        })
     }
 
     /// Merges the state of other events of the key. None if contexts matter, because then the events themselves are

@@ -113,6 +113,11 @@ impl Change {
         marks.any(|mark| *mark < self.mark && (came_with_it(mark) || causality.happened_before(mark, &self.mark)))
     }
 
+    /// Returns true if the change can only be in conflict with a concurrent one.
+    pub fn is_plain(&self) -> bool {
+        self.late_since.is_none() && self.clash.is_none() && self.action != Action::Revert
+    }
+
     /// Returns true if the author's row showed the other event too.
     pub(super) fn knew_of(&self, other: &Change, causality: &impl Causality) -> bool {
         let was_late = other.mark.site != self.mark.site && self.late_since.is_some_and(|hlc| other.mark.hlc >= hlc);

@@ -52,6 +52,12 @@ impl<'c, C: Causality> History<'c, C> {
         conflicts
     }
 
+    /// Returns true if the row has a conflict, or may get one from a change that follows the last.
+    pub fn is_contested(&self) -> bool {
+        let Some((last, earlier)) = self.changes.split_last() else { return false };
+        !earlier.iter().all(|change| last.knew_of(change, self.causality)) || !self.conflicts(|_| false).is_empty()
+    }
+
     fn overwritten<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
         let mut unseen: BTreeMap<&str, Vec<Cell<'a>>> = BTreeMap::new();
         for change in self.changes.iter().filter(|change| fold.counts(change)) {

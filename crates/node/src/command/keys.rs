@@ -23,7 +23,11 @@ pub struct Key {
 }
 
 #[derive(Debug, clap::Args)]
-pub struct Sites {}
+pub struct Sites {
+    /// Show the state of each site instead, also of those that are no peers
+    #[arg(long)]
+    status: bool,
+}
 
 #[derive(Debug, clap::Args)]
 pub struct Revoke {
@@ -73,6 +77,9 @@ impl Key {
 
 impl Sites {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if self.status {
+            return super::health::site_states(context);
+        }
         show(context, &SITE_COLUMNS, read(context)?.sites()?)
     }
 }

@@ -143,7 +143,7 @@ enum Command {
     Revoked(keys::Revoked),
     /// Print this site's public key, or its recovery code
     Key(keys::Key),
-    /// List the known sites with the fingerprints of their keys
+    /// List the known sites with the fingerprints of their keys, or with their states
     Sites(keys::Sites),
     /// Show in a browser which site is stuck, and why
     Web(web::Web),

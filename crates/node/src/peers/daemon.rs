@@ -3,6 +3,7 @@
 //! Invariants: a peer's thread ends with the daemon; no peer delays another; an invalid configuration leaves the
 //! previous one in force.
 
+use crate::peers::command::report;
 use crate::peers::config::{Config, ConfigError, Listen, Peer};
 use crate::peers::courier_sync::CourierSync;
 use crate::peers::courier_worker::CourierWorker;
@@ -12,7 +13,7 @@ use crate::peers::session_worker::SessionWorker;
 use crate::peers::state::{PeerState, Phase, States};
 use gundb_core::Dot;
 use gundb_core::bundle::WireLimits;
-use gundb_replication::{Listener, SharedStore, StoreError};
+use gundb_replication::{Links, Listener, SharedStore, StoreError};
 use gundb_transport::courier::Courier;
 use gundb_transport::exec::{Command, Limits};
 use gundb_transport::fault::Fault;
@@ -45,6 +46,8 @@ pub struct Daemon {
     listening: Option<(SocketAddr, tokio::task::JoinHandle<Result<(), Fault>>)>,
     /// Receives every commit. Kept alive for as long as the daemon.
     _listener: Arc<Listener>,
+    /// Describes the peers for this site's reports.
+    _links: Arc<Links>,
 }
 
 /// A peer with its thread.
@@ -111,6 +114,9 @@ impl Daemon {
         });
         store.listen(Arc::downgrade(&listener));
         let states = States::default();
+        let described = states.clone();
+        let links: Arc<Links> = Arc::new(move || report::links(&described.all()));
+        store.report_on(Arc::downgrade(&links));
         let config = Config::default();
         let server = PeerServer::new(Arc::clone(&store), states.clone(), limits, to_guests, &config)?;
         Ok(Daemon {
@@ -126,6 +132,7 @@ impl Daemon {
             stop: watch::Sender::new(false),
             listening: None,
             _listener: listener,
+            _links: links,
         })
     }
 

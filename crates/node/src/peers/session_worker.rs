@@ -132,6 +132,7 @@ impl Peer {
             Event::SyncNow => {
                 self.session.news_here();
                 self.session.news_there();
+                self.session.report_now();
                 if self.connection.is_none() {
                     self.redial = Redial::now();
                 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use gundb_core::bundle::Frame;
 use gundb_core::bundle::{Bundle, decode_bundle, encode_bundle};
 use gundb_core::health::Finding;
+use gundb_core::report::SiteStatus;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
@@ -217,6 +218,10 @@ impl Site for Edge {
 
     fn health(&self, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         edge_health::check(self, peers)
+    }
+
+    fn site_states(&self, peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
+        Ok(Edge::site_states(self, peers))
     }
 
     fn figures(&self) -> Result<Figures> {

@@ -14,19 +14,12 @@ use crate::store::Edge;
 /// Runs all checks.
 pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     let (now_ms, ahead_max_ms) = (edge.now_ms()?, CLOCK_LEAD_MAX_MS);
-    let pending = Site::pending(edge)?;
-    let count = |kind: &str| pending.iter().filter(|entry| entry.kind == kind).count() as u64;
     let (_, lanes, runs, _) = Figures::of(&edge.clock());
     let facts = [
-        Facts::Clock { ahead_ms: ahead_ms(edge.shown().hlc, now_ms), ahead_max_ms },
+        clock_facts(edge)?,
         Facts::Peers { peers: peers.iter().map(peer_facts).collect(), now_ms },
         Facts::Skew { skew_ms: peers.iter().filter_map(|peer| peer.skew_ms).max(), ahead_max_ms },
-        Facts::Pending {
-            entries: pending.len() as u64,
-            forks: count("fork"),
-            malformed: count("malformed"),
-            problem: None,
-        },
+        pending_facts(edge)?,
         Facts::Clocks { lanes, runs },
     ];
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
@@ -40,6 +33,26 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         .chain([forgotten, history, keys(edge, peers)])
         .chain(outdated_view(edge))
         .collect())
+}
+
+/// Runs the checks that are quick, and that say why a site may be stuck.
+pub fn of_store(edge: &Edge) -> Result<[Finding; 2]> {
+    Ok([clock_facts(edge)?, pending_facts(edge)?].map(|facts| facts.judge(&Commands::SHELL)))
+}
+
+fn clock_facts(edge: &Edge) -> Result<Facts> {
+    Ok(Facts::Clock { ahead_ms: ahead_ms(edge.shown().hlc, edge.now_ms()?), ahead_max_ms: CLOCK_LEAD_MAX_MS })
+}
+
+fn pending_facts(edge: &Edge) -> Result<Facts> {
+    let pending = Site::pending(edge)?;
+    let count = |kind: &str| pending.iter().filter(|entry| entry.kind == kind).count() as u64;
+    Ok(Facts::Pending {
+        entries: pending.len() as u64,
+        forks: count("fork"),
+        malformed: count("malformed"),
+        problem: None,
+    })
 }
 
 /// Checks the keys. Only the store's owner can, since only it can read the secret one.

@@ -16,6 +16,7 @@
 mod edge;
 mod edge_health;
 mod edge_inspect;
+mod edge_reports;
 pub mod forgetting;
 pub mod inspect;
 mod peer_status;
@@ -26,6 +27,7 @@ use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
+use gundb_core::report::SiteStatus;
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, SiteId, StreamId};
 use gundb_replication::Counts;
 use uuid::Uuid;
@@ -124,6 +126,10 @@ pub trait Site {
     /// Runs the health checks. An edge store does not know its peers, so the caller passes them.
     fn health(&self, peers: &[PeerStatus]) -> Result<Vec<Finding>>;
     /// Returns statistics about the site.
+    /// Returns the state of all sites. `peers` is as for `health`.
+    fn site_states(&self, _peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
+        Ok(Vec::new())
+    }
     fn figures(&self) -> Result<Figures>;
     /// Returns the clock of all events held.
     fn clock(&self) -> Result<Clock>;

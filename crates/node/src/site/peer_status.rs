@@ -1,6 +1,7 @@
 //! The state of a peer, for health checks and the console.
 
 use gundb_core::SiteId;
+use gundb_core::report::Link;
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
 use serde_json::Value;
@@ -29,6 +30,9 @@ pub struct PeerStatus {
     pub contact_ms: Option<u64>,
     /// Difference between the system clocks, if an edge node has a session with the peer.
     pub skew_ms: Option<u64>,
+    /// True if the peer's clock is the earlier one.
+    pub is_behind: bool,
+    pub software: Option<String>,
     pub to_send: Option<u64>,
     /// Maximum of `to_send`, if the exact number is not known.
     pub to_send_max: Option<u64>,
@@ -41,6 +45,28 @@ impl PeerStatus {
     /// Reads the result of `gundb peer list`, without the grants for applications.
     pub fn all(listed: &[Value]) -> Vec<PeerStatus> {
         listed.iter().filter(|listed| listed["peer"] != false).map(PeerStatus::of).collect()
+    }
+
+    /// Returns the peers as a report describes them, without grants by which nobody has connected yet.
+    pub fn links(peers: &[PeerStatus], now_ms: u64) -> Vec<Link> {
+        let link = |peer: &PeerStatus| Link {
+            name: peer.name.clone(),
+            site: peer.site.map(|site| site.0),
+            is_dialled: peer.is_dialled,
+            is_courier: peer.is_courier,
+            state: if peer.is_paused { "paused" } else { peer.state.as_deref().unwrap_or("unknown") }.to_owned(),
+            since_ms: peer.since_ms.map(|since_ms| now_ms.abs_diff(since_ms)),
+            contact_ms: peer.contact_ms.map(|contact_ms| now_ms.abs_diff(contact_ms)),
+            error: peer.state.as_ref().map_or_else(|| Some("no daemon is running".to_owned()), |_| peer.error.clone()),
+            refusal: peer.obstacle.clone(),
+            to_send: peer.to_send.or((peer.is_synced == Some(true)).then_some(0)),
+            oldest_to_send_ms: peer.oldest_to_send_ms,
+            skew_ms: peer
+                .skew_ms
+                .map(|skew_ms| if peer.is_behind { -skew_ms.cast_signed() } else { skew_ms.cast_signed() }),
+            software: peer.software.clone(),
+        };
+        peers.iter().filter(|peer| peer.is_dialled || peer.site.is_some()).map(link).collect()
     }
 
     fn of(listed: &Value) -> PeerStatus {
@@ -63,6 +89,8 @@ impl PeerStatus {
             since_ms: now["since_ms"].as_u64(),
             contact_ms: now["contact_ms"].as_u64(),
             skew_ms: now["skew_ms"].as_u64(),
+            is_behind: now["is_behind"] == true,
+            software: text(&now["software"]),
             to_send: now["to_send"].as_u64(),
             to_send_max: now["to_send_max"].as_u64(),
             to_receive: now["to_receive"].as_u64(),

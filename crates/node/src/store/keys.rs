@@ -123,7 +123,7 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
 
 impl Edge {
     /// Returns the store's directory. A store that has none has no key.
-    pub(super) fn directory(&self) -> Option<&Path> {
+    pub(crate) fn directory(&self) -> Option<&Path> {
         self.file.as_deref()?.parent()
     }
 

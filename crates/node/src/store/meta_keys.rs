@@ -58,6 +58,17 @@ pub fn unexplained(stream: StreamId, id: &Uuid) -> String {
     format!("{UNEXPLAINED}{stream} {id}")
 }
 
+/// Key of the note of a view's contested key; without a key, the start of all of them.
+pub fn contested(view: u32, key: &[u8]) -> String {
+    let digits: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("contested {view} {digits}")
+}
+
+/// Key of the time of the last review of a view's contested keys. It exists once all of them are noted.
+pub fn reviewed(view: u32) -> String {
+    format!("reviewed {view}")
+}
+
 /// Key of a note about the keys of sites.
 pub fn trust(name: &str) -> String {
     format!("trust {name}")

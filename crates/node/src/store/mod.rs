@@ -49,11 +49,14 @@ pub mod writer_state;
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
+use std::time::Instant;
 
+use gundb_core::report::Alert;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
+use gundb_replication::Links;
 use redb::{Builder, ConcurrencyMode, Database, ReadableDatabase, StorageBackend};
 use uuid::Uuid;
 
@@ -75,9 +78,9 @@ use crate::store::writer_state::WriterState;
 
 /// File name within the store's directory.
 const FILE: &str = "gundb.redb";
-/// Version of the file format. Version 1, which has no packed epochs, and 2, which has no shortened events, are still
-/// read; a file opened for writing is marked with this version.
-const FORMAT: u8 = 3;
+/// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, and 3, which
+/// has no notes of contested keys, are still read; a file opened for writing is marked with this version.
+const FORMAT: u8 = 4;
 const FORMAT_UNPACKED: u8 = 1;
 
 #[derive(Debug, Clone, Copy)]
@@ -102,9 +105,18 @@ pub struct Edge {
     file: Option<PathBuf>,
     /// Held by the operation that may change keys.
     deciding: Mutex<()>,
+    /// Source of the peers in this site's reports.
+    links: Mutex<Option<Weak<Links>>>,
+    /// The alerts in these reports, and the time until which they are used.
+    pub(crate) alerts: Mutex<Option<(Instant, Vec<Alert>)>>,
 }
 
 impl Edge {
+    fn new(shared: Arc<Shared>, writer: Writer, thread: Option<JoinHandle<()>>, file: Option<PathBuf>) -> Edge {
+        let (deciding, links, alerts) = Default::default();
+        Edge { shared, writer, thread, file, deciding, links, alerts }
+    }
+
     /// Creates a store for a new site. Creates the directory too if it is missing.
     pub fn create(directory: &Path, name: &str, options: Options) -> Result<Edge> {
         refuse_file(directory)?;
@@ -172,7 +184,7 @@ impl Edge {
                 let shared = Arc::new(Shared::new(File::Read(database), &state));
                 let writer = Writer::new(channel().0);
                 writer.stop();
-                Ok(Edge { shared, writer, thread: None, file: Some(file), deciding: Mutex::default() })
+                Ok(Edge::new(shared, writer, None, Some(file)))
             }
             Err(redb::DatabaseError::DatabaseAlreadyOpen) => Err(redb::DatabaseError::DatabaseAlreadyOpen.into()),
             Err(_) => Edge::open(directory, options),
@@ -199,7 +211,7 @@ impl Edge {
         let upkeep = thread.upkeep();
         let thread =
             std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;
-        Ok(Edge { shared, writer: Writer::new(sender), thread: Some(thread), file: None, deciding: Mutex::default() })
+        Ok(Edge::new(shared, Writer::new(sender), Some(thread), None))
     }
 
     /// Returns the state as of the last commit.

@@ -1,16 +1,18 @@
 //! The store's interface for sessions and couriers.
 
 use std::collections::BTreeMap;
-use std::sync::Weak;
+use std::sync::{PoisonError, Weak};
 
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
+use gundb_core::report::Link;
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, StreamId};
+use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
-    Buffered, BundleBuffer, BundleId, Identity, Listener, NodeStore, Origin, Store, StoreError, read,
+    Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
 };
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, Recipient, Visitor};
 
@@ -86,6 +88,10 @@ impl Store for Edge {
     fn trust_generation(&self) -> Result<u64, StoreError> {
         Ok(self.shown().definitions.trust_events)
     }
+
+    fn reporter(&self) -> Option<&dyn Reporter<StoreError>> {
+        self.directory().map(|_| self as _)
+    }
 }
 
 impl BundleBuffer for Edge {
@@ -146,9 +152,19 @@ impl NodeStore for Edge {
     fn listen(&self, listener: Weak<Listener>) {
         self.shared.listen(listener);
     }
+
+    fn report_on(&self, links: Weak<Links>) {
+        *self.links.lock().unwrap_or_else(PoisonError::into_inner) = Some(links);
+    }
 }
 
 impl Edge {
+    /// Returns the peers that a daemon of this process serves.
+    pub(crate) fn links(&self) -> Vec<Link> {
+        let links = self.links.lock().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(Weak::upgrade);
+        links.map(|links| links()).unwrap_or_default()
+    }
+
     /// Tries waiting transactions again. With `accept`, does the same as [`Edge::accept_pending`]. Returns the number
     /// that no longer wait.
     pub fn retry_pending(&self, accept: bool) -> Result<u64> {

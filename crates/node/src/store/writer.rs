@@ -252,7 +252,7 @@ pub struct Thread {
     pub token_paths: TokenPaths,
 }
 
-/// Times of the next upkeep of revocations, orders to forget and acknowledgements.
+/// Times of the next upkeep of revocations, orders to forget, acknowledgements and contested keys.
 pub struct Upkeep {
     due: Instant,
     /// Earliest time because of new events, so that upkeep takes at most a twentieth of the thread's time.
@@ -281,6 +281,7 @@ impl Thread {
                 _ => break Upkeep::PAUSE_MAX,
             }
         };
+        self.call(crate::view::contested::review);
         self.state.needs_upkeep = false;
         let rested = Instant::now() + (started.elapsed() * 20).clamp(Upkeep::PAUSE_MIN, Upkeep::PAUSE_MAX);
         Upkeep { due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)), rested }

@@ -15,10 +15,9 @@ use crate::store::reader::Reader;
 use crate::store::tables::{Place, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::store::writer_state::Views;
-use crate::view::folding::refold;
-use crate::view::maintain::put;
+use crate::view::maintain::fold_again;
 use crate::view::reading::read;
-use crate::view::{Definition, View, rebuild_outdated};
+use crate::view::{Definition, View, contested, rebuild_outdated};
 
 /// Events that are read before their index entries are written.
 const CHUNK_EVENTS: usize = 10_000;
@@ -115,14 +114,14 @@ pub fn fold_anew(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: 
     build(writing, view, progress)
 }
 
-/// Removes all rows, index entries and left-out events of a view.
+/// Removes all rows, index entries, left-out events and notes of a view.
 fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     let group = view.group;
     writing.tables.row.retain_in((group, [].as_slice())..(group + 1, [].as_slice()), |_, _| false)?;
     writing.tables.left_out.retain_in((group, 0)..=(group, u64::MAX), |_, _| false)?;
     let (first, last) = (keyed_bytes(group, 0, Place(0)), keyed_bytes(group, u64::MAX, Place(u64::MAX)));
     writing.tables.keyed.retain_in::<&[u8; 20], _>(&first..=&last, |_, _| false)?;
-    Ok(())
+    contested::clear(writing, view)
 }
 
 /// Builds a view: first indexes the events by key, then folds each key.
@@ -157,13 +156,13 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
             }
         }
     }
+    contested::mark_reviewed(writing, view)?;
     let mut after = None;
     loop {
         let hash = next_hash(writing, view, after)?;
         let Some(hash) = hash else { return Ok(()) };
         for key in keys_of_hash(writing, view, hash, progress)? {
-            let folded = refold(writing.tables, view, &key, None)?;
-            put(writing, view, &key, folded, EventSource::Others)?;
+            fold_again(writing, view, &key, EventSource::Others)?;
         }
         let Some(next) = hash.checked_add(1) else { return Ok(()) };
         after = Some(next);

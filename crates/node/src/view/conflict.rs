@@ -1,7 +1,8 @@
-//! Conflicts of a view's rows. They are not stored, but found from the events, as [`gundb_core::fold`] defines them.
+//! Conflicts of a view's rows. They are found from the events of the contested keys, as [`gundb_core::fold`] defines
+//! them.
 
 use gundb_core::Datum;
-use gundb_core::fold::{EventPosition, Fold, conflicts, delete_conflicts};
+use gundb_core::fold::{EventPosition, conflicts, delete_conflicts};
 use gundb_core::view::{decode_key, encode_key};
 
 use crate::error::Result;
@@ -9,7 +10,7 @@ use crate::site::inspect::{Conflict, Side};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 use crate::view::folding::{contexts, living};
-use crate::view::{key_values, shown};
+use crate::view::{contested, key_values, shown};
 
 impl Edge {
     /// Returns the conflicts of one row or of all. `go_on` is called for each row, and its error ends the search.
@@ -20,7 +21,7 @@ impl Edge {
         go_on: &dyn Fn() -> Result<()>,
     ) -> Result<Vec<Conflict>> {
         let (view, snapshot, mut found) = (self.view(name)?, self.snapshot()?, Vec::new());
-        if !view.shape.folds.contains(&Fold::Lww) && !view.shape.deletes {
+        if !view.shape.has_conflicts() {
             return Ok(found);
         }
         let contexts = contexts(&snapshot, view.stream);
@@ -42,7 +43,10 @@ impl Edge {
         };
         match key {
             Some(key) => search(&encode_key(&key_values(&view, key)?))?,
-            None => snapshot.each_row(view.group, &mut |key, _| search(key).map(|()| true))?,
+            None => match contested::keys(&snapshot, &view)? {
+                Some(keys) => keys.iter().try_for_each(|key| search(key))?,
+                None => snapshot.each_row(view.group, &mut |key, _| search(key).map(|()| true))?,
+            },
         }
         Ok(found)
     }

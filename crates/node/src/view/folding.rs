@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::fold::{FoldEvent, LazyContexts, is_reverted};
+use gundb_core::fold::{FoldEvent, LazyContexts, is_contested, is_reverted};
 use gundb_core::view::{Folded, Folder, as_one};
 use gundb_core::{Clock, Epoch, Event, StreamId};
 use uuid::Uuid;
@@ -81,6 +81,15 @@ pub fn living(reader: &impl Reader, view: &View, key: &[u8], covered: Covered<'_
         }
     }
     Ok(living)
+}
+
+/// Like [`refold`] with all events. Also returns whether the key is contested.
+pub fn refold_judging(reader: &impl Reader, view: &View, key: &[u8]) -> Result<(Folded, bool)> {
+    let (contexts, events) = (contexts(reader, view.stream), living(reader, view, key, None)?);
+    let is_contested = view.shape.has_conflicts() && is_contested(&view.shape.folds, &events, &contexts);
+    let folded = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts }.fold(events);
+    let is_contested = is_contested || view.shape.has_conflicts() && !folded.left_out.is_empty();
+    contexts.check().map(|()| (folded, is_contested))
 }
 
 /// Folds a key from all of its events.

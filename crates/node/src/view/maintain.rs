@@ -11,9 +11,9 @@ use crate::store::meta_keys;
 use crate::store::reader::Reader;
 use crate::store::tables::{Place, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
-use crate::view::View;
-use crate::view::folding::{contexts, is_out, living, refold};
+use crate::view::folding::{contexts, is_out, living, refold_judging};
 use crate::view::reading::{read, reverts};
+use crate::view::{View, contested};
 
 /// Stored events, as core looks them up.
 struct Stored<'a, L> {
@@ -67,11 +67,10 @@ pub fn maintain(
         }
         let mut stored = Stored { reader: &*writing.tables, view, is_reverting, are_fresh: whose.are_fresh() };
         for (key, update) in batch.decide(&mut stored)? {
-            let folded = match update {
-                Update::Merge(events) => merge(writing.tables, view, &key, events)?,
-                Update::Refold(_) => refold(writing.tables, view, &key, None)?,
-            };
-            put(writing, view, &key, folded, whose)?;
+            match update {
+                Update::Merge(events) => merge(writing, view, &key, events, whose)?,
+                Update::Refold(_) => fold_again(writing, view, &key, whose)?,
+            }
         }
     }
     Ok(())
@@ -105,28 +104,49 @@ pub fn replace(
             leave_out(writing, view, &event.mark, &event.reason, EventSource::Others)?;
         }
         for key in batch.groups.keys() {
-            let folded = refold(writing.tables, view, key, None)?;
-            put(writing, view, key, folded, EventSource::Others)?;
+            fold_again(writing, view, key, EventSource::Others)?;
         }
     }
     Ok(())
 }
 
 /// Merges events into the stored state of a key.
-fn merge(reader: &impl Reader, view: &View, key: &[u8], events: Vec<FoldEvent>) -> Result<Folded> {
+fn merge(
+    writing: &mut StoreTransaction<'_, '_>,
+    view: &View,
+    key: &[u8],
+    events: Vec<FoldEvent>,
+    whose: EventSource,
+) -> Result<()> {
+    let reader = &*writing.tables;
     let state = match reader.row(view.group, key)? {
         Some(bytes) => RowState::decode(&bytes)?,
         None => RowState::empty(&view.shape),
     };
     let contexts = contexts(reader, view.stream);
     let folder = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts };
+    let mut is_contested = view.shape.has_conflicts() && state.is_contested_by(&events, &contexts);
     let folded = folder.merge(state, events, |_, others| {
+        is_contested = true;
         let mut events = living(reader, view, key, None)?;
         events.retain(|event| !others.contains(&event.mark));
         Ok::<_, Error>(events)
     })?;
     contexts.check()?;
-    Ok(folded)
+    drop(contexts);
+    if view.shape.has_conflicts() && folded.state.exists() && (is_contested || !folded.left_out.is_empty()) {
+        contested::note(writing, view, key, true)?;
+    }
+    put(writing, view, key, folded, whose)
+}
+
+/// Folds a key from all of its events, and stores its state.
+pub fn fold_again(writing: &mut StoreTransaction<'_, '_>, view: &View, key: &[u8], whose: EventSource) -> Result<()> {
+    let (folded, is_contested) = refold_judging(writing.tables, view, key)?;
+    if view.shape.has_conflicts() {
+        contested::note(writing, view, key, is_contested)?;
+    }
+    put(writing, view, key, folded, whose)
 }
 
 /// Records that a view cannot fold an event. For a strict view, fails if the event is being appended here.
@@ -150,7 +170,7 @@ fn leave_out(
 }
 
 /// Stores the state of a key, and the events that it lacks.
-pub fn put(
+fn put(
     writing: &mut StoreTransaction<'_, '_>,
     view: &View,
     key: &[u8],

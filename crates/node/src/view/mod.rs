@@ -19,6 +19,7 @@
 mod as_of;
 mod build;
 mod conflict;
+pub(crate) mod contested;
 mod folding;
 mod maintain;
 mod reading;

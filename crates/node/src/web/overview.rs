@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::health::{Finding, Status};
+use gundb_core::report::SiteStatus;
 use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
 
@@ -21,8 +22,10 @@ pub struct Overview {
     /// All known sites, including this one.
     pub known: Vec<KnownSite>,
     pub peers: Vec<PeerStatus>,
-    /// Names of the sites that are known here but are no peers.
-    pub others: Vec<String>,
+    /// State of all sites, including this one and its peers.
+    pub states: Vec<SiteStatus>,
+    /// The place of each peer in `states`.
+    pub places: Vec<Option<usize>>,
     pub alerts: Vec<Finding>,
     pub waiting: Vec<Waiting>,
     /// Parts that could not be read, with the reasons.
@@ -47,6 +50,7 @@ pub enum Access {
 pub enum Part {
     Peers,
     Sites,
+    Reports,
     Health,
     Pending,
 }
@@ -81,9 +85,16 @@ impl Overview {
         alerts.retain(|finding| finding.status != Status::Ok);
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
-        let is_peer = |id: SiteId, name: &str| peers.iter().any(|peer| peer.site == Some(id) || peer.name == name);
-        let others = known.iter().filter(|known| !known.is_own && !is_peer(known.id, &known.name));
-        let others = others.map(|known| known.name.clone()).collect();
+        // Whatever hides the peers hides these too, and is said once.
+        let states = match unreadable.iter().any(|one| one.part == Part::Peers) {
+            true => Vec::new(),
+            false => optional(Part::Reports, site.site_states(&peers), &mut unreadable)?,
+        };
+        let is_same = |peer: &PeerStatus, status: &SiteStatus| match peer.site {
+            Some(site) => status.site == Some(site),
+            None => status.name == peer.name && status.through.as_ref().is_none_or(|hub| *hub == name),
+        };
+        let places = peers.iter().map(|peer| states.iter().position(|status| is_same(peer, status))).collect();
         let names: BTreeMap<SiteId, &str> = known.iter().map(|known| (known.id, known.name.as_str())).collect();
         let streams: BTreeSet<StreamId> = pending.iter().filter_map(|one| one.dot).map(|dot| dot.stream).collect();
         let stream_name = |id| Ok((id, site.stream_name(id)?.unwrap_or_else(|| id.to_string())));
@@ -103,7 +114,19 @@ impl Overview {
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview { now_ms, name, access, known, peers, others, alerts, waiting, unreadable })
+        Ok(Overview { now_ms, name, access, known, peers, states, places, alerts, waiting, unreadable })
+    }
+
+    /// Returns the peers with the states of their sites.
+    pub fn peers_with_states(&self) -> impl Iterator<Item = (&PeerStatus, Option<&SiteStatus>)> {
+        self.peers.iter().zip(&self.places).map(|(peer, place)| (peer, place.and_then(|at| self.states.get(at))))
+    }
+
+    /// Returns the sites that are no peers.
+    pub fn others(&self) -> impl Iterator<Item = &SiteStatus> {
+        let peers: BTreeSet<usize> = self.places.iter().flatten().copied().collect();
+        let states = self.states.iter().enumerate();
+        states.filter(move |(at, status)| status.state != "here" && !peers.contains(at)).map(|(_, status)| status)
     }
 
     /// Returns the name of a site, or its UUID.

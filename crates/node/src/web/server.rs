@@ -81,6 +81,7 @@ impl Console {
         let network = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("gundb web")
+            .on_thread_start(give_way)
             .enable_all()
             .build()?;
         let listener = network.block_on(TcpListener::bind(address)).map_err(|why| {
@@ -113,6 +114,12 @@ impl Drop for Console {
             network.shutdown_timeout(FAREWELL);
         }
     }
+}
+
+/// Lets appends and sessions have the processor before this thread. Elsewhere that would slow down the whole process.
+fn give_way() {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::setpriority_process(None, 10);
 }
 
 async fn serve(listener: TcpListener, routes: Router) {

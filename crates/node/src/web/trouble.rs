@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use gundb_core::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
+use gundb_core::report::SiteStatus;
 
 use crate::site::PeerStatus;
 use crate::web::action::Action;
@@ -22,6 +23,15 @@ pub enum Mark {
 }
 
 impl Mark {
+    pub fn of(status: Status) -> Mark {
+        match status {
+            Status::Critical => Mark::Critical,
+            Status::Warning => Mark::Warning,
+            Status::Unknown => Mark::Unknown,
+            Status::Ok => Mark::Well,
+        }
+    }
+
     /// Returns the shape and the word for the state, which never differs by colour alone.
     pub fn shown(self) -> (&'static str, &'static str) {
         match self {
@@ -74,6 +84,7 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
         let what = match unreadable.part {
             Part::Peers => "The state of the peers cannot be read",
             Part::Sites => "The names of the sites cannot be read",
+            Part::Reports => "The reports of other sites cannot be read",
             Part::Health => "The health of this site cannot be read",
             Part::Pending => "What waits cannot be read",
         };
@@ -95,15 +106,16 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
         let is_shown_below = match alert.check.as_str() {
             "peers" => overview.has(Part::Peers),
             "pending" => overview.has(Part::Pending),
+            "skew" => overview
+                .states
+                .iter()
+                .flat_map(|status| &status.problems)
+                .any(|text| text.starts_with("Its system clock")),
             _ => false,
         };
         if !is_shown_below {
             troubles.push(Trouble {
-                mark: match alert.status {
-                    Status::Critical => Mark::Critical,
-                    Status::Warning => Mark::Warning,
-                    _ => Mark::Unknown,
-                },
+                mark: Mark::of(alert.status),
                 site: None,
                 what: alert.message.clone(),
                 since_ms: None,
@@ -130,6 +142,7 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
             });
         }
     }
+    troubles.extend(of_reports(overview));
     troubles.extend(of_waiting(&overview.waiting));
     troubles.sort_by_key(|trouble| (trouble.mark, trouble.since_ms.unwrap_or(u64::MAX)));
     troubles
@@ -179,6 +192,50 @@ pub fn condition(peer: &PeerStatus, now_ms: u64) -> Condition {
         ),
         Some(_) => unknown("connecting", None),
     }
+}
+
+/// Describes a site that is no peer.
+pub fn distant_condition(status: &SiteStatus) -> Condition {
+    let what = match (status.state.as_str(), &status.through) {
+        (_, None) => "unknown".to_owned(),
+        ("connected", Some(hub)) => format!("connected to {hub}"),
+        ("stuck", Some(hub)) => format!("connected to {hub}, but not everything is exchanged"),
+        ("paused", Some(hub)) => format!("paused at {hub}"),
+        ("away", Some(hub)) => format!("no connection with {hub}"),
+        (_, Some(hub)) => format!("unknown, behind {hub}"),
+    };
+    let what_to_do = match status.state.as_str() {
+        "stuck" => Some("See at that site what waits there: gundb pending"),
+        "paused" => Some("Resume it there: gundb peer resume NAME"),
+        "away" if status.status >= Status::Warning => Some("Check that site, its network, and its URL at the hub."),
+        _ => None,
+    };
+    Condition { mark: Mark::of(status.status), what, why: status.reason.clone(), what_to_do }
+}
+
+/// Returns the troubles of sites that are no peers, and those that any site has with itself.
+fn of_reports(overview: &Overview) -> Vec<Trouble> {
+    let trouble = |status: &SiteStatus, what: String| Trouble {
+        mark: Mark::of(status.status),
+        site: Some(status.name.clone()),
+        what,
+        since_ms: None,
+        why: None,
+        what_to_do: None,
+        remedy: None,
+    };
+    let links = overview.others().filter_map(|status| {
+        let Condition { what, why, what_to_do, .. } = distant_condition(status);
+        let what_to_do = Some(what_to_do?.to_owned());
+        Some(Trouble { mark: Mark::Warning, since_ms: status.since_ms, why, what_to_do, ..trouble(status, what) })
+    });
+    let problems = overview.states.iter().filter_map(|status| {
+        let reported = status.reported_ms.filter(|_| status.state != "here");
+        let as_of = reported.map(|at_ms| format!(" Its last report is {} old.", age(overview.now_ms, at_ms)));
+        let what_to_do = format!("Correct it at that site, where gundb health says more.{}", as_of.unwrap_or_default());
+        Some(Trouble { what_to_do: Some(what_to_do), ..trouble(status, status.problems.clone()?) })
+    });
+    links.chain(problems).collect()
 }
 
 /// Returns a trouble for each site and kind of what waits. What only waits for something else is not counted.

@@ -163,10 +163,10 @@ fn a_large_overview_fits_on_a_small_page() {
     });
     let cookie = console.log_in();
     let page = console.browser.page("/", &cookie);
-    assert!(page.contains("1 to 40 of 300"), "{page}");
+    assert!(page.contains("1 to 30 of 300"), "{page}");
     assert!(page.len() <= 30_000, "{} bytes", page.len());
-    let last = console.browser.page("/?page=8", &cookie);
-    assert!(last.contains("281 to 300 of 300") && !last.contains("Next page"), "{last}");
+    let last = console.browser.page("/?page=10", &cookie);
+    assert!(last.contains("271 to 300 of 300") && !last.contains("Next page"), "{last}");
 }
 
 #[test]

@@ -7,5 +7,6 @@ mod console;
 mod daemons;
 #[path = "../program/mod.rs"]
 mod program;
+mod reports;
 mod site;
 mod trust;

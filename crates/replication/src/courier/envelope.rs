@@ -3,11 +3,15 @@
 //! Invariants: nothing goes in clear to a peer whose key is known or awaited, except the signed hello that asks for it.
 //! A sealed parcel that this site cannot open is never given up for removal.
 
-use gundb_core::bundle::{Frame, Kind, WireLimits, decode_bundle, decode_hello, sealed_file};
+use gundb_core::SiteId;
+use gundb_core::bundle::{Frame, Kind, WireLimits, decode_bundle, decode_hello, reports_of, sealed_file, with_reports};
+use gundb_core::report::CURRENT_MS;
 use gundb_core::sync::message::Accept;
 use gundb_trust::parcel::{self, Opened};
 use gundb_trust::{Claim, Denial, Expected, Recipient, Visitor, Way};
+use uuid::Uuid;
 
+use crate::reports::{Peer, Told};
 use crate::session::handshake::claim;
 use crate::{SessionError, Store};
 
@@ -69,10 +73,16 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
         })
     }
 
-    /// Returns the parcel for a framed hello or bundle.
+    /// Returns the parcel for a framed hello or bundle. A sealed hello also gets this site's reports.
     pub fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
         let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(message.to_vec()) };
         Ok(match self.recipient()? {
+            Recipient::Known(key) if self.accept == Accept::Any && Frame::read(message)?.kind == Kind::Hello => {
+                // The peer's hello is not at hand, so it gets all, and drops what it does not accept.
+                let peer = Peer { site: SiteId(Uuid::nil()), accept: Accept::Any };
+                let reports = Told::default().news(self.store, self.accept, peer).map_err(SessionError::Store)?;
+                parcel::seal(&own, &key, &with_reports(message, reports, &self.limits)?)?
+            }
             Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(&own, &key, message)?,
             Recipient::Awaited if Frame::read(message)?.kind != Kind::Hello => {
                 return Err(Denial::denied("the peer's key has not arrived").into());
@@ -88,6 +98,16 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
         let opened = parcel::receive(&own, parcel, &self.limits)?;
         let visitor = visitor(&opened, Way::Courier(self.peer.to_owned()), self.accept, self.expected, &self.limits)?;
         let admitted = self.store.admit(&visitor).map_err(SessionError::Store)??;
+        let is_hello = visitor.name.is_some() && opened.receiver.is_some();
+        if let Some(reporter) = self.store.reporter().filter(|_| is_hello && !admitted.only_receives) {
+            let (reports, written_ms) = reports_of(&opened.message, &self.limits)?;
+            // A clock that is ahead would hide the time of the way.
+            let way_ms = reporter.now_ms().abs_diff(written_ms);
+            let way_ms = Some(if written_ms > reporter.now_ms() { way_ms.min(CURRENT_MS) } else { way_ms });
+            Told::default()
+                .take(self.store, (visitor.site, self.accept), reports, way_ms)
+                .map_err(SessionError::Store)?;
+        }
         Ok((!admitted.is_unannounced).then_some(opened.message))
     }
 

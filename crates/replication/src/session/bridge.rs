@@ -10,11 +10,14 @@
 
 use std::collections::VecDeque;
 
+use crate::reports;
 use crate::session::client::{PULLS_MAX, RETRY_MS};
 use crate::session::exchange::{IDLE_MS_MAX, IDLE_STEP_MS, both};
 use crate::session::has_come;
 use crate::session::sender::HOLD_MS;
-use gundb_core::bundle::{WireError, WireLimits, decode_bundle, decode_receipt, encode_receipt};
+use gundb_core::bundle::{
+    Frame, Kind, WireError, WireLimits, decode_bundle, decode_receipt, encode_receipt, encode_reports,
+};
 use gundb_core::sync::message::{Receipt, Refused};
 
 /// One of the two ends.
@@ -55,6 +58,20 @@ pub struct Bridge {
     refusal: Option<(End, Refused)>,
     /// Time at which the session begins anew, since something was refused.
     retry_at: Option<u64>,
+    reporting: Reporting,
+}
+
+/// A round of reports: this end is asked for its own, the peer gets them and answers, and this end gets the answer.
+#[derive(Debug)]
+enum Reporting {
+    /// The session has no reports.
+    Off,
+    /// The next round begins at this time.
+    Due(u64),
+    /// These reports are to be brought to an end.
+    Ready(End, Vec<u8>),
+    /// An answer is awaited.
+    Asked { is_last: bool },
 }
 
 /// The bundles from one end to the other.
@@ -82,7 +99,20 @@ struct Direction {
 impl Bridge {
     /// Returns a session that has just begun.
     pub fn new(limits: WireLimits) -> Bridge {
-        Bridge { limits, from_here: Direction::new(), from_there: Direction::new(), refusal: None, retry_at: None }
+        let (from_here, from_there) = (Direction::new(), Direction::new());
+        Bridge { limits, from_here, from_there, refusal: None, retry_at: None, reporting: Reporting::Off }
+    }
+
+    /// Makes the session carry reports, which both ends must be able to read.
+    pub fn with_reports(self) -> Bridge {
+        Bridge { reporting: Reporting::Due(0), ..self }
+    }
+
+    /// Carries reports at once.
+    pub fn report_now(&mut self) {
+        if let Reporting::Due(at_ms) = &mut self.reporting {
+            *at_ms = 0;
+        }
     }
 
     /// Notes that an end has news.
@@ -92,6 +122,18 @@ impl Bridge {
 
     /// Returns the next call, and the end that it goes to.
     pub fn poll(&mut self, now_ms: u64) -> Option<(End, Ask)> {
+        match &mut self.reporting {
+            Reporting::Due(at_ms) if has_come(*at_ms, reports::EVERY_MS, now_ms) => {
+                self.reporting = Reporting::Asked { is_last: false };
+                return Some((End::Here, Ask::Pull(Some(encode_reports(Vec::new())))));
+            }
+            Reporting::Ready(end, reports) => {
+                let (end, reports) = (*end, std::mem::take(reports));
+                self.reporting = Reporting::Asked { is_last: end == End::Here };
+                return Some((end, Ask::Pull(Some(reports))));
+            }
+            _ => {}
+        }
         for end in [End::Here, End::There] {
             let direction = self.from(end);
             if let Some(bundle) = direction.brings(now_ms) {
@@ -106,7 +148,18 @@ impl Bridge {
 
     /// Takes an end's answer to a pull.
     pub fn pulled(&mut self, end: End, bundle: Option<Vec<u8>>, now_ms: u64) {
-        let limits = self.limits;
+        let (limits, mut bundle) = (self.limits, bundle);
+        if let Reporting::Asked { is_last } = self.reporting
+            && let Some(reports) =
+                bundle.take_if(|bytes| Frame::read(bytes).is_ok_and(|frame| frame.kind == Kind::Reports))
+        {
+            // This end may have had news since the round began, which it now counts as sent.
+            self.reporting = match (is_last || end == End::There) && reports == encode_reports(Vec::new()) {
+                true => Reporting::Due(now_ms + reports::EVERY_MS),
+                false => Reporting::Ready(end.other(), reports),
+            };
+            return;
+        }
         self.from(end).given(bundle, &limits, now_ms);
     }
 
@@ -128,7 +181,8 @@ impl Bridge {
 
     /// Returns whether nothing is left to bring either way, as far as both ends have said.
     pub fn is_quiet(&self) -> bool {
-        self.from_here.is_quiet() && self.from_there.is_quiet()
+        let is_reporting = matches!(self.reporting, Reporting::Ready(..) | Reporting::Asked { .. });
+        self.from_here.is_quiet() && self.from_there.is_quiet() && !is_reporting
     }
 
     /// Returns the first event that was refused in this session, and the end that refused it.
@@ -145,7 +199,8 @@ impl Bridge {
     /// was due then waits for an answer.
     pub fn wakes_at(&self, now_ms: u64) -> Option<u64> {
         let moments = [&self.from_here, &self.from_there].into_iter().flat_map(Direction::moments);
-        moments.chain(self.retry_at).filter(|at_ms| *at_ms > now_ms).min()
+        let reports_at = if let Reporting::Due(at_ms) = self.reporting { Some(at_ms) } else { None };
+        moments.chain(self.retry_at).chain(reports_at).filter(|at_ms| *at_ms > now_ms).min()
     }
 
     fn from(&mut self, end: End) -> &mut Direction {

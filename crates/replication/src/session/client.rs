@@ -167,6 +167,12 @@ impl Client {
         self.calls.contains_key(&call)
     }
 
+    /// Returns an id for a call of which the session knows nothing.
+    pub(super) fn call_aside(&mut self) -> CallId {
+        self.last_call += 1;
+        self.last_call
+    }
+
     /// Takes the answer to a call. An answer of the wrong kind counts as a failure.
     pub fn replied(&mut self, call: CallId, reply: Reply, now_ms: u64) {
         let Some(asked) = self.calls.remove(&call) else { return };

@@ -4,17 +4,19 @@
 //! [`Next::Wait`]. Then wait for an answer, for news of the store ([`Store::listen`]) or of the server end, or for the
 //! time in [`Next::Wait`]. Calls must be made, and answered, in order.
 
+use crate::reports::{self, Peer, Told};
 use crate::scope::Page;
 use crate::session::client::{Action, Call, CallId, Client, Reply};
 use crate::session::handshake::{Dialled, Guard};
+use crate::session::has_come;
 use crate::session::server_session::StoreState;
 use crate::{Exchanged, LinkConfiguration, Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{
-    Bundle, WireError, WireLimits, decode_bundle, decode_hello, decode_receipt, encode_bundle, encode_hello,
-    encode_receipt,
+    Bundle, WireError, WireLimits, decode_bundle, decode_hello, decode_receipt, decode_reports, encode_bundle,
+    encode_hello, encode_receipt, encode_reports,
 };
-use gundb_core::sync::message::{Hello, Mismatch};
+use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Run, SiteId};
 use gundb_trust::Expected;
 
@@ -32,6 +34,17 @@ pub struct ClientSession {
     /// Set if hellos prove keys.
     keys: Option<Keys>,
     guard: Guard,
+    reporting: Reporting,
+}
+
+/// The exchange of reports in one session.
+#[derive(Debug, Default)]
+struct Reporting {
+    told: Told,
+    /// Time of the next exchange; None if the session has none.
+    due_ms: Option<u64>,
+    /// The call that has not been answered.
+    call: Option<CallId>,
 }
 
 #[derive(Debug)]
@@ -67,7 +80,7 @@ pub enum Request {
     Hello(Vec<u8>),
     /// A bundle; answered by a receipt.
     Push(Vec<u8>),
-    /// A receipt, if there is one; answered by a bundle, or nothing.
+    /// A receipt, if there is one; answered by a bundle, or nothing. Or reports; answered by reports.
     Pull(Option<Vec<u8>>),
 }
 
@@ -96,6 +109,7 @@ impl ClientSession {
             spoke_as: None,
             keys: None,
             guard: Guard::default(),
+            reporting: Reporting::default(),
         }
     }
 
@@ -124,6 +138,11 @@ impl ClientSession {
     /// Notes that the server end has news.
     pub fn news_there(&mut self) {
         self.client.news_there();
+    }
+
+    /// Exchanges reports at once.
+    pub fn report_now(&mut self) {
+        self.reporting.due_ms = self.reporting.due_ms.and(Some(0));
     }
 
     /// Begins the session anew with another link configuration.
@@ -170,15 +189,22 @@ impl ClientSession {
                 checked => checked?,
             }
         }
+        if let Some(call) = self.report(store, now_ms).map_err(SessionError::Store)? {
+            return Ok(Some(call));
+        }
         loop {
             let local = StoreState::of(store);
             let action = self.client.poll(now_ms, &local);
             local.checked()?;
             let outcome = match action {
-                None => return Ok(Some(Next::Wait(self.client.wakes_at(now_ms)))),
+                None => {
+                    let until_ms = self.client.wakes_at(now_ms).into_iter().chain(self.reports_at()).min();
+                    return Ok(Some(Next::Wait(until_ms)));
+                }
                 Some(Action::Close(mismatch)) => return Ok(Some(Next::Close(mismatch))),
                 Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(store, what)?))),
                 Some(Action::Greet) => {
+                    self.reporting = Reporting::default();
                     let mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
                     self.spoke_as = Some((mine.site, mine.run));
                     self.client.greet(mine);
@@ -195,6 +221,33 @@ impl ClientSession {
             self.outcome = Some(outcome.map_err(SessionError::Store)?);
             return Ok(None);
         }
+    }
+
+    /// Returns the time of the next exchange of reports, unless one is under way.
+    fn reports_at(&self) -> Option<u64> {
+        self.reporting.due_ms.filter(|_| self.reporting.call.is_none() && self.client.peer().is_some())
+    }
+
+    /// Returns the call that exchanges reports, if that is due.
+    fn report<S: Store + ?Sized>(&mut self, store: &S, now_ms: u64) -> Result<Option<Next>, S::Error> {
+        if !self.reports_at().is_some_and(|at_ms| has_come(at_ms, reports::EVERY_MS, now_ms)) {
+            return Ok(None);
+        }
+        let Some(peer) = self.client.peer().map(Peer::from) else { return Ok(None) };
+        self.reporting.due_ms = Some(now_ms + reports::EVERY_MS);
+        let news = self.reporting.told.news(store, self.origin.accept, peer)?;
+        if news.is_empty() && peer.accept != Accept::Any {
+            return Ok(None);
+        }
+        let call = *self.reporting.call.insert(self.client.call_aside());
+        Ok(Some(Next::Call(call, Request::Pull(Some(self.guard.seal(encode_reports(news)))))))
+    }
+
+    fn take_reports<S: Store + ?Sized>(&mut self, store: &S, response: Response) -> Result<(), SessionError<S::Error>> {
+        let Some(peer) = self.client.peer().map(|hello| (hello.site, self.origin.accept)) else { return Ok(()) };
+        let Response::Bundle(Some(bytes)) = response else { return Ok(()) };
+        let reports = decode_reports(&self.guard.open(bytes)?, &self.limits)?;
+        self.reporting.told.take(store, peer, reports, None).map_err(SessionError::Store)
     }
 
     /// Takes the answer to a call. If it cannot be decoded, the session ends; the caller may want to close the
@@ -218,6 +271,9 @@ impl ClientSession {
         response: Response,
         now_ms: u64,
     ) -> Result<(), SessionError<S::Error>> {
+        if self.reporting.call.take_if(|asked| *asked == call).is_some() {
+            return self.take_reports(store, response).inspect_err(|_| self.client.failed(now_ms));
+        }
         // Answers of an earlier session have other keys.
         if !self.client.awaits(call) {
             return Ok(());
@@ -234,6 +290,8 @@ impl ClientSession {
                 let peer = (self.origin.peer.as_str(), self.origin.accept, keys.expected);
                 let hello;
                 (hello, self.guard) = dialled.answered(store, &bytes, peer, &self.limits)?;
+                let reports = store.reporter().is_some() && reports::are_exchanged(self.origin.accept, &hello);
+                self.reporting.due_ms = (reports && self.guard.is_proven()).then_some(0);
                 return Ok(Reply::Hello(hello));
             }
             (Response::Receipt(bytes), _) => Response::Receipt(self.guard.open(bytes)?),

@@ -145,6 +145,11 @@ impl Guard {
         Ok(())
     }
 
+    /// Returns true if both sites have proven their keys.
+    pub(crate) fn is_proven(&self) -> bool {
+        self.shown.is_some() && self.obstacle().is_none()
+    }
+
     pub(crate) fn is_mute(&self) -> bool {
         self.is_mute
     }

@@ -4,6 +4,7 @@
 
 use std::cell::{OnceCell, RefCell};
 
+use crate::reports::Told;
 use crate::scope::{Page, Query};
 use crate::session::handshake::{Arrival, Guard};
 use crate::session::receiver::{Check, LocalState};
@@ -12,7 +13,8 @@ use crate::session::server::{Pulled, Server};
 use crate::{LinkConfiguration, Origin, SessionError, Store, withheld};
 use gundb_core::apply::{Refusal, Verdict};
 use gundb_core::bundle::{
-    Bundle, WireLimits, decode_bundle, decode_receipt, encode_bundle, encode_hello, encode_receipt,
+    Bundle, Frame, Kind, WireLimits, decode_bundle, decode_receipt, decode_reports, encode_bundle, encode_hello,
+    encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
 use gundb_core::{Clock, StreamId};
@@ -58,6 +60,7 @@ struct OpenSession {
     server: Server,
     origin: Origin,
     theirs: Hello,
+    told: Told,
 }
 
 /// The store as the receiving end of a session reads it. Nothing is read unless it is asked for, and the clock is read
@@ -166,7 +169,7 @@ impl ServerSession {
         self.session = None;
         let server = Server::hello(mine, &theirs)?;
         let theirs = Hello { clock: Clock::new(), ..theirs };
-        self.session = Some(OpenSession { server, origin, theirs });
+        self.session = Some(OpenSession { server, origin, theirs, told: Told::default() });
         Ok(())
     }
 
@@ -184,7 +187,7 @@ impl ServerSession {
         Ok(self.guard.seal(encode_receipt(&receipt)))
     }
 
-    /// Returns a bundle, or nothing. Takes a receipt for earlier bundles.
+    /// Returns a bundle, or nothing. Takes a receipt for earlier bundles. For reports in its place, returns reports.
     pub fn pull<S: Store + ?Sized>(
         &mut self,
         store: &S,
@@ -193,8 +196,20 @@ impl ServerSession {
     ) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
         self.guard.check(store)?;
-        let receipt =
-            receipt.map(|bytes| decode_receipt(&self.guard.open(bytes.to_vec())?, &self.limits)).transpose()?;
+        let message = receipt.map(|bytes| self.guard.open(bytes.to_vec())).transpose()?;
+        if let Some(bytes) =
+            message.as_ref().filter(|bytes| Frame::read(bytes).is_ok_and(|frame| frame.kind == Kind::Reports))
+        {
+            let (reports, mut news) = (decode_reports(bytes, &self.limits)?, Vec::new());
+            if self.guard.is_proven() {
+                let (site, accept) = (session.theirs.site, session.origin.accept);
+                session.told.take(store, (site, accept), reports, None).map_err(SessionError::Store)?;
+                news = session.told.news(store, accept, (&session.theirs).into()).map_err(SessionError::Store)?;
+            }
+            self.session = Some(session);
+            return Ok(Some(self.guard.seal(encode_reports(news))));
+        }
+        let receipt = message.map(|bytes| decode_receipt(&bytes, &self.limits)).transpose()?;
         let bundle = if self.guard.is_mute() { None } else { session.pull(store, receipt.as_ref(), now_ms)? };
         self.session = Some(session);
         self.exchanged.sent += bundle.as_ref().map_or(0, Bundle::event_count);

@@ -380,10 +380,10 @@ fn bundle_names_its_base_and_sends_epochs_as_deltas() {
 fn incompatible_versions_are_reported() {
     let sites = two();
     let (mine, theirs) = (sites[0].hello(), sites[1].hello());
-    let newer = message(&theirs, (3, 4));
+    let newer = message(&theirs, (4, 5));
     let mismatch = mine.agree(&newer).unwrap_err().to_string();
-    assert!(mismatch.contains("versions 1 to 2") && mismatch.contains("versions 3 to 4"), "{mismatch}");
-    assert_eq!(message(&mine, (1, 5)).agree(&newer), Ok(4));
+    assert!(mismatch.contains("versions 1 to 3") && mismatch.contains("versions 4 to 5"), "{mismatch}");
+    assert_eq!(message(&mine, (1, 6)).agree(&newer), Ok(5));
     assert!(Problem::Cause.is_gap());
 }
 

@@ -3,13 +3,14 @@
 use crate::Store;
 use crate::browser::{Browser, button};
 use crate::postgres::Going;
+use gundb_clusters::machine::Machine;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Starts `gundb web` as a role, and logs in. Returns the cookie too.
-fn log_in(cluster: &Cluster, role: &str) -> (Going, Browser, String) {
+pub fn log_in(cluster: &Cluster, role: &str) -> (Going, Browser, String) {
     let store = Store { at: url(cluster.home(), role, "shop") };
     let web = Going::begin(&store, &["--json", "web", "--listen", "127.0.0.1:0"]);
     let link = web.next()["url"].as_str().expect("a link").to_owned();
@@ -49,35 +50,91 @@ async fn pages_and_buttons_have_the_rights_of_their_role() {
     }
 }
 
+/// Returns the first number after some texts that follow each other on a page, whatever markup is between them.
+fn number_after(page: &str, texts: &[&str]) -> i64 {
+    let text: String =
+        page.split('<').map(|part| format!(" {}", part.split_once('>').map_or(part, |(_, text)| text))).collect();
+    let rest =
+        texts.iter().fold(text.as_str(), |rest, one| rest.split_once(one).unwrap_or_else(|| panic!("{one}: {text}")).1);
+    rest.split_whitespace().find_map(|word| word.replace([',', '.'], "").parse().ok()).expect("a number")
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn number_of_events_is_exact_while_eight_clients_append() {
+async fn numbers_are_those_of_sql_while_eight_clients_append() {
     let cluster = Cluster::start(&Postgres::fifteen(), &[]);
-    let session = cluster.database("shop").await;
-    session.run("SELECT gundb.create_stream('moves')").await;
+    let (session, ship) = (cluster.database("shop").await, cluster.database("ship").await);
+    session.run("SELECT gundb.create_stream('moves'); SELECT gundb.create_consumer('billing', 'moves')").await;
+    session.run(r#"SELECT gundb.create_view('stock', 'moves', '{"n": {"fold": "sum", "value": "n"}}')"#).await;
+    ship.run("CREATE ROLE shop LOGIN; SELECT gundb.grant_peer('shop')").await;
+    session.run(&format!("SELECT gundb.add_peer('ship', '{}')", url(cluster.home(), "shop", "ship"))).await;
+    assert_eq!(session.value("SELECT gundb.sync_now('ship', '60 s')").await, "t");
+    session.run("SELECT gundb.pause_peer('ship')").await;
+    // Of seven events, the view cannot fold one.
+    let append = "INSERT INTO moves (type, key, data)
+                  SELECT 'Moved', gen_random_uuid(), jsonb_build_object('n', CASE n WHEN 7 THEN 'many' ELSE '1' END)
+                    FROM generate_series(1, 7) n; SELECT pg_sleep(0.2)";
+    for _ in 0..10 {
+        session.run(&append.replace("0.2", "0")).await;
+    }
     let (mut clients, goes_on) = (Vec::new(), Arc::new(AtomicBool::new(true)));
     for _ in 0..8 {
         let (client, goes_on) = (cluster.connect("shop").await, Arc::clone(&goes_on));
         clients.push(tokio::spawn(async move {
             while goes_on.load(Ordering::Relaxed) {
-                client
-                    .run("INSERT INTO moves (type) SELECT 'Moved' FROM generate_series(1, 7); SELECT pg_sleep(0.02)")
-                    .await;
+                client.run(append).await;
             }
         }));
     }
+    let numbers: [(&str, &[&str], &str); 6] = [
+        ("/events?stream=moves", &["The stream has"], "SELECT count(*) FROM moves"),
+        ("/streams", &["Consumers", "moves"], "SELECT rows FROM gundb.stream WHERE name = 'moves'"),
+        ("/streams", &["billing"], "SELECT lag FROM gundb.consumer"),
+        ("/rows?table=stock", &["1 to 50 of"], "SELECT count(*) FROM stock"),
+        ("/", &["All sites", "ship"], "SELECT to_send FROM gundb.peer_status"),
+        ("/waiting", &["Waiting:"], "SELECT count(*) FROM gundb.pending"),
+    ];
+    // All numbers grow, so that of a page must lie between those before and after. In the second round they are equal.
+    for _ in 0..2 {
+        for (path, texts, query) in numbers {
+            let before = session.number(query).await;
+            let (_web, browser, cookie) = log_in(&cluster, "postgres");
+            let shown = number_after(&browser.page(path, &cookie), texts);
+            assert!((before..=session.number(query).await).contains(&shown), "{query}: {before}, but {shown}");
+        }
+        goes_on.store(false, Ordering::Relaxed);
+        for client in clients.drain(..) {
+            client.await.expect("appends");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn events_from_the_future_are_taken_by_a_button() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let (session, shop) = (cluster.database("shop").await, Store { at: url(cluster.home(), "postgres", "shop") });
+    let (tablet, machine) = (Store { at: directory.path().join("tablet").display().to_string() }, Machine::new());
+    tablet.says(&["init", "--name", "tablet"]);
+    for site in [&tablet, &shop] {
+        site.says(&["stream", "create", "moves"]);
+    }
+    machine.set_clock(3_600);
+    assert!(
+        tablet
+            .command(&["append", "moves", "Moved"])
+            .envs(machine.environment())
+            .output()
+            .expect("it runs")
+            .status
+            .success()
+    );
+    let bundles = directory.path().join("bundles");
+    tablet.says(&["bundle", "export", bundles.to_str().expect("text")]);
+    for bundle in std::fs::read_dir(bundles).expect("bundles") {
+        shop.says(&["bundle", "import", bundle.expect("a bundle").path().to_str().expect("text")]);
+    }
     let (_web, browser, cookie) = log_in(&cluster, "postgres");
-    for _ in 0..10 {
-        let before = session.number("SELECT count(*) FROM moves").await;
-        let page = browser.page("/events?stream=moves", &cookie);
-        let shown = page.split("The stream has ").nth(1).and_then(|rest| rest.split(' ').next()).expect("a number");
-        let shown = shown.replace(',', "").parse().expect("digits");
-        assert!(
-            (before..=session.number("SELECT count(*) FROM moves").await).contains(&shown) && shown % 7 == 0,
-            "{shown}"
-        );
-    }
-    goes_on.store(false, Ordering::Relaxed);
-    for client in clients {
-        client.await.expect("appends");
-    }
+    let page = browser.page("/", &cookie);
+    assert!(page.contains("1 transaction from the future") && session.number("SELECT count(*) FROM moves").await == 0);
+    assert_eq!(browser.run(&button(&page, "Take them"), &cookie).status, 200);
+    assert_eq!(session.number("SELECT count(*) FROM moves").await, 1);
 }

@@ -6,6 +6,7 @@ mod console;
 mod files;
 mod postgres;
 mod script;
+mod sites;
 
 use std::io::Write;
 use std::process::{Command, Output, Stdio};

@@ -94,6 +94,12 @@ async fn tables_with_random_constraints_and_writers_end_equal() {
     for site in &world.sites {
         let session = site.session().await;
         assert_eq!(session.rows("SELECT * FROM gundb.check_view('t')").await, [[""; 2]; 0]);
+        // A review is the only way to lose a note, and asking for each key needs none.
+        session.run("SELECT gundb.review_conflicts()").await;
+        let of_keys =
+            "SELECT c.* FROM generate_series(0, 15) k, gundb.table_conflicts('t', k::text) c ORDER BY c::text";
+        let listed = "SELECT c.* FROM gundb.table_conflicts('t') c ORDER BY c::text";
+        assert_eq!(session.rows(listed).await, session.rows(of_keys).await);
         session.run("CREATE EXTENSION amcheck; SELECT bt_index_check('t_pkey', true); REINDEX TABLE t").await;
         let copy = "CREATE TABLE copy (LIKE t INCLUDING ALL); INSERT INTO copy TABLE t;
                     ALTER TABLE copy ADD FOREIGN KEY (parent) REFERENCES copy";

@@ -3,7 +3,10 @@
 //! Invariant: the file counts only while the daemon that wrote it is running. The daemon holds a lock on the file,
 //! which the system releases however the process ends.
 
+use crate::peers::now_ms;
 use crate::peers::state::PeerState;
+use crate::site::PeerStatus;
+use gundb_core::report::Link;
 use gundb_transport::url::PeerUrl;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -21,6 +24,12 @@ pub fn to_json(states: &BTreeMap<String, PeerState>, to_send_max: &BTreeMap<Stri
     json!({ "peers": peers })
 }
 
+/// Returns the peers as this site reports them to others.
+pub fn links(states: &BTreeMap<String, PeerState>) -> Vec<Link> {
+    let listed = |(name, state): (&String, &PeerState)| json!({ "name": name, "url": Some(&state.url).filter(|url| !url.is_empty()), "now": peer(state, None) });
+    PeerStatus::links(&PeerStatus::all(&states.iter().map(listed).collect::<Vec<_>>()), now_ms())
+}
+
 fn peer(state: &PeerState, to_send_max: Option<u64>) -> Value {
     let site = state.site.as_ref();
     // Only the dialling side knows whether everything was exchanged.
@@ -35,6 +44,7 @@ fn peer(state: &PeerState, to_send_max: Option<u64>) -> Value {
         "since_ms": state.since_ms,
         // A courier's hello is as old as its way was long.
         "skew_ms": (site.is_some() && !is_courier).then_some(state.ahead_ms.unsigned_abs()),
+        "is_behind": state.ahead_ms > 0,
         "to_send_max": to_send_max,
         "site": site.map(|(site, ..)| site.to_string()),
         "site_name": site.map(|(.., name)| name.clone()),

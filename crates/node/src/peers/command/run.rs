@@ -95,9 +95,14 @@ pub fn run<A: Application>(
     let application = serve(&daemon);
     daemon.listen(application)?;
     ready(&daemon);
-    let mut left = None;
+    let (mut left, mut has_failed) = (None, false);
     loop {
-        tell(&daemon, report, &mut left);
+        // An outdated status file does not affect the peers.
+        let told = tell(&daemon, report, &mut left);
+        if let Some(error) = told.as_ref().err().filter(|_| !has_failed) {
+            eprintln!("gundb: cannot write {}: {error}", report.display());
+        }
+        has_failed = told.is_err();
         match signals.next() {
             Woken::Stop => break,
             Woken::Look => {}
@@ -126,16 +131,14 @@ fn changed_at(path: &Path) -> Option<SystemTime> {
 }
 
 /// Writes the status of the peers if it has changed, and keeps the file open to hold its lock.
-fn tell(daemon: &Daemon, path: &Path, left: &mut Option<(String, File)>) {
+fn tell(daemon: &Daemon, path: &Path, left: &mut Option<(String, File)>) -> std::io::Result<()> {
     let states = daemon.states().all();
     // The peers' threads report errors of the store.
     let to_send_max = daemon.to_send_max(&states).unwrap_or_default();
     let text = format!("{:#}\n", report::to_json(&states, &to_send_max));
     if left.as_ref().is_none_or(|(said, _)| *said != text) {
-        match report::leave(path, &text) {
-            Ok(file) => *left = Some((text, file)),
-            // An outdated status file does not affect the peers.
-            Err(error) => eprintln!("gundb: cannot write {}: {error}", path.display()),
-        }
+        let file = report::leave(path, &text)?;
+        *left = Some((text, file));
     }
+    Ok(())
 }

@@ -100,7 +100,7 @@ impl BridgedPeer {
             Ok(there) => there,
             Err(fault) => return Ended::Failed(End::There, fault),
         };
-        let (round_trip_ms, line) = match begin(&self.name, session, &there).await {
+        let begun = match begin(&self.name, session, &there, &limits).await {
             Ok(begun) => begun,
             Err(ended) => return ended,
         };
@@ -114,10 +114,9 @@ impl BridgedPeer {
             peer: name,
             database: session,
             there: &mut there,
-            line,
+            begun,
             limits,
             keep_alive: self.database.keep_alive,
-            round_trip_ms,
             sync_now: &self.commands.sync_now,
         };
         let tell = |is_synced, waits| states.note(name, |state| (state.synced, state.waits) = (is_synced, waits));

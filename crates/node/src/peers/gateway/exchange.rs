@@ -5,7 +5,8 @@
 
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
-use gundb_core::bundle::WireLimits;
+use gundb_core::bundle::{WireLimits, decode_hello};
+use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
@@ -39,13 +40,19 @@ pub(super) struct Exchange<'a> {
     pub(super) peer: &'a str,
     pub(super) database: &'a mut link::Session,
     pub(super) there: &'a mut grpc::client::Session,
-    /// The encryption of the session with the peer, unless one of the two has no keys.
-    pub(super) line: Option<Line>,
+    pub(super) begun: Begun,
     pub(super) limits: WireLimits,
     pub(super) keep_alive: Duration,
-    /// Time that the peer took to answer the hello.
-    pub(super) round_trip_ms: f64,
     pub(super) sync_now: &'a Notify,
+}
+
+/// The result of the hellos.
+pub(super) struct Begun {
+    /// The encryption of the session with the peer, unless one of the two has no keys.
+    line: Option<Line>,
+    /// Time that the peer took to answer the hello.
+    round_trip_ms: f64,
+    has_reports: bool,
 }
 
 /// Progress of a session.
@@ -67,7 +74,8 @@ impl Exchange<'_> {
     /// Runs until something ends the session. `tell` gets the sync status: true once a complete exchange was recorded,
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
-        let Exchange { peer, database, there, mut line, limits, keep_alive, round_trip_ms, sync_now } = self;
+        let Exchange { peer, database, there, begun, limits, keep_alive, sync_now } = self;
+        let Begun { mut line, round_trip_ms, has_reports } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -83,7 +91,7 @@ impl Exchange<'_> {
         let here = converse(database, &mut here_calls, Some(keep_alive), hear(End::Here));
         let there = converse(there, &mut there_calls, Some(keep_alive), hear(End::There));
         tokio::pin!(here, there);
-        let mut bridge = Bridge::new(limits);
+        let mut bridge = if has_reports { Bridge::new(limits).with_reports() } else { Bridge::new(limits) };
         let mut progress = Progress::new();
         let mut noting: Option<Noting> = None;
         loop {
@@ -174,6 +182,7 @@ impl Exchange<'_> {
                 () = sync_now.notified() => {
                     bridge.news(End::Here);
                     bridge.news(End::There);
+                    bridge.report_now();
                     (progress.is_awaited, progress.is_due) = (true, true);
                 }
                 () = sleep_until(until) => {
@@ -260,26 +269,28 @@ async fn sleep_until(until: Option<Instant>) {
     }
 }
 
-/// Begins a session by passing each end the other's hello. Returns the milliseconds that the peer took to answer, and
-/// the session's encryption.
+/// Begins a session by passing each end the other's hello.
 pub(super) async fn begin(
     peer: &str,
     database: &link::Session,
     there: &grpc::client::Session,
-) -> Result<(f64, Option<Line>), Ended> {
+    limits: &WireLimits,
+) -> Result<Begun, Ended> {
     let at = |end| move |fault| Ended::Failed(end, fault);
     let (mine, is_signed) = match database.caller.offer(peer).await.map_err(at(End::Here))? {
         Some(signed) => (signed, true),
         None => (database.caller.greet(peer).await.map_err(at(End::Here))?, false),
     };
-    let begun = Instant::now();
+    let (begun, own) = (Instant::now(), decode_hello(&mine, limits).ok());
     let theirs = there.caller().call(Function::Hello, Some(mine)).await.map_err(at(End::There))?;
     let round_trip_ms = begun.elapsed().as_secs_f64() * 1_000.0;
+    let hellos = own.zip(theirs.as_ref().and_then(|theirs| decode_hello(theirs, limits).ok()));
+    let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
     let secret = match is_signed {
         true => database.caller.accept(&theirs.unwrap_or_default()).await,
         false => database.caller.call(Function::Hello, theirs).await.map(|_| None),
     };
     let secret = secret.map_err(at(End::Here))?.map(<[u8; 32]>::try_from).transpose();
     let secret = secret.map_err(|_| Ended::Failed(End::Here, rubbish("a secret of another length")))?;
-    Ok((round_trip_ms, secret.map(|secret| Line::new(Secret::new(secret), true))))
+    Ok(Begun { line: secret.map(|secret| Line::new(Secret::new(secret), true)), round_trip_ms, has_reports })
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use gundb_core::health::{Finding, Status};
+use gundb_core::report::SiteStatus;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::postgres::connection::{Connection, Record, Value};
+use crate::site::postgres::connection::{Connection, Record, Value, parsed};
 use crate::site::{Figures, KnownSite, Pending};
 use crate::store::{Dismissal, Restamped};
 
@@ -39,6 +40,39 @@ pub fn now_ms(connection: &Connection) -> Result<u64> {
 /// Returns the SQL expression for a time in milliseconds since 1970, as text.
 pub fn millis(time: &str) -> String {
     format!("pg_catalog.trunc(pg_catalog.date_part('epoch', {time}) * 1000)::bigint::text")
+}
+
+/// Returns the rows of `gundb.site_status`; none for an extension before 0.3.4.
+pub fn site_states(connection: &Connection) -> Result<Vec<SiteStatus>> {
+    if connection.value("SELECT (pg_catalog.to_regclass('gundb.site_status') IS NULL)::text", &[])? {
+        return Ok(Vec::new());
+    }
+    let [since, contact, reported] = ["s.since", "s.last_contact", "s.reported"].map(millis);
+    let statement = format!(
+        "SELECT s.name, s.site::text, s.through, s.status, s.state, s.reason, s.problems, {since}, {contact}, {reported},
+                s.lacks::text, s.software, s.disk_free::text
+           FROM gundb.site_status s"
+    );
+    let status = |row: &Record| {
+        let text = |at| Ok::<_, Error>(row.optional(at)?.map(str::to_owned));
+        let number = |at| row.optional(at)?.map(parsed).transpose();
+        Ok(SiteStatus {
+            name: row.parsed(0)?,
+            site: row.optional(1)?.map(parsed).transpose()?,
+            through: text(2)?,
+            status: Status::named(row.text(3)?),
+            state: row.parsed(4)?,
+            reason: text(5)?,
+            problems: text(6)?,
+            since_ms: number(7)?,
+            contact_ms: number(8)?,
+            reported_ms: number(9)?,
+            lacks: number(10)?,
+            software: text(11)?,
+            disk_free: number(12)?,
+        })
+    };
+    connection.rows(&statement, &[])?.iter().map(status).collect()
 }
 
 pub fn health(connection: &Connection) -> Result<Vec<Finding>> {

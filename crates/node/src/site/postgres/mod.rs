@@ -34,6 +34,7 @@ use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
+use gundb_core::report::SiteStatus;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use gundb_replication::Counts;
 use uuid::Uuid;
@@ -261,6 +262,10 @@ impl Site for Database {
 
     fn health(&self, _: &[PeerStatus]) -> Result<Vec<Finding>> {
         figures::health(&self.connection)
+    }
+
+    fn site_states(&self, _: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
+        figures::site_states(&self.connection)
     }
 
     fn figures(&self) -> Result<Figures> {

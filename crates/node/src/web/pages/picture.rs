@@ -1,47 +1,83 @@
-//! The picture of the page Sites: this site, and its peers in a ring. It repeats the list, so it is hidden from screen
-//! readers.
-
-use std::f64::consts::TAU;
+//! The picture of the page Sites: this site, its peers, and the sites behind them. It repeats the list, so it is hidden
+//! from screen readers.
 
 use maud::{Markup, html};
 
 use crate::web::text::{number, plain};
 use crate::web::trouble::Mark;
 
-/// Maximum peers that are drawn with their names. The others are a number for each state.
-const NAMED_MAX: usize = 9;
+/// Maximum peers, and sites behind each, that are drawn with their names. The others are a number for each state.
+const PEERS_MAX: usize = 9;
+const BEHIND_MAX: usize = 3;
 /// Maximum characters of a label.
 const LABEL_MAX: usize = 16;
-/// Half of the ring's width and height.
-const RADIUS: (f64, f64) = (230.0, 85.0);
+/// Height of a line, and the left edges of peers and of the sites behind them.
+const LINE: usize = 24;
+const PEERS_X: usize = 220;
+const BEHIND_X: usize = 460;
 
-/// Draws the peers, which must be ordered worst first.
-pub fn picture(own: &str, peers: &[(Mark, &str)]) -> Markup {
-    let troubled = peers.iter().take_while(|(mark, _)| *mark <= Mark::Warning).count();
-    let (named, rest) = peers.split_at(if peers.len() <= NAMED_MAX { peers.len() } else { troubled.min(NAMED_MAX) });
-    let groups = rest.chunk_by(|a, b| a.0 == b.0);
-    let groups = groups.filter_map(|group| Some((group.first()?.0, format!("{} more", number(group.len() as u64)))));
-    let nodes: Vec<(Mark, String)> = named.iter().map(|(mark, name)| (*mark, label(name))).chain(groups).collect();
-    let place = |at: usize| {
-        let angle = TAU * (at as f64 / nodes.len() as f64 + 0.5);
-        ((RADIUS.0 * angle.cos()).round() as i32, (RADIUS.1 * angle.sin()).round() as i32)
+/// A site in the picture.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Node {
+    pub mark: Mark,
+    pub name: String,
+    /// The sites that are reached through it, however many steps away.
+    pub behind: Vec<Node>,
+}
+
+pub fn picture(own: &str, peers: Vec<Node>) -> Markup {
+    let mut lines = 0;
+    let placed = |peer: Node| {
+        let behind: Vec<_> = named(peer.behind, BEHIND_MAX).into_iter().zip(lines..).collect();
+        let (first, count) = (lines, behind.len().max(1));
+        lines += count;
+        (peer.mark, peer.name, first * LINE + count * LINE / 2, behind)
+    };
+    let peers: Vec<_> = named(peers, PEERS_MAX).into_iter().map(placed).collect();
+    let middle = lines * LINE / 2;
+    let branch = |from: (usize, usize), x: usize, y: usize, mark: Mark, name: &str| {
+        html! {
+            line class=(mark.class()) x1=(from.0) y1=(from.1) x2=(x - 6) y2=(y) {}
+            text class=(mark.class()) x=(x) y=(y) { (mark.shown().0) " " (label(name)) }
+        }
     };
     html! {
-        svg.ring viewBox="-310 -110 620 220" aria-hidden="true" {
-            @for (at, (mark, _)) in nodes.iter().enumerate() {
-                @let (x, y) = place(at);
-                line class=(mark.class()) x2=(x) y2=(y) {}
+        svg.tree viewBox={ "0 0 620 " (lines * LINE) } aria-hidden="true" {
+            text.own y=(middle) { (label(own)) }
+            @for (mark, name, y, behind) in &peers {
+                (branch((width(own), middle), PEERS_X, *y, *mark, name))
+                @for (site, line) in behind {
+                    (branch((PEERS_X + 16 + width(name), *y), BEHIND_X, line * LINE + LINE / 2, site.mark, &site.name))
+                }
             }
-            @for (at, (mark, label)) in nodes.iter().enumerate() {
-                @let (x, y) = place(at);
-                text class=(mark.class()) x=(x) y=(y) { (mark.shown().0) " " (label) }
-            }
-            text.own { (label(own)) }
         }
     }
+}
+
+/// Returns the nodes worst first. Of too many, only hubs and sites in trouble keep their names.
+fn named(mut nodes: Vec<Node>, max: usize) -> Vec<Node> {
+    let worst = |node: &Node| node.behind.iter().map(|site| site.mark).fold(node.mark, Mark::min);
+    nodes.sort_by(|a, b| (worst(a), a.behind.is_empty(), &a.name).cmp(&(worst(b), b.behind.is_empty(), &b.name)));
+    if nodes.len() <= max {
+        return nodes;
+    }
+    let is_named = |node: &mut Node| node.mark <= Mark::Warning || !node.behind.is_empty();
+    let mut named: Vec<Node> = nodes.extract_if(.., is_named).take(max).collect();
+    let mut rest: Vec<Mark> =
+        nodes.iter().flat_map(|node| node.behind.iter().chain([node])).map(|one| one.mark).collect();
+    rest.sort();
+    named.extend(rest.chunk_by(Mark::eq).filter_map(|group| {
+        Some(Node { mark: *group.first()?, name: format!("{} more", number(group.len() as u64)), behind: Vec::new() })
+    }));
+    named
 }
 
 fn label(name: &str) -> String {
     let name = plain(name);
     if name.chars().count() > LABEL_MAX { name.chars().take(LABEL_MAX - 1).chain(['…']).collect() } else { name }
+}
+
+/// Estimates the width of a label.
+fn width(name: &str) -> usize {
+    label(name).chars().count() * 8 + 8
 }

@@ -1,58 +1,93 @@
 //! The page Sites: what needs a person, and the state of each site.
 
+use std::collections::BTreeMap;
+
+use gundb_core::report::SiteStatus;
 use maud::{Markup, html};
 
 use crate::site::PeerStatus;
 use crate::web::action::Action;
 use crate::web::layout::Viewer;
-use crate::web::overview::Part;
-use crate::web::pages::picture::picture;
+use crate::web::overview::{Overview, Part};
+use crate::web::pages::picture::{Node, picture};
 use crate::web::paging::Paging;
-use crate::web::text::{age, count, name, number, sentence};
-use crate::web::trouble::{Condition, Mark, Trouble, condition, troubles};
+use crate::web::text::{age, bytes, count, name, number, sentence};
+use crate::web::trouble::{Condition, Mark, Trouble, condition, distant_condition, troubles};
 
 /// Maximum troubles and sites on one page.
 const TROUBLES_MAX: usize = 25;
-const SITES_MAX: usize = 40;
+const SITES_MAX: usize = 30;
+
+/// A peer, or a site further away.
+struct Listed<'a> {
+    name: &'a str,
+    condition: Condition,
+    peer: Option<&'a PeerStatus>,
+    status: Option<&'a SiteStatus>,
+}
 
 pub fn page(viewer: &Viewer, query: &str) -> Markup {
     html! { div #live { (content(viewer, query)) } }
 }
 
+/// Returns all other sites, worst first.
+fn listed(overview: &Overview) -> Vec<Listed<'_>> {
+    let peers = overview.peers_with_states().map(|(peer, status)| {
+        let mut condition = condition(peer, overview.now_ms);
+        match status {
+            Some(status) if status.problems.is_some() => condition.mark = condition.mark.min(Mark::of(status.status)),
+            // A courier's round, or an open connection, says nothing about the site at its other end.
+            Some(status) if condition.mark == Mark::Well && Mark::of(status.status) == Mark::Unknown => {
+                (condition.mark, condition.why) = (Mark::Unknown, status.reason.clone());
+            }
+            _ => {}
+        }
+        Listed { name: &peer.name, condition, peer: Some(peer), status }
+    });
+    let others = overview.others().map(|status| Listed {
+        name: &status.name,
+        condition: distant_condition(status),
+        peer: None,
+        status: Some(status),
+    });
+    let mut sites: Vec<Listed> = peers.chain(others).collect();
+    sites.sort_by_key(|site| (site.condition.mark, site.name));
+    sites
+}
+
 fn content(viewer: &Viewer, query: &str) -> Markup {
-    let overview = &viewer.overview;
-    let mut sites: Vec<(Condition, &PeerStatus)> =
-        overview.peers.iter().map(|peer| (condition(peer, overview.now_ms), peer)).collect();
-    sites.sort_by_key(|(condition, peer)| (condition.mark, &peer.name));
+    let (overview, sites) = (&viewer.overview, listed(&viewer.overview));
     let paging = Paging::of(query, sites.len(), SITES_MAX);
     html! {
         @if paging.is_first() { (summary(viewer, &sites)) }
         @else { h1 { "Sites" } }
-        h2 { "Peers" }
+        h2 { "All sites" }
         @if !overview.has(Part::Peers) {
-            p { "Unknown, because they cannot be read." }
-        } @else if sites.is_empty() {
+            p { "The peers are unknown, because they cannot be read." }
+        } @else if overview.peers.is_empty() {
             p { "This site has no peers. To add one: " code { "gundb peer add NAME URL" } }
-        } @else {
+        }
+        @if !sites.is_empty() {
             table.sites {
                 thead {
-                    tr { th { "Site" } th { "State" } th { "To send" } th { "To receive" } th { "Last contact" } th { "Reason" } th { "Pause" } }
+                    tr {
+                        th { "Site" } th { "State" } th { "To send" } th { "To receive" } th { "Last contact" }
+                        th { "Reason" } th { "Last report" } th { "Pause" }
+                    }
                 }
-                tbody { @for (condition, peer) in paging.entries(&sites) { (row(viewer, condition, peer)) } }
+                tbody { @for site in paging.entries(&sites) { (row(viewer, site)) } }
             }
             (paging.links("/", ""))
         }
-        @if paging.is_first() { (others(&overview.others)) }
     }
 }
 
 /// Shows what needs a person, and counts the rest.
-fn summary(viewer: &Viewer, sites: &[(Condition, &PeerStatus)]) -> Markup {
+fn summary(viewer: &Viewer, sites: &[Listed]) -> Markup {
     let overview = &viewer.overview;
-    let ring: Vec<_> = sites.iter().map(|(condition, peer)| (condition.mark, peer.name.as_str())).collect();
     let troubles = troubles(overview);
-    let counted = |mark| sites.iter().filter(|(condition, _)| condition.mark == mark).count() as u64;
-    let (well, unknown) = (counted(Mark::Well), counted(Mark::Unknown) + overview.others.len() as u64);
+    let counted = |mark| sites.iter().filter(|site| site.condition.mark == mark).count() as u64;
+    let (well, unknown) = (counted(Mark::Well), counted(Mark::Unknown));
     let is = |count: u64| if count == 1 { " is " } else { " are " };
     html! {
         h1 {
@@ -68,8 +103,27 @@ fn summary(viewer: &Viewer, sites: &[(Condition, &PeerStatus)]) -> Markup {
         }
         @if well > 0 { p { (mark(Mark::Well)) (count(well, "site")) (is(well)) "well." } }
         @if unknown > 0 { p { (mark(Mark::Unknown)) "The state of " (count(unknown, "site")) (is(unknown)) "unknown." } }
-        @if !ring.is_empty() { (picture(&overview.name, &ring)) }
+        @if !overview.peers.is_empty() { (picture(&overview.name, tree(sites))) }
     }
+}
+
+/// Returns the peers, each with the sites behind it.
+fn tree(sites: &[Listed]) -> Vec<Node> {
+    let node = |site: &Listed| Node { mark: site.condition.mark, name: site.name.to_owned(), behind: Vec::new() };
+    let own_name = |site: &Listed<'_>| site.status.map_or(site.name, |status| &status.name).to_owned();
+    let (peers, others): (Vec<_>, Vec<_>) = sites.iter().partition(|site| site.peer.is_some());
+    let numbers: BTreeMap<String, usize> = peers.iter().map(|peer| own_name(peer)).zip(0..).collect();
+    let hubs: BTreeMap<&str, &str> =
+        others.iter().filter_map(|site| Some((site.name, site.status?.through.as_deref()?))).collect();
+    let mut peers: Vec<Node> = peers.into_iter().map(node).collect();
+    for site in others {
+        // Old reports may form a circle.
+        let mut way = std::iter::successors(hubs.get(site.name), |hub| hubs.get(**hub)).take(hubs.len());
+        if let Some(peer) = way.find_map(|hub| numbers.get(*hub)).and_then(|number| peers.get_mut(*number)) {
+            peer.behind.push(node(site));
+        }
+    }
+    peers
 }
 
 fn mark(mark: Mark) -> Markup {
@@ -95,37 +149,37 @@ fn shown(viewer: &Viewer, trouble: &Trouble) -> Markup {
     }
 }
 
-fn row(viewer: &Viewer, condition: &Condition, peer: &PeerStatus) -> Markup {
-    let (now_ms, named) = (viewer.overview.now_ms, peer.name.clone());
-    let switch = if peer.is_paused { Action::Resume { peer: named } } else { Action::Pause { peer: named } };
+fn row(viewer: &Viewer, &Listed { name: site, ref condition, peer, status }: &Listed) -> Markup {
+    let now_ms = viewer.overview.now_ms;
+    let switch = peer.filter(|peer| peer.is_paused || peer.is_dialled).map(|peer| match peer.is_paused {
+        true => Action::Resume { peer: peer.name.clone() },
+        false => Action::Pause { peer: peer.name.clone() },
+    });
     let lag = |known: Option<u64>, max: Option<u64>| match (known, max) {
         (Some(events), _) => number(events),
-        (None, _) if peer.is_synced == Some(true) => "0".to_owned(),
+        (None, _) if peer.is_some_and(|peer| peer.is_synced == Some(true)) => "0".to_owned(),
         (None, Some(0)) => "0".to_owned(),
         (None, Some(max)) => format!("up to {}", number(max)),
         (None, None) => "unknown".to_owned(),
     };
+    let (to_send, to_send_max, contact_ms) = match peer {
+        Some(peer) => (peer.to_send, peer.to_send_max, peer.contact_ms),
+        None => (status.and_then(|status| status.lacks), None, status.and_then(|status| status.contact_ms)),
+    };
     html! {
         tr {
-            th scope="row" { (name(&peer.name)) }
-            td { (mark(condition.mark)) (condition.what) }
-            td { (lag(peer.to_send, peer.to_send_max)) }
-            td { (lag(peer.to_receive, None)) }
-            td { @match peer.contact_ms { Some(at) => { (age(now_ms, at)) " ago" }, None => "unknown" } }
+            th scope="row" { (name(site)) }
+            td { (mark(condition.mark)) (sentence(&condition.what)) }
+            td { (lag(to_send, to_send_max)) }
+            td { (lag(peer.and_then(|peer| peer.to_receive), None)) }
+            td { @match contact_ms { Some(at) => { (age(now_ms, at)) " ago" }, None => "unknown" } }
             td { @if let Some(why) = &condition.why { (sentence(why)) } }
-            td { @if peer.is_paused || peer.is_dialled { (viewer.button(&switch)) } }
-        }
-    }
-}
-
-/// Shows the sites that are no peers.
-fn others(others: &[String]) -> Markup {
-    html! {
-        @if !others.is_empty() {
-            h2 { "Other sites" }
-            p { "These are known by their events. They are no peers of this site, so their state is unknown." }
-            ul.names { @for other in others.iter().take(SITES_MAX) { li { (name(other)) } } }
-            @if others.len() > SITES_MAX { p { "These are the first " (SITES_MAX) " of " (number(others.len() as u64)) "." } }
+            td {
+                @match status.and_then(|status| status.reported_ms) { Some(at) => { (age(now_ms, at)) " ago" }, None => "none" }
+                @if let Some(software) = status.and_then(|status| status.software.as_ref()) { ", " (name(software)) }
+                @if let Some(free) = status.and_then(|status| status.disk_free) { ", " (bytes(free)) " free" }
+            }
+            td { @if let Some(switch) = &switch { (viewer.button(switch)) } }
         }
     }
 }

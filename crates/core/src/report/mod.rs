@@ -1,0 +1,173 @@
+//! Reports: what a site says about itself and its peers, so that sites further away can show its state.
+//!
+//! A report is no event. Only the newest of each site is kept, and losing it does no harm.
+//!
+//! Invariant: a report has no time but its author's clock at its making. All else is an age, so it means the same
+//! under every clock.
+
+mod survey;
+#[cfg(test)]
+mod tests;
+
+use serde::{Deserialize, Serialize};
+
+use crate::health::{Finding, Status};
+use crate::id::SiteId;
+pub use survey::{SiteStatus, survey};
+
+/// Time after which a site reports again though nothing has changed.
+pub const REPEAT_MS: u64 = 300_000;
+/// Age from which a report no longer describes the present.
+pub const CURRENT_MS: u64 = 3 * REPEAT_MS;
+/// Age at which a report is dropped.
+pub const KEPT_MS: u64 = 90 * 86_400_000;
+/// Maximum bytes of a report.
+pub const BYTES_MAX: usize = 1 << 20;
+/// Maximum peers in a report, and maximum characters of each text.
+const PEERS_MAX: usize = 1_000;
+const TEXT_MAX: usize = 300;
+
+/// The state of a site at one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// The author.
+    #[serde(with = "crate::as_text")]
+    pub site: SiteId,
+    /// Its name.
+    pub name: String,
+    /// Its software: `gundb 0.3.4`.
+    pub software: String,
+    /// Its wall clock, in milliseconds since 1970.
+    pub now_ms: u64,
+    /// The disk of its store, if that can be measured.
+    pub disk: Option<Disk>,
+    /// Its health checks that are not OK, except those of peers.
+    pub alerts: Vec<Alert>,
+    /// Its peers.
+    pub peers: Vec<Link>,
+}
+
+/// Size of a file system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Disk {
+    /// Bytes that can still be written.
+    pub free: u64,
+    /// All bytes.
+    pub total: u64,
+}
+
+/// A health check that is not OK.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Alert {
+    /// Name of the check.
+    pub check: String,
+    /// A [`Status`] by its name.
+    pub status: String,
+    /// The facts, in sentences.
+    pub message: String,
+}
+
+/// A peer as the author sees it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Link {
+    /// Name of the peer.
+    pub name: String,
+    /// Its site, if it was ever reached.
+    pub site: Option<uuid::Uuid>,
+    /// True if the author connects to the peer.
+    pub is_dialled: bool,
+    /// True if events go by parcels, so that `connected` only says that the last round worked.
+    pub is_courier: bool,
+    /// State as in `gundb.peer_status`.
+    pub state: String,
+    /// Age of that state.
+    pub since_ms: Option<u64>,
+    /// Age of the last contact.
+    pub contact_ms: Option<u64>,
+    /// The present error.
+    pub error: Option<String>,
+    /// A refusal in this session that holds up later events.
+    pub refusal: Option<String>,
+    /// Number of events that the peer lacks.
+    pub to_send: Option<u64>,
+    /// Age of the oldest of those.
+    pub oldest_to_send_ms: Option<u64>,
+    /// Lead of the peer's system clock over the author's.
+    pub skew_ms: Option<i64>,
+    /// Software in the peer's hello.
+    pub software: Option<String>,
+}
+
+/// A report of another site, as this one keeps it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HeldReport {
+    /// The author.
+    pub site: SiteId,
+    /// The report as its author encoded it.
+    pub bytes: Vec<u8>,
+    /// The author's signature.
+    pub credentials: Vec<u8>,
+    /// Time of its making by this site's clock, in milliseconds since 1970.
+    pub made_ms: u64,
+    /// False if another site passed it on, and its author's key is not known here.
+    pub is_verified: bool,
+}
+
+impl Report {
+    /// Encodes the report. Of too many peers, those with a problem are kept.
+    pub fn encode(&self) -> Vec<u8> {
+        let cut = |text: &mut String| *text = text.chars().filter(|c| !c.is_control()).take(TEXT_MAX).collect();
+        let mut report = self.clone();
+        report.peers.sort_by_key(|link| std::cmp::Reverse(link.judge().1));
+        report.peers.truncate(PEERS_MAX);
+        report.alerts.iter_mut().for_each(|alert| cut(&mut alert.message));
+        report.peers.iter_mut().flat_map(|link| link.error.iter_mut().chain(&mut link.refusal)).for_each(cut);
+        // It fails only for maps with keys that are not texts.
+        serde_json::to_vec(&report).unwrap_or_default()
+    }
+
+    /// Decodes a report. Members that later versions add are skipped.
+    pub fn decode(bytes: &[u8]) -> Option<Report> {
+        serde_json::from_slice(bytes).ok().filter(|_| bytes.len() <= BYTES_MAX)
+    }
+
+    /// Returns a hash of what a person would act on. Figures that merely move do not count.
+    pub fn substance(&self) -> [u8; 32] {
+        let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, &alert.status)).collect();
+        let mut peers: Vec<_> = self.peers.iter().map(|link| (&link.name, link.judge(), link.is_skewed())).collect();
+        peers.sort();
+        blake3::hash(
+            format!("{:?}", (&self.name, &self.software, self.disk.map(Disk::status), alerts, peers)).as_bytes(),
+        )
+        .into()
+    }
+
+    /// Returns true if this report replaces one that was made at `earlier_ms` by the same author's clock. A report from
+    /// the future gives way to one from a clock that was corrected; otherwise an old report never comes back.
+    pub fn replaces(&self, earlier_ms: u64, now_ms: u64) -> bool {
+        let was_ahead = earlier_ms > now_ms.saturating_add(CURRENT_MS);
+        self.now_ms > earlier_ms || was_ahead && self.now_ms.abs_diff(now_ms) < CURRENT_MS
+    }
+}
+
+impl Disk {
+    /// Judges the free space. A small disk is not nearly full because it is small.
+    pub fn status(self) -> Status {
+        match self.free {
+            free if free < (64 << 20).min(self.total / 20) => Status::Critical,
+            free if free < (1 << 30).min(self.total / 10) => Status::Warning,
+            _ => Status::Ok,
+        }
+    }
+}
+
+impl Alert {
+    /// Returns the alerts among findings.
+    pub fn of(findings: impl IntoIterator<Item = Finding>) -> Vec<Alert> {
+        let failed = findings.into_iter().filter(|finding| finding.status != Status::Ok);
+        failed
+            .map(|one| Alert { check: one.check, status: one.status.name().to_owned(), message: one.message })
+            .collect()
+    }
+}

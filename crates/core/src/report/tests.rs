@@ -1,0 +1,104 @@
+use std::collections::BTreeMap;
+
+use uuid::Uuid;
+
+use super::*;
+
+const NOW: u64 = 1_000_000_000_000;
+const NAMES: [&str; 4] = ["paris", "hub", "clinic", "tablet"];
+
+fn site(name: &str) -> SiteId {
+    SiteId(Uuid::from_u128(NAMES.iter().position(|known| *known == name).unwrap() as u128 + 1))
+}
+
+fn link(name: &str, state: &str) -> Link {
+    let (site, name, state) = (Some(site(name).0), name.to_owned(), state.to_owned());
+    Link { name, site, state, is_dialled: true, since_ms: Some(100_000), contact_ms: Some(500), ..Link::default() }
+}
+
+fn report(name: &str, peers: Vec<Link>) -> Report {
+    let software = "gundb 0.3.4".to_owned();
+    Report { site: site(name), name: name.to_owned(), software, now_ms: NOW, disk: None, alerts: Vec::new(), peers }
+}
+
+fn held(report: &Report, age_ms: u64) -> HeldReport {
+    let (bytes, made_ms) = (report.encode(), NOW - age_ms);
+    HeldReport { site: report.site, bytes, credentials: Vec::new(), made_ms, is_verified: true }
+}
+
+/// Returns the row of a site, as paris sees it over this link to the hub.
+fn row(name: &str, to_hub: Link, held: &[HeldReport]) -> SiteStatus {
+    let known: BTreeMap<_, _> = NAMES.iter().map(|name| (site(name), (*name).to_owned())).collect();
+    let rows = survey(&report("paris", vec![to_hub]), held, &known);
+    assert_eq!(rows.len(), NAMES.len());
+    rows.into_iter().find(|row| row.name == name).unwrap()
+}
+
+#[test]
+fn a_site_behind_a_hub_is_shown_as_the_hub_sees_it() {
+    let away = Link { error: Some("connection refused".to_owned()), to_send: Some(12), ..link("clinic", "waiting") };
+    let hub = [held(&report("hub", vec![link("paris", "connected"), away]), 7_000)];
+    let clinic = row("clinic", link("hub", "connected"), &hub);
+    assert_eq!((clinic.status, clinic.state.as_str(), clinic.lacks), (Status::Warning, "away", Some(12)));
+    assert_eq!((clinic.through.as_deref(), clinic.reason.as_deref()), (Some("hub"), Some("connection refused")));
+    assert_eq!((clinic.since_ms, clinic.contact_ms), (Some(NOW - 107_000), Some(NOW - 7_500)));
+    assert_eq!(row("paris", link("hub", "connected"), &hub).state, "here");
+    assert_eq!(row("tablet", link("hub", "connected"), &hub).status, Status::Unknown);
+}
+
+#[test]
+fn silence_is_not_health() {
+    let hub = report("hub", vec![link("clinic", "connected")]);
+    let status = |age_ms| {
+        let reports = [held(&hub, 0), held(&report("clinic", Vec::new()), age_ms)];
+        row("clinic", link("hub", "connected"), &reports).status
+    };
+    assert_eq!([status(0), status(CURRENT_MS)], [Status::Ok, Status::Unknown]);
+    assert_eq!(row("clinic", link("hub", "connected"), &[held(&hub, 0)]).reason.unwrap(), "it does not report");
+    for (to_hub, age_ms) in [("connected", CURRENT_MS), ("waiting", 0), ("paused", 0)] {
+        let clinic = row("clinic", link("hub", to_hub), &[held(&hub, age_ms)]);
+        assert_eq!((clinic.status, clinic.since_ms), (Status::Unknown, Some(NOW - age_ms)));
+        assert_eq!(clinic.reason.as_deref(), Some("no news through hub; then: connected"));
+    }
+    let frozen = Link { contact_ms: Some(CURRENT_MS + 1), ..link("hub", "connected") };
+    assert_eq!(row("hub", frozen, &[held(&hub, CURRENT_MS)]).status, Status::Unknown);
+    let by_stick = Link { is_courier: true, ..link("hub", "connected") };
+    assert_eq!(row("hub", by_stick.clone(), &[held(&hub, 0)]).status, Status::Ok);
+    assert_eq!(row("hub", by_stick, &[held(&hub, CURRENT_MS)]).status, Status::Unknown);
+}
+
+#[test]
+fn one_session_is_enough() {
+    let hub = report("hub", vec![link("tablet", "waiting"), link("clinic", "connected")]);
+    let clinic = report("clinic", vec![link("hub", "connected"), link("tablet", "connected")]);
+    let tablet = row("tablet", link("hub", "connected"), &[held(&hub, 0), held(&clinic, 0)]);
+    assert_eq!((tablet.state.as_str(), tablet.through.as_deref()), ("connected", Some("clinic")));
+}
+
+#[test]
+fn a_full_disk_and_a_wrong_clock_are_problems() {
+    let hub = report("hub", vec![Link { skew_ms: Some(-3 * 86_400_000), ..link("clinic", "connected") }]);
+    let clinic = Report { disk: Some(Disk { free: 2_000_000, total: 8_000_000_000 }), ..report("clinic", Vec::new()) };
+    let clinic = row("clinic", link("hub", "connected"), &[held(&hub, 0), held(&clinic, 0)]);
+    assert_eq!((clinic.status, clinic.disk_free), (Status::Critical, Some(2_000_000)));
+    let problems = clinic.problems.unwrap();
+    assert!(problems.contains("behind that of hub.") && problems.ends_with("only 2 of 8000 MB free."), "{problems}");
+}
+
+#[test]
+fn an_old_report_never_comes_back_but_a_corrected_clock_is_heard() {
+    let at = |now_ms| Report { now_ms, ..report("hub", Vec::new()) };
+    assert!(at(NOW).replaces(NOW - 1, NOW));
+    assert!(!at(NOW - 1).replaces(NOW, NOW) && !at(NOW).replaces(NOW, NOW));
+    assert!(at(NOW).replaces(NOW + 86_400_000, NOW));
+    assert!(!at(NOW - 86_400_000).replaces(NOW + 86_400_000, NOW));
+}
+
+#[test]
+fn figures_that_move_are_no_news() {
+    let with = |link| report("hub", vec![link]).substance();
+    let before = with(link("clinic", "connected"));
+    assert_eq!(with(Link { to_send: Some(5), contact_ms: Some(1), ..link("clinic", "connected") }), before);
+    assert_ne!(with(link("clinic", "waiting")), before);
+    assert_eq!(with(link("clinic", "waiting")), with(link("clinic", "connecting")));
+}

@@ -1,0 +1,151 @@
+//! Keys that may have conflicts (`gundb.contested`), and the relations of which all such keys are noted.
+//!
+//! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
+//! show stays.
+
+use crate::catalog::argument::texts;
+use crate::catalog::own_table;
+use crate::error::Result;
+use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
+use gundb_core::StreamId;
+use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
+
+/// Returns false for an extension before 0.3.4, which notes nothing.
+pub fn notes_contested() -> Result<bool> {
+    Ok(own_table("contested")?.is_some())
+}
+
+pub fn note_contested(relation: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys)];
+    write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3)", &args)
+}
+
+/// Returns whether the search of a relation is done; None if it has not begun. `view` is 0 for a tracked table.
+pub fn search_of(relation: Oid, view: i32) -> Result<Option<bool>> {
+    let statement = "SELECT bool_or(is_done) FROM gundb.contested_search WHERE relation = $1 AND view = $2";
+    Ok(read(statement, &[arg::oid(relation), int4(view)], |row| row.bool(1))?.pop())
+}
+
+pub fn begin_search(relation: Oid, view: i32) -> Result<()> {
+    write("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(relation)])?;
+    write("INSERT INTO gundb.contested_search VALUES ($1, $2, false)", &[arg::oid(relation), int4(view)])
+}
+
+/// Does nothing if the notes were cleared since the search began.
+pub fn end_search(relation: Oid, view: i32) -> Result<()> {
+    let statement = "UPDATE gundb.contested_search SET is_done = true WHERE relation = $1 AND view = $2";
+    write(statement, &[arg::oid(relation), int4(view)])
+}
+
+/// Records that a tracked table needs no search, since all of its contested keys are noted.
+pub fn skip_search(table: Oid) -> Result<()> {
+    begin_search(table, 0).and_then(|()| end_search(table, 0))
+}
+
+/// Returns true if events wait to be merged into a view.
+pub fn has_deferred(view: i32) -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.view_late WHERE view = $1 LIMIT 1", &[int4(view)], |_| Some(()))?.is_empty())
+}
+
+/// Returns the only keys that can have conflicts; None if any can. Events that wait to be merged are not noted yet.
+pub fn contested_keys(relation: Oid, view: i32) -> Result<Option<Vec<String>>> {
+    if search_of(relation, view)? != Some(true) || has_deferred(view)? {
+        return Ok(None);
+    }
+    let statement = "SELECT key FROM gundb.contested WHERE relation = $1
+                      UNION SELECT key COLLATE \"default\" FROM gundb.table_late WHERE relation = $1 ORDER BY 1";
+    read(statement, &[arg::oid(relation)], |row| row.text(1)).map(Some)
+}
+
+/// Returns the next noted keys.
+pub fn noted_after(relation: Oid, after: Option<&str>, keys_max: i64) -> Result<Vec<String>> {
+    let statement = "SELECT DISTINCT key FROM gundb.contested
+                      WHERE relation = $1 AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 ORDER BY key LIMIT $3";
+    read(statement, &[arg::oid(relation), arg::text_or_null(after), arg::int8(keys_max)], |row| row.text(1))
+}
+
+/// Returns the next keys of a stream. Each costs one index lookup, however many events it has.
+pub fn keys_after(table: Oid, label: &str, after: Option<&str>, keys_max: i64) -> Result<Vec<String>> {
+    let from = if after.is_some() { "key > $1" } else { "key >= coalesce($1, '')" };
+    let statement = format!(
+        "WITH RECURSIVE next AS (
+             SELECT min(key) AS key FROM ONLY {label} WHERE {from}
+              UNION ALL
+             SELECT (SELECT min(e.key) FROM ONLY {label} e WHERE e.key > next.key) FROM next WHERE next.key IS NOT NULL
+         ) SELECT key FROM next LIMIT $2"
+    );
+    let args = [arg::text_or_null(after), arg::int8(keys_max)];
+    let keys =
+        |spi: &spi::Spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
+    as_table_owner(table, || spi::connect(keys))
+}
+
+/// Leaves one note for each of these keys that is `contested`, and none for the others.
+pub fn review_keys(relation: Oid, stream: StreamId, keys: &[String], contested: &BTreeSet<String>) -> Result<()> {
+    let statement = "SELECT key, ctid::text FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)";
+    let mut notes = read(statement, &[arg::oid(relation), texts_of(keys)], |row| row.text(1).zip(row.text(2)))?;
+    let mut missing = contested.clone();
+    notes.retain(|(key, _)| !missing.remove(key));
+    if !notes.is_empty() {
+        let places = texts(notes.iter().map(|(_, place)| Some(place.as_str())));
+        write("DELETE FROM gundb.contested WHERE ctid = ANY ($1::tid[])", &[places])?;
+    }
+    note_contested(relation, stream, &Vec::from_iter(missing))
+}
+
+/// Removes the notes of a key that has no events any more.
+pub fn forget_contested(stream: StreamId, key: &str) -> Result<()> {
+    write(
+        "DELETE FROM gundb.contested WHERE stream = $1 AND key = $2",
+        &[arg::uuid(stream.0.as_bytes()), arg::text(key)],
+    )
+}
+
+/// Removes all notes of a relation, or of all relations.
+pub fn clear_contested(relation: Option<Oid>) -> Result<()> {
+    // In this order no search stays whose notes are gone.
+    ["contested", "contested_search"].iter().try_for_each(|table| {
+        write(
+            &format!("DELETE FROM gundb.{table} WHERE relation = coalesce($1, relation)"),
+            &[arg::oid_or_null(relation)],
+        )
+    })
+}
+
+/// Returns the relations that have notes or a search.
+pub fn contested_relations() -> Result<Vec<Oid>> {
+    read("SELECT relation FROM gundb.contested UNION SELECT relation FROM gundb.contested_search", &[], |row| {
+        row.oid(1)
+    })
+}
+
+pub fn count_contested() -> Result<i64> {
+    Ok(read("SELECT count(*) FROM gundb.contested", &[], |row| row.int8(1))?.pop().unwrap_or(0))
+}
+
+fn int4(number: i32) -> Arg {
+    arg::of(pg_sys::INT4OID, Some(number.into()))
+}
+
+fn texts_of(keys: &[String]) -> Arg {
+    texts(keys.iter().map(|key| Some(key.as_str())))
+}
+
+fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    run(Mode::Read, statement, args, of_row)
+}
+
+fn write(statement: &str, args: &[Arg]) -> Result<()> {
+    run(Mode::Latest, statement, args, |_| Some(())).map(drop)
+}
+
+fn run<T>(mode: Mode, statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    if !notes_contested()? {
+        return Ok(Vec::new());
+    }
+    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, mode, 0)?.iter().filter_map(of_row).collect())))
+}

@@ -1,0 +1,74 @@
+//! Reports of other sites (`gundb.report`), and the facts of this site's own.
+
+use super::peers::{ask, change};
+use crate::catalog::own_table;
+use crate::error::{Result, internal};
+use crate::pg::datum::varlena;
+use crate::pg::spi::{Mode, Row, arg};
+use gundb_core::SiteId;
+use gundb_core::report::{Alert, HeldReport, KEPT_MS, Link};
+use pgrx::pg_sys;
+use serde::de::DeserializeOwned;
+use uuid::Uuid;
+
+/// Returns false for an extension before 0.3.4, which keeps no reports.
+pub fn keeps_reports() -> Result<bool> {
+    Ok(own_table("report")?.is_some())
+}
+
+/// Returns the report of one site, or of all.
+pub fn reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
+    let statement = "SELECT site, report, credentials, (date_part('epoch', made) * 1000)::bigint, is_verified
+                       FROM gundb.report WHERE site BETWEEN $1 AND $2";
+    let (first, last) = site.map_or((Uuid::nil(), Uuid::max()), |site| (site.0, site.0));
+    let of_row = |row: Row| {
+        let (site, made_ms) = (SiteId(Uuid::from_bytes(row.uuid(1)?)), row.int8(4)?.try_into().ok()?);
+        Some(HeldReport { site, bytes: row.bytes(2)?, credentials: row.bytes(3)?, made_ms, is_verified: row.bool(5)? })
+    };
+    let args = [arg::uuid(first.as_bytes()), arg::uuid(last.as_bytes())];
+    ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect()))
+}
+
+/// Stores reports, and removes those that are too old.
+pub fn put_reports(reports: &[HeldReport]) -> Result<()> {
+    let statement = "INSERT INTO gundb.report VALUES ($1, $2, $3, to_timestamp($4 / 1000.0), $5)
+                         ON CONFLICT (site) DO UPDATE SET report = $2, credentials = $3, made = excluded.made, is_verified = $5";
+    let bytea = |bytes: &[u8]| arg::of(pg_sys::BYTEAOID, Some(varlena(bytes)));
+    for HeldReport { site, bytes, credentials, made_ms, is_verified } in reports {
+        let (site, made) = (arg::uuid(site.0.as_bytes()), arg::int8(made_ms.cast_signed()));
+        change(statement, &[site, bytea(bytes), bytea(credentials), made, arg::bool(*is_verified)])?;
+    }
+    let statement = "DELETE FROM gundb.report WHERE made < now() - $1 * interval '1 ms'";
+    change(statement, &[arg::int8(KEPT_MS.cast_signed())]).map(drop)
+}
+
+/// Returns the peers, without roles as which nobody has connected yet.
+pub fn links() -> Result<Vec<Link>> {
+    rows_as(
+        "SELECT coalesce(s.peer, s.site::text) AS name, s.site, s.url IS NOT NULL AS is_dialled,
+                coalesce(s.url ~ '^(file|exec):', false) AS is_courier, s.state, s.software, s.to_send,
+                coalesce(s.problem, s.last_error) AS error, (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
+                abs(date_part('epoch', clock_timestamp() - s.since) * 1000)::bigint AS since_ms,
+                abs(date_part('epoch', clock_timestamp() - s.last_contact) * 1000)::bigint AS contact_ms,
+                greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
+                -- As in gundb.health: a gap may still be filled.
+                CASE WHEN s.last_error_at > s.since AND s.last_error LIKE 'refused there, %' AND s.last_error NOT LIKE '%: a gap: %'
+                     THEN s.last_error END AS refusal
+           FROM gundb.peer_status s WHERE s.peer IS NOT NULL OR s.site IS NOT NULL",
+    )
+}
+
+/// Returns the warnings of those health checks that are quick, and that say why a site may be stuck.
+pub fn alerts() -> Result<Vec<Alert>> {
+    rows_as(
+        "SELECT c AS check, h.status, h.message
+           FROM unnest('{worker, version, clock, lanes, restore, pending, standing}'::text[]) c, gundb.check_health(c) h
+          WHERE h.status <> 'OK'",
+    )
+}
+
+fn rows_as<T: DeserializeOwned>(query: &str) -> Result<Vec<T>> {
+    let statement = format!("SELECT coalesce(json_agg(r), '[]')::text FROM ({query}) r");
+    let json = ask(|spi| Ok(spi.run(&statement, &[], Mode::Read, 1)?.first().and_then(|row| row.text(1))))?;
+    serde_json::from_str(&json.unwrap_or_default()).map_err(|why| internal(format!("cannot make a report: {why}")))
+}

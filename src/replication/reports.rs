@@ -1,0 +1,119 @@
+//! This database's part in [reports](gundb_core::report), and `gundb.site_status`.
+//!
+//! Must hold: a report that cannot be made or kept ends no session, least of all on a full disk.
+//!
+//! Unsafe: asks the system for the size of the disk.
+
+use crate::error::{Failure, Result};
+use crate::log::run;
+use crate::pg::attempt::short_lock_timeout;
+use crate::pg::call::ret;
+use crate::pg::{spi, subtransaction};
+use crate::replication::store::Database;
+use crate::trust::keyring;
+use crate::{admin, catalog, monitoring, sql_function};
+use core::ffi::CStr;
+use gundb_core::SiteId;
+use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, survey};
+use gundb_replication::reports::Reporter;
+use gundb_trust::Key;
+use pgrx::pg_sys::{self, Datum};
+use std::collections::BTreeMap;
+
+/// PostgreSQL's times begin with the year 2000.
+const MS_BEFORE_2000: i64 = 946_684_800_000;
+
+impl Reporter<Failure> for Database {
+    fn now_ms(&self) -> u64 {
+        run::now_ms()
+    }
+
+    fn own_report(&self) -> Result<Option<Report>> {
+        if_possible(|| own()?.map(|own| Ok(Report { alerts: catalog::alerts()?, ..own })).transpose())
+    }
+
+    fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>> {
+        if_possible(|| catalog::reports(site))
+    }
+
+    fn keep_reports(&self, reports: &[HeldReport]) -> Result<()> {
+        if_possible(|| catalog::put_reports(reports))
+    }
+
+    fn known_keys(&self) -> Result<BTreeMap<SiteId, Key>> {
+        keyring::read(gundb_trust::known_keys)
+    }
+}
+
+/// Runs `f`, and returns the default after any error but a cancel or a shutdown.
+fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
+    if !catalog::keeps_reports()? {
+        return Ok(T::default());
+    }
+    let outcome = subtransaction::attempt(|| {
+        let _limited = short_lock_timeout();
+        f()
+    })?;
+    outcome.or_else(|failure| {
+        if failure.sqlstate().starts_with("57") {
+            return Err(failure);
+        }
+        failure.free();
+        Ok(T::default())
+    })
+}
+
+/// Returns this site's report without alerts; None if it is no site yet.
+fn own() -> Result<Option<Report>> {
+    let named = || catalog::site_if_any()?.map(|site| Ok((site, admin::name_of_site(&site)?))).transpose();
+    let Some((site, name)) = spi::as_owner(|| spi::with_latest_snapshot(named))? else { return Ok(None) };
+    let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
+    // The process works in the data directory.
+    let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
+    Ok(Some(Report { site, name, software, now_ms: run::now_ms(), disk, alerts: Vec::new(), peers }))
+}
+
+#[allow(clippy::useless_conversion, reason = "the widths differ between systems")]
+fn disk(path: &CStr) -> Option<Disk> {
+    let mut found = core::mem::MaybeUninit::<libc::statvfs>::uninit();
+    // SAFETY: the call fills the structure if it succeeds.
+    let found = unsafe { (libc::statvfs(path.as_ptr(), found.as_mut_ptr()) == 0).then(|| found.assume_init())? };
+    let bytes = |blocks| u64::from(blocks).saturating_mul(found.f_frsize.into());
+    Some(Disk { free: bytes(found.f_bavail), total: bytes(found.f_blocks) })
+}
+
+sql_function! {
+    /// `site_states()`
+    fn gundb_site_states(call) {
+        let rows = call.rows();
+        monitoring::ensure_readable(&["report", "definition", "own_run"])?;
+        let Some(own) = own()? else { return Ok(rows.done()) };
+        // SAFETY: reads a flag. A standby cannot read unlogged tables.
+        let held = if unsafe { pg_sys::RecoveryInProgress() } { Vec::new() } else { catalog::reports(None)? };
+        let known = spi::as_owner(|| catalog::site_names(None))?.into_iter().map(|named| (named.site, named.name));
+        survey(&own, &held, &known.collect()).iter().for_each(|site| rows.push(&row(site)));
+        Ok(rows.done())
+    }
+}
+
+fn row(site: &SiteStatus) -> [Option<Datum>; 13] {
+    // These texts come from other sites.
+    let text = |text: &str| Some(ret::text(&text.replace('\0', "")));
+    let number = |number: Option<u64>| Some(ret::int8(number?.try_into().ok()?));
+    let time = |ms: Option<u64>| Some(ret::int8((i64::try_from(ms?).ok()? - MS_BEFORE_2000).checked_mul(1_000)?));
+    [
+        text(&site.name),
+        site.site.map(|site| ret::uuid(site.0.as_bytes())),
+        site.through.as_deref().and_then(text),
+        text(site.status.name()),
+        text(&site.state),
+        site.reason.as_deref().and_then(text),
+        site.problems.as_deref().and_then(text),
+        time(site.since_ms),
+        time(site.contact_ms),
+        time(site.reported_ms),
+        number(site.lacks),
+        site.software.as_deref().and_then(text),
+        number(site.disk_free),
+    ]
+}

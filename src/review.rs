@@ -1,0 +1,150 @@
+//! The review of contested keys. Merging events notes the keys that may have conflicts; the review finds those of
+//! events that were there before, and drops the notes of keys that are settled.
+//!
+//! Must hold: once the search of a relation is done, each of its contested keys has a note. A review may take any
+//! number of transactions, since merging goes on noting meanwhile.
+
+use crate::error::Result;
+use crate::pg::call::ret;
+use crate::pg::scan::Visibility;
+use crate::pg::{advisory, spi};
+use crate::state::stream::Stream;
+use crate::tracking::histories::with_histories;
+use crate::tracking::table;
+use crate::view::conflict::judge;
+use crate::view::fold::is_noted;
+use crate::view::online_build::with_stream;
+use crate::view::table::ViewTable;
+use crate::{admin, catalog, sql_function};
+use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// Maximum keys in one step, and the time after which it takes no more. The worker serves no peer meanwhile.
+const KEYS_AT_ONCE: i64 = 200;
+const STEP_MAX: Duration = Duration::from_millis(20);
+
+/// A review of all views and tracked tables.
+pub struct Review {
+    /// The last one is under review.
+    left: Vec<Oid>,
+    /// Its last key so far, after the view's number and whether only noted keys are read.
+    after: Option<((i32, bool), String)>,
+}
+
+impl Review {
+    pub fn begin() -> Result<Review> {
+        let mut left = Vec::new();
+        if catalog::find_extension()?.is_some() && catalog::notes_contested()? && !catalog::is_being_restored()? {
+            left.extend(catalog::views()?.iter().map(|view| view.relation));
+            left.extend(catalog::tracked_tables()?.iter().map(|(table, _)| *table));
+            let gone = catalog::contested_relations()?.into_iter().filter(|relation| !left.contains(relation));
+            gone.map(Some).try_for_each(catalog::clear_contested)?;
+        }
+        Ok(Review { left, after: None })
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.left.is_empty()
+    }
+
+    /// Goes on with the next relation.
+    pub fn skip(&mut self) {
+        self.left.pop();
+        self.after = None;
+    }
+
+    /// Reviews some keys. If the transaction does not commit, [`Review::skip`] must follow.
+    pub fn step(&mut self) -> Result<()> {
+        let Some(&relation) = self.left.last() else { return Ok(()) };
+        catalog::lock(relation, pg_sys::AccessShareLock)?;
+        if catalog::is_being_restored()? || !spi::with_latest_snapshot(|| self.review(relation))? {
+            self.skip();
+        }
+        Ok(())
+    }
+
+    /// Returns true if the relation has more keys.
+    fn review(&mut self, relation: Oid) -> Result<bool> {
+        if let Some(record) = catalog::view_of_table(relation)? {
+            let view = ViewTable::read(record)?;
+            return with_stream(admin::table_of(&view.record.stream)?, |open, stream| {
+                if !is_noted(&view) || stream.by_key.is_none() {
+                    return Ok(false);
+                }
+                unchanged(stream, || {
+                    // SAFETY: the relation is open.
+                    let is_contested = unsafe { judge(open, stream, &view)? };
+                    // A deferred event may settle a key, and then be left out.
+                    Ok(!catalog::has_deferred(view.number)?
+                        && self.next(relation, view.number, stream, is_contested)?)
+                })
+            });
+        }
+        let Some(tracked) = table::find(relation)? else { return Ok(false) };
+        with_histories(&tracked, Visibility::Snapshot, |histories| {
+            let is_contested = |key: &str| {
+                let is_contested = histories.history_of_all(histories.changes(key)?).is_contested();
+                histories.check().map(|()| is_contested)
+            };
+            unchanged(histories.stream, || self.next(relation, 0, histories.stream, is_contested))
+        })
+    }
+
+    fn next(
+        &mut self,
+        relation: Oid,
+        view: i32,
+        stream: &Stream,
+        is_contested: impl Fn(&str) -> Result<bool>,
+    ) -> Result<bool> {
+        let search = catalog::search_of(relation, view)?;
+        let is_done = search == Some(true);
+        let after = self.after.take().filter(|(of, _)| search.is_some() && *of == (view, is_done)).map(|(_, key)| key);
+        let keys = match is_done {
+            true => catalog::noted_after(relation, after.as_deref(), KEYS_AT_ONCE)?,
+            // A policy would hide keys from the search.
+            false if spi::as_table_owner(stream.table, || catalog::has_row_security(stream.table))? => {
+                return Ok(false);
+            }
+            false => catalog::keys_after(stream.table, &stream.label, after.as_deref(), KEYS_AT_ONCE)?,
+        };
+        if search.is_none() {
+            catalog::begin_search(relation, view)?;
+        }
+        let (begun, mut reviewed, mut contested) = (Instant::now(), Vec::new(), BTreeSet::new());
+        for key in &keys {
+            contested.extend(is_contested(key)?.then(|| key.clone()));
+            reviewed.push(key.clone());
+            if begun.elapsed() > STEP_MAX {
+                break;
+            }
+        }
+        if !reviewed.is_empty() {
+            catalog::review_keys(relation, stream.id, &reviewed, &contested)?;
+        }
+        if reviewed.len() < keys.len() || keys.len() == KEYS_AT_ONCE as usize {
+            self.after = reviewed.pop().map(|key| ((view, is_done), key));
+        } else if !is_done {
+            catalog::end_search(relation, view)?;
+        }
+        Ok(self.after.is_some())
+    }
+}
+
+/// Runs `f` with a new snapshot, while nothing of a stream is forgotten. Otherwise it could note a key that is gone.
+fn unchanged<T>(stream: &Stream, f: impl FnOnce() -> Result<T>) -> Result<T> {
+    advisory::lock_contents(stream.table, pg_sys::ShareLock)?;
+    spi::with_latest_snapshot(f)
+}
+
+sql_function! {
+    /// `review_conflicts()`
+    fn gundb_review_conflicts(_call) {
+        let mut review = Review::begin()?;
+        while !review.is_done() {
+            review.step()?;
+        }
+        spi::with_latest_snapshot(catalog::count_contested).map(ret::int8)
+    }
+}
