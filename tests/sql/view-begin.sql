@@ -97,3 +97,8 @@ SELECT types FROM gundb.view_begin;
 
 SELECT gundb.drop_view('item');
 SELECT count(*) FROM gundb.view_begin;
+
+-- A stream and its view can be created in one statement.
+SELECT gundb.create_stream('at_once'), gundb.create_view('counted_at_once', 'at_once', '{"n": {"fold": "count"}}');
+INSERT INTO at_once (type, key) VALUES ('Seen', 'k');
+TABLE counted_at_once;

@@ -234,7 +234,9 @@ impl ClientSession {
             return Ok(None);
         }
         let Some(peer) = self.client.peer().map(Peer::from) else { return Ok(None) };
-        self.reporting.due_ms = Some(now_ms + reports::EVERY_MS);
+        // All sessions of a site keep the same beat, so that one report serves them. Those of other sites have another.
+        let beat_ms = self.spoke_as.map_or(0, |(site, _)| site.0.as_u64_pair().1 % reports::EVERY_MS);
+        self.reporting.due_ms = Some(now_ms + reports::EVERY_MS - (now_ms + beat_ms) % reports::EVERY_MS);
         let news = self.reporting.told.news(store, self.origin.accept, peer)?;
         if news.is_empty() && peer.accept != Accept::Any {
             return Ok(None);
