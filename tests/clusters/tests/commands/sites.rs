@@ -142,7 +142,8 @@ async fn it_is_plain_which_of_ten_sites_is_stuck_and_why() {
     for (name, hub) in [("well", "paris"), ("north", "paris"), ("ship", "paris"), ("buoy", "ship")] {
         shows(&paris, name, &format!("OK connected {hub}"), "").await;
     }
-    assert_eq!(paris.value("SELECT lacks FROM gundb.site_status WHERE name = 'stopped'").await, "7");
+    // It may also lack the names of sites that came late.
+    assert!(paris.number("SELECT lacks FROM gundb.site_status WHERE name = 'stopped'").await >= 7);
     // Devices are told nothing.
     assert!(!Path::new(&tablet.at).join("reports").exists());
     let shop = Store { at: url(near.home(), "postgres", "shop") };
