@@ -53,7 +53,8 @@ async fn servers_of_both_versions_converge() {
         let said = site.session().await.value(keys).await;
         named += usize::from(said.contains("Peers of earlier releases, without keys: site"));
     }
-    assert_eq!(named, 2, "each new site names its old peers");
+    let expected = if std::env::var_os("GUNDB_PREVIOUS_HAS_KEYS").is_some() { 0 } else { 2 };
+    assert_eq!(named, expected, "each new site names its peers without keys");
 }
 
 async fn hub(postgres: &Postgres) -> (Cluster, Session, String) {
