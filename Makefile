@@ -241,8 +241,10 @@ lint-clippy: setup
 	CARGO_TARGET_DIR=target/pg15 PGRX_PG_CONFIG_PATH=$(CURDIR)/target/pg/15/bin/pg_config \
 	    cargo clippy -p gundb --no-default-features --features pg15 -- -D warnings
 
+# Built with the other packages, core would get their features.
 lint-core:
 	tests/lint/core-is-pure.sh
+	cargo check -p gundb-core
 
 lint-size:
 	tests/lint/file-size.sh
