@@ -65,8 +65,8 @@ struct PeerSession {
     server: ServerSession,
     note: PeerStatusUpdate,
     noted_ms: u64,
-    /// Time at which the peer last pulled, in microseconds since 2000.
-    pulled_at: i64,
+    /// Time of the last pull that found no events left, in microseconds since 2000.
+    emptied_at: i64,
 }
 
 thread_local! {
@@ -222,7 +222,7 @@ impl PeerSession {
             server,
             note,
             noted_ms: 0,
-            pulled_at: said_at,
+            emptied_at: said_at,
         };
         // Parts of a transaction from an earlier session are sent again.
         catalog::delete_buffered_of(&buffer_owner)?;
@@ -292,10 +292,12 @@ impl PeerSession {
 
     /// Returns the next bundle, if there is one, and processes a receipt of earlier ones.
     fn pull(&mut self, receipt: Option<&[u8]>) -> Result<Option<Vec<u8>>> {
-        self.pulled_at = asked_at();
         let was_withheld = self.server.withheld().is_some();
         let pulled = self.server.pull(&Database::default(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
+        if bundle.is_none() {
+            self.emptied_at = asked_at();
+        }
         self.note.bytes_sent += bundle.as_ref().map_or(0, Vec::len) as u64;
         self.note.events_sent += self.server.take_exchanged().sent;
         // The peer may not call again soon.
@@ -362,7 +364,7 @@ pub fn update_served_peer(peer: &str, status: &ReportedStatus) -> Result<bool> {
         return Ok(false);
     }
     with_session(|session| {
-        (session.note.is_synced, session.note.synced_at) = (status.is_synced, Some(session.pulled_at));
+        (session.note.is_synced, session.note.synced_at) = (status.is_synced, Some(session.emptied_at));
         session.note.round_trip_ms = status.round_trip_ms;
         session.note(true)
     })?;

@@ -311,10 +311,8 @@ sql_function! {
             return Err(peer::is_paused(&peer.name).into());
         }
         former_self::refuse_held()?;
-        // SAFETY: reads the clock.
-        let asked = unsafe { pg_sys::GetCurrentTimestamp() };
         let database = shared::database()?;
-        database.ask_sync();
+        let asked = database.ask_sync();
         let mut is_done = false;
         wait_until(timeout_ms, || {
             is_done = catalog::was_synced_after(&peer.name, asked)?;

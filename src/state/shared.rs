@@ -56,6 +56,8 @@ pub struct Database {
     peers_generation: AtomicU32,
     /// Incremented when somebody requests an immediate exchange with all peers.
     syncs_asked: AtomicU32,
+    /// The same, counted before a request reads the clock.
+    syncs_begun: AtomicU32,
     comparisons: PgSpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
     offences: PgSpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
     refused_keys: PgSpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
@@ -280,6 +282,7 @@ unsafe extern "C-unwind" fn startup() {
                     keys_fresh: PgSpinLock::new((0, 0)),
                     peers_generation: AtomicU32::new(0),
                     syncs_asked: AtomicU32::new(0),
+                    syncs_begun: AtomicU32::new(0),
                     comparisons: PgSpinLock::new(Mailbox::EMPTY),
                     offences: PgSpinLock::new(Mailbox::EMPTY),
                     refused_keys: PgSpinLock::new(Mailbox::EMPTY),
@@ -653,10 +656,22 @@ impl Database {
         }
     }
 
-    /// Requests an immediate exchange with all peers.
-    pub fn ask_sync(&self) {
+    /// Requests an immediate exchange with all peers. Returns a time after which [`Database::time_after_syncs`] gives
+    /// one only to a worker that has taken this request.
+    pub fn ask_sync(&self) -> i64 {
+        self.syncs_begun.fetch_add(1, Ordering::SeqCst);
+        // SAFETY: reads the clock.
+        let asked = unsafe { pg_sys::GetCurrentTimestamp() };
         self.syncs_asked.fetch_add(1, Ordering::AcqRel);
         self.call_worker();
+        asked
+    }
+
+    /// Returns the time, unless there are later requests than `taken`, which is from [`Database::syncs_asked`].
+    pub fn time_after_syncs(&self, taken: u32) -> Option<i64> {
+        // SAFETY: reads the clock.
+        let now = unsafe { pg_sys::GetCurrentTimestamp() };
+        (self.syncs_begun.load(Ordering::SeqCst) == taken).then_some(now)
     }
 
     /// Returns a number that increases with each request for an immediate exchange.

@@ -262,6 +262,8 @@ impl Peers {
     }
 
     fn note(&mut self, mine: &Database, now: Instant) -> Result<()> {
+        // An exchange that ended before a call of `sync_now` must not count as its answer.
+        let synced_at @ Some(_) = mine.time_after_syncs(self.syncs) else { return Ok(()) };
         let is_early = self.noted.is_some_and(|noted| now < noted + NOTE_EVERY);
         let is_due = |connection: &PeerConnection| {
             let (has_note, is_awaited) = connection.has_note();
@@ -272,6 +274,7 @@ impl Peers {
             .values_mut()
             .filter(|connection| is_due(connection))
             .filter_map(PeerConnection::take_note)
+            .map(|note| catalog::PeerStatusUpdate { synced_at, ..note })
             .collect::<Vec<_>>();
         if notes.is_empty() {
             return Ok(());

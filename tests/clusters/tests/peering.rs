@@ -277,3 +277,25 @@ async fn peer_with_a_different_event_schema_still_replicates() {
     assert_eq!(both.0, both.1);
     assert_eq!(both.0, (false, true), "the schema that was defined later");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sync_now_is_not_answered_by_an_exchange_that_ended_before_it() {
+    let (world, here, there) = two().await;
+    let (holder, watcher) = (world.sites[0].session().await, world.sites[0].session().await);
+    // The worker completes an exchange, and waits to record it.
+    holder.run("BEGIN; LOCK gundb.peer_state IN SHARE MODE").await;
+    here.run("SELECT gundb.sync_now('site1', '0 s')").await;
+    let waits = "SELECT count(*) FROM pg_locks WHERE relation = 'gundb.peer_state'::regclass AND NOT granted";
+    comes_to(&watcher, waits, "1").await;
+
+    there.run("SELECT gundb.revoke_peer('replicator')").await;
+    here.run("INSERT INTO moves (type) VALUES ('Moved')").await;
+    let release = async {
+        let asks = "SELECT count(*) FROM pg_stat_activity WHERE query ~ '^SELECT gundb.sync_now.*30 s'
+                       AND wait_event_type = 'Extension'";
+        comes_to(&watcher, asks, "1").await;
+        holder.run("COMMIT").await;
+    };
+    let (is_synced, ()) = tokio::join!(here.value("SELECT gundb.sync_now('site1', '30 s')"), release);
+    assert_eq!(is_synced, "f");
+}
