@@ -100,13 +100,16 @@ pub fn views_of(stream: &str) -> Result<Vec<ViewRecord>> {
 
 /// Returns the view with this table.
 pub fn view_of_table(relation: Oid) -> Result<Option<ViewRecord>> {
+    spi::with_latest_snapshot(|| view_in_snapshot(relation))
+}
+
+/// Returns the view with this table, as the active snapshot shows it.
+pub fn view_in_snapshot(relation: Oid) -> Result<Option<ViewRecord>> {
     as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let statement = select_records("WHERE relation = $1")?;
-                let rows = spi.run(&statement, &[arg::oid(relation)], Mode::Read, 1)?;
-                rows.first().map(record).transpose()
-            })
+        spi::connect(|spi| {
+            let statement = select_records("WHERE relation = $1")?;
+            let rows = spi.run(&statement, &[arg::oid(relation)], Mode::Read, 1)?;
+            rows.first().map(record).transpose()
         })
     })
 }

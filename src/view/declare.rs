@@ -195,14 +195,20 @@ sql_function! {
         reducer::refuse_uncallable(&view)?;
         let table = admin::table_of(&view.record.stream)?;
         let rows = call.rows();
-        with_stream(table, |relation, stream| {
+        let check = |view: &ViewTable| {
+            let found = |key: &str, problem: &str| rows.push(&[Some(ret::text(key)), Some(ret::text(problem))]);
             // SAFETY: the relation is open.
-            unsafe {
-                build::check(relation, stream, &view, |key, problem| {
-                    rows.push(&[Some(ret::text(key)), Some(ret::text(problem))]);
-                })
-            }
-        })?;
+            with_stream(table, |relation, stream| unsafe { build::check(relation, stream, view, found) })
+        };
+        if catalog::view_in_snapshot(view.relation)?.is_some_and(|seen| seen.number == view.number) {
+            check(&view)?;
+        } else {
+            // The view was built after this statement's snapshot, which has none of its states.
+            spi::with_latest_snapshot(|| match catalog::view_in_snapshot(view.relation)? {
+                Some(record) => check(&ViewTable::read(record)?),
+                None => Err(catalog::no_view(view.relation)?),
+            })?;
+        }
         Ok(rows.done())
     }
 }
