@@ -139,7 +139,7 @@ pub struct DueEvent {
     pub is_trusted: Option<bool>,
 }
 
-/// Lists events as due, with the reason why they stay so.
+/// Lists events as due, with the reason why they stay so. Without one, those that are listed keep theirs.
 pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>) -> Result<()> {
     let flags =
         |of: fn(&DueEvent) -> Option<bool>| arg::array(pg_sys::BOOLOID, all.iter().map(|due| of(due).map(Datum::from)));
@@ -155,7 +155,7 @@ pub fn insert_due(stream: StreamId, all: &[DueEvent], why: Option<&AttemptError>
     let statement = "
         INSERT INTO gundb.forget_due AS d (stream, reason, sqlstate, dot, id, is_order, is_trusted)
         SELECT $1, $2, $3, * FROM unnest($4, $5, $6, $7)
-            ON CONFLICT (dot) DO UPDATE SET reason = $2, sqlstate = $3, tries = d.tries + 1";
+            ON CONFLICT (dot) DO UPDATE SET reason = $2, sqlstate = $3, tries = d.tries + 1 WHERE $3 IS NOT NULL";
     if all.is_empty() { Ok(()) } else { write(statement, &args) }
 }
 

@@ -143,6 +143,8 @@ async fn forgetting_by_a_relay_without_an_order_is_listed_and_filled_in() {
     let shortened = forged(&paris, |event| *event = Content::default().in_place_of(event)).await;
     for (bundle, problems) in [(shortened, 1), (forged(&paris, |_| ()).await, 0)] {
         import(&tokyo, &bundle).await;
+        // The worker's search of the stream lists the shortened event once more.
+        until(&tokyo, "SELECT EXISTS (SELECT FROM gundb.forget_searched)").await;
         assert_eq!(tokyo.number("SELECT count(*) FROM gundb.pending WHERE kind = 'forget'").await, problems);
         assert_eq!(tokyo.number("SELECT count(*) FROM gundb.verify()").await, problems);
         std::fs::write(&file, bundle).expect("a file");
