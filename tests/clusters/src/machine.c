@@ -1,5 +1,5 @@
 /*
- * Simulated clock and disk, controlled by machine.rs: the offset of the clock, and the number of further fsync and
+ * Simulated clock and disk, controlled by machine.rs: the offsets of the clocks, and the number of further fsync and
  * fdatasync calls that fail. Loaded with LD_PRELOAD; GUNDB_MACHINE names the file that both sides map or write.
  */
 #define _GNU_SOURCE
@@ -16,6 +16,7 @@
 struct wishes {
 	int64_t seconds_ahead;
 	int64_t failing_syncs;
+	int64_t seconds_skipped;
 };
 
 static struct wishes none;
@@ -53,6 +54,8 @@ int clock_gettime(clockid_t clock, struct timespec *now)
 	}
 	if (status == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
 		now->tv_sec += __atomic_load_n(&wishes->seconds_ahead, __ATOMIC_RELAXED);
+	if (status == 0 && clock == CLOCK_MONOTONIC)
+		now->tv_sec += __atomic_load_n(&wishes->seconds_skipped, __ATOMIC_RELAXED);
 	return status;
 }
 

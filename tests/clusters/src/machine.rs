@@ -41,7 +41,7 @@ impl Machine {
     pub fn new() -> Machine {
         let directory = open_to_all("gundb-wishes-");
         let path = directory.path().join("wishes");
-        fs::write(&path, [0; 16]).expect("a file");
+        fs::write(&path, [0; 24]).expect("a file");
         fs::set_permissions(&path, fs::Permissions::from_mode(0o666)).expect("its rights");
         let wishes = File::options().read(true).write(true).open(&path).expect("the file");
         Machine { directory, wishes }
@@ -59,6 +59,11 @@ impl Machine {
     /// Sets the clock ahead by a number of seconds, or behind if it is negative.
     pub fn set_clock(&self, seconds_ahead: i64) {
         self.wish(0, seconds_ahead);
+    }
+
+    /// Sets the clock of timers ahead, which must never go back. A process that sleeps notices it when it is woken.
+    pub fn skip_to(&self, seconds_ahead: i64) {
+        self.wish(16, seconds_ahead);
     }
 
     /// Lets the next calls of fsync and fdatasync fail.

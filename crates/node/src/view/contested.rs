@@ -81,3 +81,32 @@ pub fn review(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::view::Definition;
+    use crate::{Edge, Options};
+
+    #[test]
+    fn note_of_a_settled_key_is_dropped_once_a_review_is_due() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut edge = Edge::create(directory.path(), "a", Options::default()).unwrap();
+        edge.create_stream("s", false).unwrap();
+        let columns = r#"{"v": {"fold": "lww", "value": "v"}}"#.to_owned();
+        let definition = Definition { stream: "s".to_owned(), key: "key".to_owned(), columns, ..Definition::default() };
+        edge.create_view("v", definition).unwrap();
+        for (age_ms, notes) in [(0, 1), (REVIEW_EVERY_MS, 0)] {
+            let view = edge.view("v").unwrap();
+            let plant = move |writing: &mut StoreTransaction<'_, '_>| {
+                note(writing, &view, b"settled", true)?;
+                writing.put_meta(&meta_keys::reviewed(view.group), &(now_ms() - age_ms).to_be_bytes())
+            };
+            edge.writer.call(true, plant).unwrap();
+            edge.close().unwrap();
+            edge = Edge::open(directory.path(), Options::default()).unwrap();
+            let left = keys(&edge.snapshot().unwrap(), &edge.view("v").unwrap()).unwrap();
+            assert_eq!(left.unwrap().len(), notes, "{age_ms} ms after a review");
+        }
+    }
+}

@@ -100,6 +100,8 @@ async fn forgotten_marker_is_in_no_file_of_ten_sites() {
         until(site, "SELECT n = 10 FROM stock").await;
         site.run("ANALYZE").await;
     }
+    let noted = hub.number(&format!("SELECT count(*) FROM gundb.contested WHERE key ~ '{MARKER}'")).await;
+    assert!(noted > 0, "her key is also in a note of conflicts");
     let (old_stick, backup, dump) =
         (export(&stores[0], "{}"), servers[1].base_backup(&[]), directory.path().join("dump"));
     std::fs::write(&dump, run(servers[0].client("pg_dump").arg("site2")).stdout).expect("a dump");

@@ -5,6 +5,7 @@ mod locks;
 mod nodes;
 mod random;
 mod restores;
+mod reviews;
 mod script;
 #[path = "../scripted/mod.rs"]
 mod scripted;
