@@ -92,24 +92,25 @@ ok 'a failed DROP DATABASE lets the worker come back' bash -c '
     psql -X -q -d one -c "SELECT pg_sleep(12)" >/dev/null & sleep 0.5
     ! psql -X -q -d postgres -c "DROP DATABASE one" 2>/dev/null; wait'
 ok 'and it is back' until_true 10 has_workers one 1
-pid=$(sql -d postgres -c "SELECT pid FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'one'")
-sql -d postgres -c "SELECT pg_terminate_backend($pid)" >/dev/null
-ok 'a worker that was terminated is started again' until_true 10 has_workers one 1
+# terminate PATTERN: ends these processes, and waits until they are gone.
+terminate() { sql -d postgres -c "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE backend_type ~ '$1'" >/dev/null; }
+is_idle() { [[ $(sql -d postgres -c "SELECT wait_event_type FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'one'") == Extension ]]; }
+terminate 'gundb worker'
+ok 'a worker that was terminated is started again' until_true 10 is_idle
 launcher() { sql -d postgres -c "SELECT pid FROM pg_stat_activity WHERE backend_type = 'gundb launcher'"; }
 is_another_launcher() { local pid; pid=$(launcher) && [[ $pid && $pid != "$1" ]]; }
-signal() { sql -d postgres -c "SELECT $1(pid) FROM pg_stat_activity WHERE backend_type ~ '$2'" >/dev/null; }
 worker() { sql -d postgres -c "SELECT pid FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'one'"; }
 pids="$(launcher) $(worker)"
 sql -d one -c "SELECT gundb.create_stream('busy')" >/dev/null
 for _ in {1..50}; do
-    signal pg_cancel_backend 'gundb (launcher|worker)'
+    sql -d postgres -c "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE backend_type ~ 'gundb (launcher|worker)'" >/dev/null
     sql -d one -c "INSERT INTO busy (type) VALUES ('a')"
 done
 sql -d one -c "SELECT gundb.drop_stream('busy')" >/dev/null
 ok 'launcher and worker go on after pg_cancel_backend, idle or busy' test "$(launcher) $(worker)" = "$pids"
 ok 'and the log does not speak of it' bash -c '! grep "canceling statement" "$1"' - "$(cluster_log live)"
 pid=$(launcher)
-signal pg_terminate_backend 'gundb launcher'
+terminate 'gundb launcher'
 # These databases change while there is no launcher.
 sql -d postgres -c 'CREATE DATABASE two' -c 'ALTER DATABASE two RENAME TO renamed'
 sql -d renamed -c 'CREATE EXTENSION gundb'
@@ -118,9 +119,9 @@ ok 'it finds the worker that is there, and what was made meanwhile' until_true 1
 sleep 2
 ok 'no database has a second worker' test "$(workers one) $(workers renamed)" = '1 1'
 ok 'DROP DATABASE succeeds within 5 s after that' within 5000 sql -d postgres -c 'DROP DATABASE renamed'
-signal pg_terminate_backend 'gundb worker'
+terminate 'gundb worker'
 ok 'a worker of an earlier launcher is started again too' until_true 10 has_workers one 1
-signal pg_terminate_backend 'gundb (launcher|worker)'
+terminate 'gundb (launcher|worker)'
 ok 'launcher and worker come back together' until_true 15 has_workers one 1
 ok 'DROP EXTENSION is refused while there are streams' bash -c '! psql -X -q -d one -c "DROP EXTENSION gundb CASCADE" 2>/dev/null'
 sql -d one -c 'SELECT gundb.uninstall()' -c 'DROP EXTENSION gundb' >/dev/null 2>&1

@@ -113,6 +113,10 @@ class Sites:
         with self.here.begin() as connection:
             connection.execute(text("SELECT gundb.pause_peer('oslo')"))
         try:
+            deadline = time.monotonic() + 60
+            while sql(self.there, "SELECT pid FROM pg_stat_activity WHERE usename = 'from_rome'"):
+                assert time.monotonic() < deadline, "the paused peer stays connected"
+                time.sleep(0.01)
             yield
         finally:
             with self.here.begin() as connection:

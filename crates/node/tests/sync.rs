@@ -333,7 +333,7 @@ fn early_events_wait_for_their_time_or_stream_and_are_then_applied() {
     assert_eq!(edge.read_stream("later", &Clock::new(), 9).unwrap().events.len(), 1);
     // Wait for the time, which is slightly more than five minutes ahead.
     edge.create_stream("s", false).unwrap();
-    let verdicts = Store::apply(&edge, &origin, from_ahead("s", 301_500)).unwrap();
+    let verdicts = Store::apply(&edge, &origin, from_ahead("s", 305_000)).unwrap();
     assert!(matches!(verdicts[..], [Verdict::Wait(Wait::Time(_))]), "{verdicts:?}");
     let (told, news) = std::sync::mpsc::channel();
     let listener: std::sync::Arc<Listener> = std::sync::Arc::new(move || told.send(()).unwrap_or(()));

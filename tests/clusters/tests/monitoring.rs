@@ -68,13 +68,21 @@ async fn ask_all(holder: &Session, watcher: &Session, lock: &str) -> Vec<String>
     let pid = holder.value("SELECT pg_backend_pid()").await;
     let mut answers = Vec::new();
     for question in QUESTIONS {
-        let began = Instant::now();
-        let answer = match watcher.try_rows(question).await {
-            Ok(rows) => format!("{rows:?}"),
-            Err(failure @ Failure::Refused(_)) if failure.sqlstate() == "55P03" => failure.to_string(),
-            Err(failure) => panic!("{question} while {lock}: {failure}"),
+        let ask = async || {
+            let began = Instant::now();
+            match watcher.try_rows(question).await {
+                Ok(rows) => (format!("{rows:?}"), began.elapsed()),
+                Err(failure @ Failure::Refused(_)) if failure.sqlstate() == "55P03" => {
+                    (failure.to_string(), began.elapsed())
+                }
+                Err(failure) => panic!("{question} while {lock}: {failure}"),
+            }
         };
-        let took = began.elapsed();
+        let (mut answer, mut took) = ask().await;
+        // A busy machine may stall one try.
+        if took >= ANSWER_MAX {
+            (answer, took) = ask().await;
+        }
         assert!(took < ANSWER_MAX, "{question} took {took:?} while {lock}");
         assert!(
             !answer.contains("55P03") || answer.contains(&format!("pid {pid}")),

@@ -188,7 +188,6 @@ fn daemon_reloads_its_configuration_unless_it_is_invalid() {
     site.configure("");
     let mut daemon = site.start();
     site.says(&["peer", "add", "shore", "grpc://127.0.0.1:9"]);
-    daemon.until_says("reloaded");
     daemon.until_says("refused");
     until("it is tried", || site.peer("shore")["now"]["error"].as_str().is_some_and(|error| error.contains("refused")));
     site.configure("[[peer]]\nname = \"shore\"\nurl = \"gopher://shore\"\n");

@@ -31,6 +31,7 @@ PT: SELECT gundb.create_view('stock', '$case', '{"n": {"fold": "sum", "value": "
 P: ADD ('Got', 'ann', '{"name": "Ann", "sku": "a", "qty": 1}'), ('Got', 'ann', '{"sku": "a", "qty": 2}'), ('Got', 'bob', '{"name": "Bob", "sku": "a", "qty": 4}')
 carry"#,
     end: "meet
+PT: SELECT * FROM gundb.outdated_views() ~>
 same SELECT id, key, data, meta FROM s WHERE type <> 'gundb.Forgotten' ORDER BY hlc, site
 same SELECT view::text, gundb.view_digest(view) FROM gundb.view WHERE stream = '$case' ORDER BY 1
 PT: SELECT c.* FROM gundb.view v, gundb.check_view(v.view) c WHERE v.stream = '$case' =>

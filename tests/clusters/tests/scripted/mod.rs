@@ -150,6 +150,8 @@ pub async fn meet(sites: &[&Session]) {
         let mut clocks = Vec::new();
         for site in sites {
             site.run("SELECT gundb.retry_pending()").await;
+            until(site, "SELECT NOT EXISTS (SELECT FROM gundb.pending WHERE kind = 'forget' AND sqlstate = '55P03')")
+                .await;
             clocks.push(site.value("SELECT gundb.site_clock()").await);
         }
         clocks.iter().any(|clock| *clock != clocks[0]).then(|| "the sites do not come to rest".to_owned())
