@@ -58,7 +58,9 @@ impl Output {
         };
         let widths: Vec<usize> = (0..columns.len()).map(width).collect();
         let pad = |cells: &[String]| {
-            let cells = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
+            // `format!` panics at widths above 65,535.
+            let cells =
+                cells.iter().zip(&widths).map(|(cell, width)| cell.clone() + &" ".repeat(width - cell.chars().count()));
             cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
         };
         let head = pad(columns);
