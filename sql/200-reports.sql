@@ -34,7 +34,8 @@ COMMENT ON COLUMN gundb.site_status.state IS
     'here: this site. connected. stuck: connected, but events are refused or not taken. paused. away. unknown: no '
     'chain of sessions and reports of the last 15 minutes leads to it.';
 COMMENT ON COLUMN gundb.site_status.reason IS 'Reason for the state.';
-COMMENT ON COLUMN gundb.site_status.problems IS 'A wrong clock, a disk that is nearly full, and the warnings in its last report.';
+COMMENT ON COLUMN gundb.site_status.problems IS
+    'A wrong clock, a disk that is nearly full, and the warnings in its last report. This site''s own are in gundb.health.';
 COMMENT ON COLUMN gundb.site_status.since IS 'When the state began.';
 COMMENT ON COLUMN gundb.site_status.last_contact IS 'When the site in through had last heard of it, as of that site''s last report.';
 COMMENT ON COLUMN gundb.site_status.reported IS 'When it made its last report; NULL if none has arrived.';

@@ -10,7 +10,7 @@ use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
 use crate::pg::{spi, subtransaction};
 use crate::replication::store::Database;
-use crate::trust::keyring;
+use crate::trust::{keyring, status};
 use crate::{admin, catalog, monitoring, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
@@ -86,18 +86,20 @@ sql_function! {
     /// `site_states()`
     fn gundb_site_states(call) {
         let rows = call.rows();
-        monitoring::ensure_readable(&["report", "definition", "own_run"])?;
+        monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
+        monitoring::ensure_readable(&["report"])?;
         let Some(own) = own()? else { return Ok(rows.done()) };
         // SAFETY: reads a flag. A standby cannot read unlogged tables.
         let held = if unsafe { pg_sys::RecoveryInProgress() } { Vec::new() } else { catalog::reports(None)? };
         let known = spi::as_owner(|| catalog::site_names(None))?.into_iter().map(|named| (named.site, named.name));
-        survey(&own, &held, &known.collect()).iter().for_each(|site| rows.push(&row(site)));
+        let gone = spi::as_owner(status::gone_sites)?;
+        survey(&own, &held, &known.collect(), &gone).iter().for_each(|site| rows.push(&row(site)));
         Ok(rows.done())
     }
 }
 
 fn row(site: &SiteStatus) -> [Option<Datum>; 13] {
-    // These texts come from other sites.
+    // Errors and versions come from peers.
     let text = |text: &str| Some(ret::text(&text.replace('\0', "")));
     let number = |number: Option<u64>| Some(ret::int8(number?.try_into().ok()?));
     let time = |ms: Option<u64>| Some(ret::int8((i64::try_from(ms?).ok()? - MS_BEFORE_2000).checked_mul(1_000)?));

@@ -12,4 +12,4 @@ mod invitation;
 pub mod keyring;
 mod parcels;
 mod revocation;
-mod status;
+pub mod status;

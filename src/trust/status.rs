@@ -24,6 +24,12 @@ fn retired_sites(keys: &Keys) -> Result<BTreeSet<SiteId>> {
     retired(keys.log()?, catalog::is_definer)
 }
 
+/// Returns the sites that are retired or revoked.
+pub fn gone_sites() -> Result<BTreeSet<SiteId>> {
+    let keys = open()?;
+    revocation::gone(&keys, retired_sites(&keys)?)
+}
+
 sql_function! {
     /// `known_sites()`
     fn gundb_known_sites(call) {

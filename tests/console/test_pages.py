@@ -39,6 +39,15 @@ def test_a_cut_cable_is_seen_explained_and_mended(sites: Sites, browser: Browser
         assert not browser.driver.find_elements(By.CSS_SELECTOR, "a.button[href]")
 
 
+def test_a_site_behind_a_peer_is_shown_with_its_reason(sites: Sites, browser: Browser) -> None:
+    sites.clinic.gundb("peer", "add", "van", f"postgres://nobody@{sites.clinic.server}/postgres")
+    sites.clinic.answers("SELECT last_error IS NOT NULL FROM gundb.peer_status WHERE peer = 'van'", "t")
+    sites.connect()
+    sites.log_in()
+    browser.shows("van: no connection with clinic", "nobody", "its URL at the hub")
+    browser.check()
+
+
 def test_conflicts_are_settled_for_both_sites(sites: Sites, browser: Browser) -> None:
     sites.clinic.write("P-1", json.dumps({"phone": MARKUP}), by="sam")
     sites.clinic.write("P-2", '{"phone": "0170", "visits": -1}')

@@ -129,6 +129,13 @@ pub fn list<K: Keyring>(keyring: &K, retired: &BTreeSet<SiteId>) -> Result<Vec<L
     listed(keyring, &Register::read(keyring)?, retired)
 }
 
+/// Returns the `retired` sites and those that this one refuses.
+pub fn gone<K: Keyring>(keyring: &K, mut retired: BTreeSet<SiteId>) -> Result<BTreeSet<SiteId>, K::Error> {
+    let register = Register::read(keyring)?;
+    retired.extend(register.revocations.iter().map(|one| one.data.site).filter(|site| register.is_revoked(*site)));
+    Ok(retired)
+}
+
 pub(crate) fn listed<K: Keyring>(
     keyring: &K,
     register: &Register,

@@ -12,13 +12,16 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 
 /// Queries that an administrator uses to find a problem.
-const QUESTIONS: [&str; 14] = [
+const QUESTIONS: [&str; 17] = [
     "SELECT * FROM gundb.health",
     "SELECT * FROM gundb.peer_status",
     "SELECT * FROM gundb.lag",
     "SELECT * FROM gundb.stream",
     "SELECT * FROM gundb.pending",
     "SELECT * FROM gundb.site",
+    "SELECT * FROM gundb.site_status",
+    "SELECT * FROM gundb.revocation",
+    "SELECT * FROM gundb.forgotten",
     "SELECT * FROM gundb.event_type",
     "SELECT * FROM gundb.view",
     "SELECT * FROM gundb.consumer",
@@ -70,7 +73,8 @@ async fn ask_all(holder: &Session, watcher: &Session, lock: &str) -> Vec<String>
     for question in QUESTIONS {
         let ask = async || {
             let began = Instant::now();
-            match watcher.try_rows(question).await {
+            let answer = tokio::time::timeout(Duration::from_secs(30), watcher.try_rows(question)).await;
+            match answer.unwrap_or_else(|_| panic!("{question} waits while {lock}")) {
                 Ok(rows) => (format!("{rows:?}"), began.elapsed()),
                 Err(failure @ Failure::Refused(_)) if failure.sqlstate() == "55P03" => {
                     (failure.to_string(), began.elapsed())

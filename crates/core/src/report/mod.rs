@@ -117,19 +117,30 @@ pub struct HeldReport {
 impl Report {
     /// Encodes the report. Of too many peers, those with a problem are kept.
     pub fn encode(&self) -> Vec<u8> {
-        let cut = |text: &mut String| *text = text.chars().filter(|c| !c.is_control()).take(TEXT_MAX).collect();
         let mut report = self.clone();
         report.peers.sort_by_key(|link| std::cmp::Reverse(link.judge().1));
         report.peers.truncate(PEERS_MAX);
-        report.alerts.iter_mut().for_each(|alert| cut(&mut alert.message));
-        report.peers.iter_mut().flat_map(|link| link.error.iter_mut().chain(&mut link.refusal)).for_each(cut);
         // It fails only for maps with keys that are not texts.
-        serde_json::to_vec(&report).unwrap_or_default()
+        serde_json::to_vec(&report.printable()).unwrap_or_default()
     }
 
     /// Decodes a report. Members that later versions add are skipped.
     pub fn decode(bytes: &[u8]) -> Option<Report> {
-        serde_json::from_slice(bytes).ok().filter(|_| bytes.len() <= BYTES_MAX)
+        serde_json::from_slice(bytes).ok().filter(|_| bytes.len() <= BYTES_MAX).map(Report::printable)
+    }
+
+    /// Shortens the texts that are shown, and drops their control characters.
+    fn printable(mut self) -> Report {
+        let of_peers = self.peers.iter_mut().flat_map(|Link { name, error, refusal, software, .. }| {
+            [Some(name), error.as_mut(), refusal.as_mut(), software.as_mut()].into_iter().flatten()
+        });
+        let of_alerts = self.alerts.iter_mut().map(|alert| &mut alert.message);
+        for text in [&mut self.name, &mut self.software].into_iter().chain(of_peers).chain(of_alerts) {
+            if text.len() > TEXT_MAX || text.contains(char::is_control) {
+                *text = text.chars().filter(|c| !c.is_control()).take(TEXT_MAX).collect();
+            }
+        }
+        self
     }
 
     /// Returns a hash of what a person would act on. Figures that merely move do not count.

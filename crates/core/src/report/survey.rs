@@ -11,6 +11,9 @@ use crate::id::SiteId;
 use crate::limits::CLOCK_LEAD_MAX_MS;
 use crate::restamp::duration_text;
 
+/// Difference between two system clocks above which one of them is called wrong.
+const SKEW_MAX_MS: u64 = CLOCK_LEAD_MAX_MS / 2;
+
 /// A row of `gundb.site_status`. Times are by this site's clock, in milliseconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteStatus {
@@ -71,12 +74,31 @@ impl Link {
     }
 
     pub(super) fn is_skewed(&self) -> bool {
-        !self.is_courier && self.skew_ms.is_some_and(|skew_ms| skew_ms.unsigned_abs() > CLOCK_LEAD_MAX_MS / 2)
+        !self.is_courier && self.skew_ms.is_some_and(|skew_ms| skew_ms.unsigned_abs() > SKEW_MAX_MS)
     }
 }
 
-/// Returns the state of this site, of the `known` ones and of all of which a report speaks, by name.
-pub fn survey(own: &Report, held: &[HeldReport], known: &BTreeMap<SiteId, String>) -> Vec<SiteStatus> {
+impl Report {
+    /// Returns the lead of all connected peers over the author, if there are several and they agree that it is wrong.
+    fn common_skew_ms(&self) -> Option<i64> {
+        let measured = || self.peers.iter().filter(|link| link.state == "connected" && !link.is_courier);
+        let skews: Vec<i64> = measured().filter_map(|link| link.skew_ms).collect();
+        let (least, most) = (*skews.iter().min()?, *skews.iter().max()?);
+        (skews.len() > 1
+            && least.abs_diff(most) <= SKEW_MAX_MS
+            && skews.iter().all(|ms| ms.unsigned_abs() > SKEW_MAX_MS))
+        .then_some(least)
+    }
+}
+
+/// Returns the state of this site, of the `known` ones and of all of which a report speaks, by name. Sites that are
+/// `gone` are left out, unless they are peers of this one or still connected.
+pub fn survey(
+    own: &Report,
+    held: &[HeldReport],
+    known: &BTreeMap<SiteId, String>,
+    gone: &BTreeSet<SiteId>,
+) -> Vec<SiteStatus> {
     let decoded: Vec<_> = held.iter().filter_map(|one| Some((Report::decode(&one.bytes)?, one))).collect();
     let witnesses = decoded
         .iter()
@@ -88,14 +110,19 @@ pub fn survey(own: &Report, held: &[HeldReport], known: &BTreeMap<SiteId, String
     survey.rows.insert(Ok(own.site), (row, None));
     let reached = survey.follow(here);
     let mut others: Vec<Witness> = survey.witnesses.values().copied().collect();
-    others.retain(|other| !reached.contains(&other.report.site));
+    others.retain(|other| !reached.contains(&other.report.site) && !gone.contains(&other.report.site));
     others.sort_by_key(|other| std::cmp::Reverse(other.made_ms));
     others.iter().for_each(|other| survey.recall(other));
     let names = survey.witnesses.iter().map(|(site, witness)| (site, &witness.report.name));
     for (site, name) in known.iter().chain(names) {
         survey.rows.entry(Ok(*site)).or_insert_with(|| (blank(Some(*site), name), None));
     }
-    let mut rows: Vec<_> = survey.rows.values().map(|(row, link)| survey.completed(row.clone(), *link)).collect();
+    let is_listed = |(row, source): &&(SiteStatus, Option<Source>)| {
+        row.site.is_none_or(|site| site == own.site || !gone.contains(&site))
+            || source.is_some_and(|source| source.is_peer || source.link.state == "connected")
+    };
+    let listed = survey.rows.values().filter(is_listed);
+    let mut rows: Vec<_> = listed.map(|(row, source)| survey.completed(row.clone(), *source)).collect();
     rows.sort_by(|a, b| (&a.name, a.site).cmp(&(&b.name, b.site)));
     rows
 }
@@ -103,12 +130,22 @@ pub fn survey(own: &Report, held: &[HeldReport], known: &BTreeMap<SiteId, String
 /// A site, or for a peer that was never reached, the site that has it and its name there.
 type Subject<'a> = Result<SiteId, (SiteId, &'a str)>;
 
+/// The link from which a row is.
+#[derive(Clone, Copy)]
+struct Source<'a> {
+    link: &'a Link,
+    /// True if it is a link of this site.
+    is_peer: bool,
+    /// True if the clock of the link's owner is wrong, so that its skew says nothing about the peer.
+    is_by_wrong_clock: bool,
+}
+
 struct Survey<'a> {
     own: &'a Report,
     witnesses: BTreeMap<SiteId, Witness<'a>>,
     known: &'a BTreeMap<SiteId, String>,
-    /// Each row with the link from which it is, if that describes the present.
-    rows: BTreeMap<Subject<'a>, (SiteStatus, Option<&'a Link>)>,
+    /// Each row with its source, if that describes the present.
+    rows: BTreeMap<Subject<'a>, (SiteStatus, Option<Source<'a>>)>,
 }
 
 fn blank(site: Option<SiteId>, name: &str) -> SiteStatus {
@@ -136,24 +173,27 @@ impl<'a> Survey<'a> {
 
     /// Adds the peers of all sites to which sessions lead, nearest first. Returns those sites.
     fn follow(&mut self, here: Witness<'a>) -> BTreeSet<SiteId> {
-        let (mut reached, mut next) = (BTreeSet::from([self.own.site]), VecDeque::from([here]));
-        while let Some(witness) = next.pop_front() {
+        let (mut reached, mut next) = (BTreeSet::from([self.own.site]), VecDeque::from([(here, vec![self.own.site])]));
+        while let Some((witness, way)) = next.pop_front() {
+            let (is_peer, is_by_wrong_clock) = (way.len() == 1, witness.report.common_skew_ms().is_some());
             for link in &witness.report.peers {
                 let (subject, row) = self.row(&witness, link);
-                // One session is enough to stay up to date, but this site's own peers are shown as it sees them.
-                let is_better = |old: &SiteStatus| {
-                    let is_own = |row: &SiteStatus| row.through.as_ref() == Some(&self.own.name);
-                    old.state != "here"
-                        && row.state == "connected"
+                // One session is enough to stay up to date, unless it only leads to sites further behind. This site's
+                // own peers are shown as it sees them.
+                let is_better = |(old, source): &(SiteStatus, Option<Source>)| {
+                    row.state == "connected"
                         && old.state != row.state
-                        && is_own(old) <= is_own(&row)
+                        && !subject.is_ok_and(|site| way.contains(&site))
+                        && (is_peer || !source.is_some_and(|source| source.is_peer))
                 };
-                if self.rows.get(&subject).is_none_or(|(old, _)| is_better(old)) {
-                    self.rows.insert(subject, (row, Some(link)));
+                if self.rows.get(&subject).is_none_or(is_better) {
+                    self.rows.insert(subject, (row, Some(Source { link, is_peer, is_by_wrong_clock })));
                 }
                 let behind = subject.ok().and_then(|site| self.witnesses.get(&site));
                 let behind = behind.filter(|behind| link.state == "connected" && self.is_current(behind));
-                next.extend(behind.filter(|behind| reached.insert(behind.report.site)));
+                if let Some(behind) = behind.filter(|behind| reached.insert(behind.report.site)) {
+                    next.push_back((*behind, [&way[..], &[behind.report.site]].concat()));
+                }
             }
         }
         reached
@@ -197,14 +237,19 @@ impl<'a> Survey<'a> {
     }
 
     /// Adds what the site says of itself.
-    fn completed(&self, mut row: SiteStatus, link: Option<&Link>) -> SiteStatus {
-        let witness = row.site.and_then(|site| self.witnesses.get(&site));
-        let mut problems = Vec::new();
-        if let Some(skew_ms) = link.filter(|link| link.is_skewed()).and_then(|link| link.skew_ms) {
+    fn completed(&self, mut row: SiteStatus, source: Option<Source>) -> SiteStatus {
+        let (witness, link) = (row.site.and_then(|site| self.witnesses.get(&site)), source.map(|source| source.link));
+        let skew = match source {
+            Some(Source { link, is_by_wrong_clock: false, .. }) if link.is_skewed() => {
+                link.skew_ms.zip(row.through.as_deref())
+            }
+            _ if row.state == "here" => self.own.common_skew_ms().map(|ms| (ms.saturating_neg(), "all of its peers")),
+            _ => None,
+        };
+        let mut problems = Vec::from_iter(skew.map(|(skew_ms, other)| {
             let (span, way) = (duration_text(skew_ms.unsigned_abs()), if skew_ms > 0 { "ahead of" } else { "behind" });
-            let hub = row.through.as_deref().unwrap_or_default();
-            problems.push((Status::Warning, format!("Its system clock is {span} {way} that of {hub}.")));
-        }
+            (Status::Warning, format!("Its system clock is {span} {way} that of {other}."))
+        }));
         if let Some(Witness { report, made_ms, .. }) = witness {
             (row.reported_ms, row.software) = (Some(*made_ms), Some(report.software.clone()));
             row.disk_free = report.disk.map(|disk| disk.free);
@@ -221,7 +266,7 @@ impl<'a> Survey<'a> {
         }
         // A hub's word alone does not make a site well, nor does an open connection to a peer that has frozen.
         let is_frozen = witness.is_some() && link.is_some_and(|link| link.contact_ms > Some(CURRENT_MS));
-        if row.state == "connected" && !is_current && (is_frozen || row.through.as_ref() != Some(&self.own.name)) {
+        if row.state == "connected" && !is_current && (is_frozen || !source.is_some_and(|source| source.is_peer)) {
             row.status = Status::Unknown;
             row.reason =
                 Some(if witness.is_some() { "its own report is old" } else { "it does not report" }.to_owned());

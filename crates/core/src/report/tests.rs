@@ -1,8 +1,9 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
 use super::*;
+use crate::restamp::duration_text;
 
 const NOW: u64 = 1_000_000_000_000;
 const NAMES: [&str; 4] = ["paris", "hub", "clinic", "tablet"];
@@ -26,10 +27,15 @@ fn held(report: &Report, age_ms: u64) -> HeldReport {
     HeldReport { site: report.site, bytes, credentials: Vec::new(), made_ms, is_verified: true }
 }
 
+/// Returns the rows as paris sees them.
+fn rows(peers: Vec<Link>, held: &[HeldReport], gone: &[&str]) -> Vec<SiteStatus> {
+    let known: BTreeMap<_, _> = NAMES.iter().map(|name| (site(name), (*name).to_owned())).collect();
+    survey(&report("paris", peers), held, &known, &BTreeSet::from_iter(gone.iter().copied().map(site)))
+}
+
 /// Returns the row of a site, as paris sees it over this link to the hub.
 fn row(name: &str, to_hub: Link, held: &[HeldReport]) -> SiteStatus {
-    let known: BTreeMap<_, _> = NAMES.iter().map(|name| (site(name), (*name).to_owned())).collect();
-    let rows = survey(&report("paris", vec![to_hub]), held, &known);
+    let rows = rows(vec![to_hub], held, &[]);
     assert_eq!(rows.len(), NAMES.len());
     rows.into_iter().find(|row| row.name == name).unwrap()
 }
@@ -73,6 +79,59 @@ fn one_session_is_enough() {
     let clinic = report("clinic", vec![link("hub", "connected"), link("tablet", "connected")]);
     let tablet = row("tablet", link("hub", "connected"), &[held(&hub, 0), held(&clinic, 0)]);
     assert_eq!((tablet.state.as_str(), tablet.through.as_deref()), ("connected", Some("clinic")));
+}
+
+#[test]
+fn a_stuck_site_is_not_well_because_of_a_site_behind_it() {
+    let stuck = Link { refusal: Some("locked".to_owned()), ..link("clinic", "connected") };
+    let reports = [
+        report("hub", vec![stuck]),
+        report("clinic", vec![link("hub", "connected"), link("tablet", "connected")]),
+        report("tablet", vec![link("clinic", "connected")]),
+    ];
+    let clinic = row("clinic", link("hub", "connected"), &reports.map(|report| held(&report, 0)));
+    assert_eq!((clinic.state.as_str(), clinic.through.as_deref()), ("stuck", Some("hub")));
+}
+
+#[test]
+fn a_hub_with_the_name_of_this_site_cannot_vouch_for_others() {
+    let hub = Report { name: "paris".to_owned(), ..report("hub", vec![link("clinic", "connected")]) };
+    assert_eq!(row("clinic", link("hub", "connected"), &[held(&hub, 0)]).status, Status::Unknown);
+}
+
+#[test]
+fn a_site_that_is_gone_is_listed_only_as_a_peer_or_while_it_is_connected() {
+    let hub = [held(&report("hub", vec![link("clinic", "connected"), link("tablet", "waiting")]), 0)];
+    let names =
+        |to_hub| -> Vec<_> { rows(vec![link("hub", to_hub)], &hub, &NAMES).into_iter().map(|row| row.name).collect() };
+    assert_eq!(names("connected"), ["clinic", "hub", "paris"]);
+    assert_eq!(names("waiting"), ["hub", "paris"]);
+}
+
+#[test]
+fn a_clock_is_wrong_here_if_all_peers_agree_on_another_time() {
+    let problems = |skews: [i64; 2]| -> Vec<_> {
+        let skewed = |(name, ms)| Link { skew_ms: Some(ms), ..link(name, "connected") };
+        let rows = rows(["clinic", "hub"].into_iter().zip(skews).map(skewed).collect(), &[], &[]);
+        rows.into_iter().filter_map(|row| Some(format!("{}: {}", row.name, row.problems?))).collect()
+    };
+    let hour = duration_text(3_600_000);
+    let expected = format!("paris: Its system clock is {hour} behind that of all of its peers.");
+    assert_eq!(problems([3_600_000, 3_600_200]), [expected]);
+    assert_eq!(problems([3_600_000, 0]), [format!("clinic: Its system clock is {hour} ahead of that of paris.")]);
+    assert_eq!(problems([3_600_000, 7_200_000]).len(), 2);
+}
+
+#[test]
+fn texts_of_another_site_arrive_short_and_without_control_characters() {
+    let text = format!("\x1b[2J\n{}", "é".repeat(10_000));
+    let peer = Link { name: text.clone(), software: Some(text.clone()), error: Some(text.clone()), ..Link::default() };
+    let sent = Report { name: text.clone(), software: text, ..report("hub", vec![peer]) };
+    let Report { name, software, mut peers, .. } = Report::decode(&serde_json::to_vec(&sent).unwrap()).unwrap();
+    let peer = peers.remove(0);
+    for text in [name, software, peer.name, peer.software.unwrap(), peer.error.unwrap()] {
+        assert_eq!(text, format!("[2J{}", "é".repeat(TEXT_MAX - 3)));
+    }
 }
 
 #[test]

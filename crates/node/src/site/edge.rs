@@ -221,7 +221,7 @@ impl Site for Edge {
     }
 
     fn site_states(&self, peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
-        Ok(Edge::site_states(self, peers))
+        Edge::site_states(self, peers)
     }
 
     fn figures(&self) -> Result<Figures> {

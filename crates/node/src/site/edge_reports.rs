@@ -14,7 +14,7 @@ use gundb_core::SiteId;
 use gundb_core::report::{Alert, Disk, HeldReport, KEPT_MS, Link, Report, SiteStatus, survey};
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
-use gundb_trust::Key;
+use gundb_trust::{Key, revocation};
 
 use crate::durable::keep_owner;
 use crate::site::{PeerStatus, edge_health};
@@ -62,9 +62,10 @@ impl Reporter<StoreError> for Edge {
 
 impl Edge {
     /// Returns the state of all sites, given that of this one's peers.
-    pub fn site_states(&self, peers: &[PeerStatus]) -> Vec<SiteStatus> {
+    pub fn site_states(&self, peers: &[PeerStatus]) -> crate::error::Result<Vec<SiteStatus>> {
+        let gone = self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))?;
         let own = self.report(PeerStatus::links(peers, now_ms()));
-        survey(&own, &self.reports(None), &self.shown().definitions.sites)
+        Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &gone))
     }
 
     /// Returns this site's report without alerts.

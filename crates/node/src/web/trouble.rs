@@ -106,11 +106,11 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
         let is_shown_below = match alert.check.as_str() {
             "peers" => overview.has(Part::Peers),
             "pending" => overview.has(Part::Pending),
-            "skew" => overview
-                .states
-                .iter()
-                .flat_map(|status| &status.problems)
-                .any(|text| text.starts_with("Its system clock")),
+            "skew" => {
+                let peers = overview.peers_with_states().filter_map(|(_, status)| status);
+                let near = peers.chain(overview.states.iter().filter(|status| status.state == "here"));
+                near.flat_map(|status| &status.problems).any(|text| text.starts_with("Its system clock"))
+            }
             _ => false,
         };
         if !is_shown_below {
@@ -207,7 +207,10 @@ pub fn distant_condition(status: &SiteStatus) -> Condition {
     let what_to_do = match status.state.as_str() {
         "stuck" => Some("See at that site what waits there: gundb pending"),
         "paused" => Some("Resume it there: gundb peer resume NAME"),
-        "away" if status.status >= Status::Warning => Some("Check that site, its network, and its URL at the hub."),
+        // A device may be absent, and have its warning only from its problems.
+        "away" if status.status >= Status::Warning && (status.problems.is_none() || status.reason.is_some()) => {
+            Some("Check that site, its network, and its URL at the hub.")
+        }
         _ => None,
     };
     Condition { mark: Mark::of(status.status), what, why: status.reason.clone(), what_to_do }
@@ -372,6 +375,27 @@ mod tests {
         assert_eq!(mark(&PeerStatus { since_ms: Some(NOW - 1_000), ..peer("connecting") }), Mark::Unknown);
         assert_eq!(mark(&PeerStatus { is_dialled: false, ..peer("gone") }), Mark::Unknown);
         assert_eq!(mark(&PeerStatus { state: None, ..peer("") }), Mark::Unknown);
+    }
+
+    #[test]
+    fn an_absent_device_is_in_trouble_only_for_its_problems() {
+        let device = SiteStatus {
+            name: "tablet".to_owned(),
+            site: None,
+            through: Some("hub".to_owned()),
+            status: Status::Warning,
+            state: "away".to_owned(),
+            reason: None,
+            problems: Some("Its disk is full.".to_owned()),
+            since_ms: None,
+            contact_ms: None,
+            reported_ms: None,
+            lacks: None,
+            software: None,
+            disk_free: None,
+        };
+        let found = troubles(&Overview { states: vec![device], ..Overview::default() });
+        assert_eq!(found.iter().map(|trouble| &trouble.what).collect::<Vec<_>>(), ["Its disk is full."]);
     }
 
     #[test]

@@ -22,6 +22,19 @@ fn has_report(site: &Site, of: &str) -> bool {
 }
 
 #[test]
+fn a_site_that_is_retired_or_revoked_is_no_longer_listed() {
+    for command in ["retire", "revoke"] {
+        let root = TempDir::new().unwrap();
+        let [paris, clinic] = ["paris", "clinic"].map(|name| Site::new(root.path(), name, &[]));
+        connect(&root, [("paris", &paris), ("clinic", &clinic)], "any");
+        paris.says(&["peer", "drop", "clinic"]);
+        assert!(has_report(&paris, "clinic"));
+        paris.says(&[command, "clinic"]);
+        assert!(!paris.says(&["sites", "--status"]).contains("clinic"), "after {command}");
+    }
+}
+
+#[test]
 fn a_hub_passes_on_only_what_was_signed_and_only_if_it_is_trusted() {
     let root = TempDir::new().unwrap();
     let [paris, guest, hub, clinic] = ["paris", "guest", "hub", "clinic"].map(|name| Site::new(root.path(), name, &[]));

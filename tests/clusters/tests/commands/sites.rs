@@ -157,7 +157,11 @@ async fn it_is_plain_which_of_ten_sites_is_stuck_and_why() {
         assert_eq!(troubles.contains(&format!("<bdi>{name}</bdi>")), is_stuck, "{name}: {troubles}");
     }
 
+    let has_name = async || paris.number("SELECT count(*) FROM gundb.site WHERE name = 'buoy'").await == 1;
+    gundb_clusters::proxy::until(PATIENCE, has_name, || "events of buoy").await;
     // Behind a hub that is away, nothing is known.
     ships_daemon.stop();
     shows(&paris, "buoy", "UNKNOWN unknown ship", "then: connected").await;
+    paris.run("SELECT gundb.retire_site('buoy')").await;
+    assert_eq!(paris.number("SELECT count(*) FROM gundb.site_status WHERE name = 'buoy'").await, 0);
 }

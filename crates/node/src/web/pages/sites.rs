@@ -173,7 +173,11 @@ fn row(viewer: &Viewer, &Listed { name: site, ref condition, peer, status }: &Li
             td { (lag(to_send, to_send_max)) }
             td { (lag(peer.and_then(|peer| peer.to_receive), None)) }
             td { @match contact_ms { Some(at) => { (age(now_ms, at)) " ago" }, None => "unknown" } }
-            td { @if let Some(why) = &condition.why { (sentence(why)) } }
+            td {
+                @for why in condition.why.iter().chain(status.and_then(|status| status.problems.as_ref())) {
+                    div { (sentence(why)) }
+                }
+            }
             td {
                 @match status.and_then(|status| status.reported_ms) { Some(at) => { (age(now_ms, at)) " ago" }, None => "none" }
                 @if let Some(software) = status.and_then(|status| status.software.as_ref()) { ", " (name(software)) }
