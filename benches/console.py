@@ -90,7 +90,8 @@ def main(program: str, server: str, rounds: str) -> None:
             times.append(time.monotonic() - begun)
         row("… made from the last reading", statistics.median(times) * 1000, "ms", 50)
         with console.watched():
-            row("50 viewers, console and database, of a core", share_of_core(pids, 3 * SECONDS), "%", 2)
+            # The site is read about once a minute, so one reading more or less decides a short measurement.
+            row("50 viewers, console and database, of a core", share_of_core(pids, 15 * SECONDS), "%", 2)
         time.sleep(EVERY)
         row("no viewer, the console", share_of_core(pids[:1], SECONDS), "%", 0)
         ratios = []
