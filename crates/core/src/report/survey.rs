@@ -81,8 +81,8 @@ impl Link {
 impl Report {
     /// Returns the lead of all connected peers over the author, if there are several and they agree that it is wrong.
     fn common_skew_ms(&self) -> Option<i64> {
-        let measured = || self.peers.iter().filter(|link| link.state == "connected" && !link.is_courier);
-        let skews: Vec<i64> = measured().filter_map(|link| link.skew_ms).collect();
+        let measured = self.peers.iter().filter(|link| link.state == "connected" && !link.is_courier);
+        let skews: Vec<i64> = measured.filter_map(|link| link.skew_ms).collect();
         let (least, most) = (*skews.iter().min()?, *skews.iter().max()?);
         (skews.len() > 1
             && least.abs_diff(most) <= SKEW_MAX_MS
@@ -243,8 +243,8 @@ impl<'a> Survey<'a> {
             Some(Source { link, is_by_wrong_clock: false, .. }) if link.is_skewed() => {
                 link.skew_ms.zip(row.through.as_deref())
             }
-            _ if row.state == "here" => self.own.common_skew_ms().map(|ms| (ms.saturating_neg(), "all of its peers")),
-            _ => None,
+            _ => witness
+                .and_then(|witness| Some((witness.report.common_skew_ms()?.saturating_neg(), "all of its peers"))),
         };
         let mut problems = Vec::from_iter(skew.map(|(skew_ms, other)| {
             let (span, way) = (duration_text(skew_ms.unsigned_abs()), if skew_ms > 0 { "ahead of" } else { "behind" });

@@ -123,6 +123,15 @@ fn a_clock_is_wrong_here_if_all_peers_agree_on_another_time() {
 }
 
 #[test]
+fn a_wrong_clock_of_a_hub_is_shown_though_a_courier_measures_none() {
+    let skewed = ["clinic", "tablet"].map(|name| Link { skew_ms: Some(3_600_000), ..link(name, "connected") });
+    let hub = [held(&report("hub", skewed.to_vec()), 0)];
+    let problems = |name| row(name, Link { is_courier: true, ..link("hub", "connected") }, &hub).problems;
+    assert!(problems("hub").unwrap().ends_with("behind that of all of its peers."));
+    assert_eq!(problems("clinic"), None);
+}
+
+#[test]
 fn texts_of_another_site_arrive_short_and_without_control_characters() {
     let text = format!("\x1b[2J\n{}", "é".repeat(10_000));
     let peer = Link { name: text.clone(), software: Some(text.clone()), error: Some(text.clone()), ..Link::default() };
