@@ -28,6 +28,7 @@ mod secrets;
 mod staged;
 mod streams;
 mod tables;
+mod trackable;
 mod tracked;
 mod tracked_definitions;
 mod tracked_late;
@@ -67,6 +68,7 @@ pub use secrets::{
 pub use staged::*;
 pub use streams::*;
 pub use tables::*;
+pub use trackable::*;
 pub use tracked::*;
 pub use tracked_definitions::*;
 pub use tracked_late::*;

@@ -15,6 +15,7 @@ use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::{declare_layout, declare_name, own_sites};
+use crate::tracking::key::key_places;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
@@ -96,7 +97,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
             return Ok(());
         }
         let columns = table::column_names(relation);
-        let key = table::key_places(relation);
+        let key = key_places(relation);
         pg_sys::relation_close(relation, pg_sys::NoLock as i32);
         let had = before.key.iter().map(|column| before.columns[*column].place).collect::<Vec<_>>();
         if key.ok().as_ref() != Some(&had) {

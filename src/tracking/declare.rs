@@ -29,28 +29,35 @@ use std::collections::BTreeSet;
 
 /// The arguments of `track_table_with`.
 #[derive(Default)]
-struct Options<'a> {
-    stream: Option<&'a str>,
-    sum: Option<Vec<String>>,
-    exclude: Option<Vec<String>>,
-    theirs: bool,
+pub struct Options<'a> {
+    pub stream: Option<&'a str>,
+    pub sum: Option<Vec<String>>,
+    pub exclude: Option<Vec<String>>,
+    pub theirs: bool,
+    /// True if the table may only join a history that exists.
+    pub only_join: bool,
 }
 
 sql_function! {
     /// `track_table(table, stream)`
-    fn gundb_track_table(call) { track(call, &Options { stream: call.text(1), ..Options::default() }) }
+    fn gundb_track_table(call) { call_track(call, &Options { stream: call.text(1), ..Options::default() }) }
 }
 
 sql_function! {
     /// `track_table_with(table, sum, exclude, theirs, stream)`
     fn gundb_track_table_with(call) {
         let (sum, exclude, theirs) = (call.text_array(1)?, call.text_array(2)?, call.required(call.bool(3), "theirs")?);
-        track(call, &Options { sum, exclude, theirs, stream: call.text(4) })
+        call_track(call, &Options { sum, exclude, theirs, stream: call.text(4), only_join: false })
     }
 }
 
-fn track(call: Call, options: &Options) -> Result<Datum> {
+fn call_track(call: Call, options: &Options) -> Result<Datum> {
     let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
+    track(table, options)?.stream_table().map(Datum::from)
+}
+
+/// Tracks a table, as its owner: begins its history, joins an existing one, or completes its own.
+pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     refuse_unfit(table)?;
     refuse_unfinished(table)?;
     // Two sessions that track one table wait for each other, but those who write to it do not.
@@ -65,6 +72,10 @@ fn track(call: Call, options: &Options) -> Result<Datum> {
             let name = stream_name(&name)?;
             as_owner(catalog::lock_streams)?;
             match history_of_table(table, name.as_str())? {
+                None if options.only_join => {
+                    let message = format!("stream \"{}\" has not arrived yet", name.as_str());
+                    return Err(Error::new(state::WRONG_STATE, message).into());
+                }
                 None => begin(table, name.as_str(), options)?,
                 Some(stream_table) => resume(table, name.as_str(), stream_table, options)?,
             }
@@ -82,7 +93,7 @@ fn track(call: Call, options: &Options) -> Result<Datum> {
             }
         }
     }
-    Ok(Datum::from(tracked.stream_table()?))
+    Ok(tracked)
 }
 
 /// Begins the history of a table.

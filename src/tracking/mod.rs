@@ -5,7 +5,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `table`, `column`, `constraints` | a tracked table as a backend knows it |
+//! | `table`, `column`, `key`, `constraints` | a tracked table as a backend knows it |
 //! | `declarations` | statements of all sites about it |
 //! | `capture` | the trigger that notes changed rows; writing of events just before commit |
 //! | `unfinished` | tables that a running statement is still changing |
@@ -20,22 +20,26 @@
 //! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
 //! | `ddl`, `once` | migrations of the schema, and of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
-//! | `past`, `inspect` | earlier states; checks, conflicts and health |
+//! | `past`, `inspect` | earlier states; checks |
+//! | `conflicts`, `health` | writes that lost; problems that an operator must know of |
 
 mod begin;
 pub mod capture;
 mod changes;
 mod column;
+mod conflicts;
 mod constraints;
 mod content;
 pub mod ddl;
 mod declarations;
-mod declare;
+pub mod declare;
 mod events;
 pub mod forget;
+mod health;
 pub mod histories;
 pub mod inspect;
 mod join;
+mod key;
 pub mod keys;
 pub mod merge;
 mod once;

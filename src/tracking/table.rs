@@ -9,12 +9,12 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, internal, state};
-use crate::pg::relation::{attribute, find_primary_key, triggers};
+use crate::pg::relation::{attribute, triggers};
 use crate::state::stream;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
-use crate::tracking::declarations::Choices;
-use crate::tracking::declarations::{Declarations, Layout};
+use crate::tracking::declarations::{Choices, Declarations, Layout};
+use crate::tracking::key::key_places;
 use gundb_core::SiteId;
 use gundb_core::tracked::{ADD, tied_groups};
 use pgrx::pg_sys::{self, Oid};
@@ -274,25 +274,6 @@ pub unsafe fn column_names(relation: pg_sys::Relation) -> BTreeMap<usize, String
             (place, CStr::from_ptr(attribute.attname.data.as_ptr()).to_string_lossy().into_owned())
         };
         columns.map(named).collect()
-    }
-}
-
-/// Returns the positions of the primary key's columns.
-///
-/// # Safety
-/// `relation` is open.
-pub unsafe fn key_places(relation: pg_sys::Relation) -> Result<Vec<usize>> {
-    unsafe {
-        let Some(index) = find_primary_key(relation) else {
-            let label = catalog::quoted_table((*relation).rd_id)?;
-            return Err(Error::new(state::WRONG_STATE, format!("tracked table {label} has no primary key")).into());
-        };
-        let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
-        let form = &*(*index).rd_index;
-        let places = form.indkey.values.as_slice(form.indnkeyatts as usize);
-        let places = places.iter().map(|number| (*number - 1) as usize).collect();
-        pg_sys::index_close(index, pg_sys::NoLock as i32);
-        Ok(places)
     }
 }
 

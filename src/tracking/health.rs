@@ -1,0 +1,100 @@
+//! The problems of tracked tables that `gundb.health` shows.
+
+use crate::admin::name_of_site;
+use crate::error::Result;
+use crate::pg::call::ret;
+use crate::pg::scan::Visibility;
+use crate::pg::spi;
+use crate::tracking::declarations::own_sites;
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::{refusal, table};
+use crate::view::build::clock_of;
+use crate::{catalog, sql_function};
+use gundb_core::quantity;
+use pgrx::pg_sys;
+
+sql_function! {
+    /// `table_problems()`
+    fn gundb_table_problems(call) {
+        let rows = call.rows();
+        let mut report = |status: &str, message: String, remedy: String| {
+            rows.push(&[Some(ret::text(status)), Some(ret::text(&message)), Some(ret::text(&remedy))]);
+        };
+        for (table, _) in catalog::tracked_tables()? {
+            // SAFETY: conditional, so it never waits.
+            if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
+                let message = format!("Table {} is locked and cannot be checked now.", catalog::quoted_table(table)?);
+                report("UNKNOWN", message, "Try again.".to_owned());
+            } else if let Some(tracked) = table::find(table)? {
+                spi::as_table_owner(table, || {
+                    with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &mut report))
+                })?;
+            }
+        }
+        Ok(rows.done())
+    }
+}
+
+/// Reports the status, message and remedy of each problem of a table.
+fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+    let (tracked, own) = (histories.tracked, own_sites()?);
+    let label = catalog::quoted_table(tracked.table)?;
+    let literal = catalog::quote_literal(&label);
+    let clock = clock_of(histories.stream, Visibility::Snapshot)?;
+    if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
+        let (other, origin) = (name_of_site(&head.site)?, tracked.declarations.origin);
+        let is_first = origin.is_some() && tracked.declarations.origins().next() == origin;
+        let place = if is_first { format!("At {other}") } else { "Here".to_owned() };
+        let message =
+            format!("Table {label} was begun separately here and at {other}, so neither shows the other's rows.");
+        report("CRITICAL", message, format!("{place}, and nowhere else, run SELECT gundb.track_table({literal});"));
+    }
+    if let Some((why, remedy)) = refusal::objection(tracked.table, &catalog::trackable(tracked.table)?, &label)? {
+        let remedy = remedy.unwrap_or_else(|| format!("SELECT gundb.untrack_table({literal});"));
+        report("CRITICAL", format!("Table {label} is no longer fit to be tracked: {why}."), remedy);
+    }
+    let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
+    let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
+    for (name, _) in tracked.properties.values() {
+        let is_newer = |property: &String| !had.contains(&property);
+        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
+            let message = format!(
+                "Column \"{name}\" of {label} was replaced at {}, so its values are not shared.",
+                name_of_site(site)?
+            );
+            let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
+                          the values that you want to keep.";
+            report("WARNING", message, remedy.to_owned());
+        }
+    }
+    for sequence in catalog::sequences_of(tracked.table)? {
+        if !catalog::may_own(sequence.oid)? {
+            let message =
+                format!("Sequence {} has another owner than {label}, so sites cannot divide its keys.", sequence.label);
+            let status = if others.is_empty() { "OK" } else { "CRITICAL" };
+            report(status, message, format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label));
+        } else if sequence.is_used_up()? {
+            let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
+            let remedy = "Exchange events in both directions with a site that tracks the table; it gives keys by itself. \
+                          If no site has any (gundb.key_block), make column and sequence bigint at all sites.";
+            report("CRITICAL", message, remedy.to_owned());
+        }
+    }
+    let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);
+    if catalog::has_peered()? || others.chain(clock.iter().map(|head| head.site)).any(|site| !own.contains(&site)) {
+        let list = format!("SELECT * FROM gundb.orphans({literal});");
+        match catalog::count_orphans(tracked.table)? {
+            Some(0) => {}
+            Some(count) => report(
+                "WARNING",
+                format!(
+                    "A foreign key of {label} is broken in {}, so a dump cannot restore it.",
+                    quantity(count, "row")
+                ),
+                format!("Revert the delete of the parent, or change or forget the rows that this lists: {list}"),
+            ),
+            None => report("OK", format!("Table {label} is too large to look for orphans here."), list),
+        }
+    }
+    Ok(())
+}
