@@ -6,3 +6,26 @@
 
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
+
+-- include 165-table-upkeep.sql
+
+-- The histories of tables that have row security get it too.
+DO $$
+DECLARE
+    history regclass;
+BEGIN
+    FOR history IN
+        SELECT s.relid FROM gundb.stream_table s
+          JOIN pg_class h ON h.oid = s.relid AND NOT h.relrowsecurity
+          JOIN pg_trigger t ON t.tgfoid = 'gundb.track'::regproc
+                           AND position(convert_to(s.name, 'UTF8') || '\x00'::bytea IN t.tgargs) = 1
+          JOIN pg_class c ON c.oid = t.tgrelid AND c.relrowsecurity
+    LOOP
+        EXECUTE format('CREATE POLICY gundb_hidden ON %s USING (false)', history);
+        EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', history);
+    END LOOP;
+END
+$$;
+
+-- Makes the worker look at everything again.
+SELECT gundb.check_loading();

@@ -1,7 +1,7 @@
 //! Tracked tables: their triggers and streams, and the statements that append their events.
 
 use crate::catalog::argument::texts;
-use crate::catalog::{extension, quote_literal, table_label};
+use crate::catalog::{extension, own_table, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg};
@@ -87,6 +87,9 @@ pub fn index_history(stream_table: Oid) -> Result<()> {
 /// Gives a stream's table to the owner of a tracked table, and moves it among the histories.
 pub fn adopt_history(stream_table: Oid, table: Oid) -> Result<()> {
     ensure_tracked_schema()?;
+    if !is_history(stream_table)? {
+        super::revoke_all(stream_table)?;
+    }
     // SAFETY: reads the current user.
     let (label, owner) =
         (table_label(stream_table)?, spi::as_table_owner(table, || Ok(unsafe { pg_sys::GetUserId() }))?);
@@ -280,4 +283,33 @@ pub fn stream_name_of_table(table: Oid) -> Result<String> {
         name += &hash;
     }
     Ok(name)
+}
+
+/// Returns false for an extension before 0.4.0, which writes all events in the callback before commit.
+pub fn has_commit_trigger() -> Result<bool> {
+    Ok(own_table("commit_request")?.is_some())
+}
+
+/// Makes `gundb.write_events` fire before commit, whatever SET CONSTRAINTS has said so far.
+pub fn queue_commit_trigger() -> Result<()> {
+    spi::as_owner_unrestricted(|| {
+        spi::connect(|spi| {
+            spi.run_once("SET CONSTRAINTS gundb.write_events DEFERRED", Mode::Write)?;
+            spi.run("INSERT INTO gundb.commit_request DEFAULT VALUES", &[], Mode::Write, 0).map(drop)
+        })
+    })
+}
+
+/// Returns whether any of these tables has an enabled trigger that is not gundb's.
+pub fn have_user_triggers(tables: impl Iterator<Item = Oid>) -> Result<bool> {
+    let statement = "SELECT FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid
+                      WHERE t.tgrelid = ANY ($1) AND t.tgenabled <> 'D' AND p.pronamespace <> 'gundb'::regnamespace";
+    let args = [arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))];
+    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
+}
+
+/// Returns whether other tables inherit from a table, or are its partitions. Takes no lock on it.
+pub fn has_children(table: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_catalog.pg_inherits WHERE inhparent = $1";
+    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.is_empty()))
 }

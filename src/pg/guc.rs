@@ -43,3 +43,25 @@ impl Drop for GucGuard {
         unsafe { pg_sys::AtEOXact_GUC(false, self.0) };
     }
 }
+
+/// Makes only triggers fire that are enabled as ALWAYS or REPLICA, for as long as it lives.
+pub struct ReplicaRole(core::ffi::c_int);
+
+impl ReplicaRole {
+    pub fn assume() -> ReplicaRole {
+        // SAFETY: the variable behind session_replication_role, which is read when triggers fire. Changing the setting
+        // itself would invalidate all plans.
+        unsafe {
+            let before = ReplicaRole(pg_sys::SessionReplicationRole);
+            pg_sys::SessionReplicationRole = pg_sys::SESSION_REPLICATION_ROLE_REPLICA as core::ffi::c_int;
+            before
+        }
+    }
+}
+
+impl Drop for ReplicaRole {
+    fn drop(&mut self) {
+        // SAFETY: gives back what was saved.
+        unsafe { pg_sys::SessionReplicationRole = self.0 };
+    }
+}

@@ -6,7 +6,7 @@
 use crate::error::{Failure, Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{array, bytes_of, fixed, text_of, varlena};
-use crate::pg::guc::GucGuard;
+use crate::pg::guc::{GucGuard, ReplicaRole};
 use core::ffi::{c_char, c_int, c_long};
 use gundb_core::{Chain, Clock, Hlc, Lane};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -110,21 +110,28 @@ pub enum Mode {
 }
 
 /// Proof that SPI is connected, so that rows may be read.
-pub struct Spi(());
+pub struct Spi {
+    /// True if the search path is gundb's own.
+    is_pinned: bool,
+}
 
 /// Runs `f` with SPI connected, and with a search path that nobody can write to, so that no operator or function of a
 /// user's can take the place of PostgreSQL's.
 pub fn connect<T>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
     let _pinned = pinned_path();
-    connect_as_caller(f)
+    connected(Spi { is_pinned: true }, f)
 }
 
 /// Runs `f` with SPI connected and the caller's search path, for statements that run the caller's code: triggers, row
 /// security. Such statements must qualify every name and operator with its schema.
 pub fn connect_as_caller<T>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
+    connected(Spi { is_pinned: false }, f)
+}
+
+fn connected<T>(spi: Spi, f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
     // SAFETY: raw calls only.
     try_pg(|| unsafe { SPI_connect() })?;
-    let value = f(&Spi(()))?;
+    let value = f(&spi)?;
     try_pg(|| unsafe { SPI_finish() })?;
     Ok(value)
 }
@@ -211,7 +218,13 @@ impl Spi {
     }
 
     /// Runs a statement once: DDL, or a statement that names a table chosen at run time.
+    ///
+    /// gundb's own DDL fires only event triggers that are enabled as ALWAYS or REPLICA. Others would run with gundb's
+    /// search path and role, and one that failed would keep the worker from its work.
     pub fn run_once(&self, sql: &str, mode: Mode) -> Result<Rows> {
+        let is_ddl =
+            ["CREATE ", "ALTER ", "DROP ", "COMMENT ", "GRANT ", "REVOKE "].iter().any(|it| sql.starts_with(it));
+        let _replica = (self.is_pinned && is_ddl).then(ReplicaRole::assume);
         let text = c_string(sql)?;
         let source = text.as_ptr();
         // SAFETY: a NUL-terminated string that outlives the call.
@@ -408,6 +421,15 @@ impl Row {
 /// a user runs here: where an index, constraint or trigger of a user's could run, [`as_table_owner`] is used.
 pub fn as_owner<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     as_role(crate::catalog::owner()?, f)
+}
+
+/// Like [`as_owner`], for a statement that queues a deferred trigger of gundb's. A restricted operation cannot do that.
+pub fn as_owner_unrestricted<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
+    let owner = crate::catalog::owner()?;
+    let _role = RoleGuard::new(owner);
+    // SAFETY: the guard restores the role and the context.
+    unsafe { pg_sys::SetUserIdAndSecContext(owner, pg_sys::SECURITY_LOCAL_USERID_CHANGE as i32) };
+    f()
 }
 
 /// Runs `f` as the owner of a stream's table, whose indexes and constraints may call functions of the owner's.

@@ -49,8 +49,11 @@ fn excluded(names: &[String]) -> Vec<String> {
 
 /// Returns the streams whose row security applies to a role.
 pub fn bound_streams(role: Oid) -> Result<Vec<String>> {
-    let streams = catalog::current_streams()?;
-    Ok(streams.iter().filter(|stream| is_bound(stream.table, role)).map(|stream| stream.name.clone()).collect())
+    let mut bound = Vec::new();
+    for stream in catalog::current_streams()?.iter().filter(|stream| is_bound(stream.table, role)) {
+        bound.extend((!catalog::is_hidden_history(stream.table)?).then(|| stream.name.clone()));
+    }
+    Ok(bound)
 }
 
 fn is_bound(table: Oid, role: Oid) -> bool {

@@ -1,12 +1,14 @@
 //! Changes of this transaction to tracked tables that are not events yet.
 //!
 //! For each changed row, only the position of its first version is kept, which takes eight bytes. The row's content is
-//! read from the table when the events are written. A rollback to a savepoint therefore needs no bookkeeping: the table
-//! tells which changes were undone.
+//! read from the table when the events are written.
+//!
+//! Must hold: a rollback to a savepoint drops the notes that were made since. The versions that it undoes are dead at
+//! once, and VACUUM may give their positions to other rows while the transaction goes on.
 
 use pgrx::pg_sys::{self, CommandId};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::ops::Range;
 
 /// Position of a version of a row in its table.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -24,9 +26,9 @@ pub struct First {
 }
 
 /// Changes to one table.
-#[derive(Default, Clone)]
+#[derive(Default)]
 pub struct TableChanges {
-    /// The changed rows, in the order of their first changes. After a rollback to a savepoint, one may be listed twice.
+    /// The changed rows, in the order of their first changes.
     pub rows: Vec<First>,
     /// Values of `gundb.context`, each with the number of the row from which on it applies.
     pub contexts: Vec<(usize, Option<String>)>,
@@ -39,109 +41,125 @@ impl TableChanges {
         self.contexts.get(after.checked_sub(1)?)?.1.as_deref()
     }
 
-    fn append(&mut self, later: &TableChanges) {
-        let count = self.rows.len();
-        self.contexts.extend(later.contexts.iter().map(|(from, context)| (from + count, context.clone())));
-        self.rows.extend_from_slice(&later.rows);
+    /// Returns a copy of the changes from this number on.
+    fn since(&self, number: usize) -> TableChanges {
+        let first = self.contexts.partition_point(|(from, _)| *from <= number).saturating_sub(1);
+        let contexts = self.contexts[first..].iter().map(|(from, text)| (from.saturating_sub(number), text.clone()));
+        TableChanges { rows: self.rows[number..].to_vec(), contexts: contexts.collect() }
+    }
+
+    fn truncate(&mut self, count: usize) {
+        self.rows.truncate(count);
+        self.contexts.truncate(self.contexts.partition_point(|(from, _)| *from < count));
     }
 }
-
-type Tables = BTreeMap<u32, Rc<TableChanges>>;
 
 /// Changes to all tracked tables.
 #[derive(Default)]
 pub struct Changes {
-    tables: Tables,
-    written_before: WrittenBefore,
-    /// Changes that became events within a subtransaction, whose rollback would undo these events.
-    written: Vec<Written>,
-    /// True if the transaction was rolled back to a savepoint.
-    pub is_partly_undone: bool,
+    /// Notes by table. Within a subtransaction they outlast their events, which a rollback would undo.
+    tables: BTreeMap<u32, TableChanges>,
+    progress: Progress,
 }
 
-/// The command before which this transaction's rows are in events already.
+/// State that a rollback to a savepoint restores.
 #[derive(Default, Clone)]
-struct WrittenBefore {
-    command: Option<CommandId>,
+struct Progress {
+    /// Numbers of the notes that are not events yet, for each table that has any.
+    unwritten: BTreeMap<u32, Range<usize>>,
+    /// The command before which this transaction's rows are in events already.
+    written_before: Option<CommandId>,
     /// Earlier commands for tables that a statement was still changing.
     exceptions: Vec<(pg_sys::Oid, Option<CommandId>)>,
+    /// True if a deferred trigger will write the events.
+    is_trigger_queued: bool,
 }
 
-/// State before changes became events within a subtransaction.
-struct Written {
-    nest_level: i32,
-    tables: Tables,
-    written_before: WrittenBefore,
+/// The changes at the start of a subtransaction.
+pub struct Savepoint {
+    counts: BTreeMap<u32, usize>,
+    progress: Progress,
 }
 
 impl Changes {
     pub const NONE: Changes = Changes {
         tables: BTreeMap::new(),
-        written_before: WrittenBefore { command: None, exceptions: Vec::new() },
-        written: Vec::new(),
-        is_partly_undone: false,
+        progress: Progress {
+            unwritten: BTreeMap::new(),
+            written_before: None,
+            exceptions: Vec::new(),
+            is_trigger_queued: false,
+        },
     };
 
     pub fn is_empty(&self) -> bool {
-        self.tables.is_empty()
+        self.progress.unwritten.is_empty()
+    }
+
+    /// Returns the tables with changes that are not events yet.
+    pub fn tables(&self) -> impl Iterator<Item = pg_sys::Oid> {
+        self.progress.unwritten.keys().copied().map(pg_sys::Oid::from)
     }
 
     /// Returns true if no other tables than these have changes.
     pub fn are_only_of(&self, tables: &[pg_sys::Oid]) -> bool {
-        self.tables.keys().all(|table| tables.contains(&pg_sys::Oid::from(*table)))
+        self.tables().all(|table| tables.contains(&table))
     }
 
     /// Returns the command before which this transaction's rows of a table are in events already.
     pub fn written_before(&self, table: pg_sys::Oid) -> Option<CommandId> {
-        let WrittenBefore { command, exceptions } = &self.written_before;
-        exceptions.iter().find(|(other, _)| *other == table).map_or(*command, |(_, command)| *command)
+        let Progress { written_before, exceptions, .. } = &self.progress;
+        exceptions.iter().find(|(other, _)| *other == table).map_or(*written_before, |(_, command)| *command)
     }
 
-    /// Adds a changed row.
-    pub fn add(&mut self, table: pg_sys::Oid, first: First, context: Option<&str>) {
-        let changes = Rc::make_mut(self.tables.entry(table.to_u32()).or_default());
+    /// Adds a changed row. Returns true if it is the only change of its table that is not an event yet.
+    pub fn add(&mut self, table: pg_sys::Oid, first: First, context: Option<&str>) -> bool {
+        let changes = self.tables.entry(table.to_u32()).or_default();
+        let number = changes.rows.len();
         if changes.contexts.last().is_none_or(|(_, last)| last.as_deref() != context) {
-            changes.contexts.push((changes.rows.len(), context.map(str::to_owned)));
+            changes.contexts.push((number, context.map(str::to_owned)));
         }
         changes.rows.push(first);
+        let unwritten = self.progress.unwritten.entry(table.to_u32()).or_insert(number..number);
+        unwritten.end += 1;
+        unwritten.len() == 1
     }
 
     /// Takes the changes out, to write them as events.
-    pub fn take(&mut self, nest_level: i32, except: &[pg_sys::Oid]) -> Vec<(pg_sys::Oid, Rc<TableChanges>)> {
-        let mut tables = core::mem::take(&mut self.tables);
-        self.tables.extend(except.iter().filter_map(|table| tables.remove_entry(&table.to_u32())));
-        let taken = tables.iter().map(|(table, changes)| (pg_sys::Oid::from(*table), Rc::clone(changes))).collect();
-        if nest_level > 1 {
-            self.written.push(Written { nest_level, tables, written_before: self.written_before.clone() });
-        }
-        taken
+    pub fn take(&mut self, is_in_subtransaction: bool, except: &[pg_sys::Oid]) -> Vec<(pg_sys::Oid, TableChanges)> {
+        let taken = self.progress.unwritten.extract_if(.., |table, _| !except.contains(&pg_sys::Oid::from(*table)));
+        let changes = |(table, Range { start, .. }): (u32, Range<usize>)| {
+            let changes = match is_in_subtransaction {
+                true => self.tables.get(&table)?.since(start),
+                false => self.tables.remove(&table).map(|all| if start == 0 { all } else { all.since(start) })?,
+            };
+            Some((pg_sys::Oid::from(table), changes))
+        };
+        taken.filter_map(changes).collect()
     }
 
     /// Records that whatever this transaction has written before a command is in events.
     pub fn are_written_before(&mut self, command: CommandId, except: &[pg_sys::Oid]) {
-        let exceptions = except.iter().map(|table| (*table, self.written_before(*table))).collect();
-        self.written_before = WrittenBefore { command: Some(command), exceptions };
+        self.progress.exceptions = except.iter().map(|table| (*table, self.written_before(*table))).collect();
+        self.progress.written_before = Some(command);
     }
 
-    /// Hands what a subtransaction has written to its parent, when it commits.
-    pub fn end_subtransaction(&mut self, nest_level: i32) {
-        self.written.iter_mut().filter(|written| written.nest_level >= nest_level).for_each(|w| w.nest_level -= 1);
-        self.written.retain(|written| written.nest_level > 1);
+    pub fn is_trigger_queued(&self) -> bool {
+        self.progress.is_trigger_queued
     }
 
-    /// Brings back the changes whose events the rollback of a subtransaction undoes.
-    pub fn undo_subtransaction(&mut self, nest_level: i32) {
-        self.is_partly_undone = true;
-        while let Some(written) = self.written.pop_if(|written| written.nest_level >= nest_level) {
-            self.written_before = written.written_before;
-            for (table, changes) in core::mem::replace(&mut self.tables, written.tables) {
-                let before = self.tables.entry(table).or_default();
-                if before.rows.is_empty() {
-                    *before = changes;
-                } else {
-                    Rc::make_mut(before).append(&changes);
-                }
-            }
-        }
+    pub fn set_trigger_queued(&mut self, is_queued: bool) {
+        self.progress.is_trigger_queued = is_queued;
+    }
+
+    pub fn savepoint(&self) -> Savepoint {
+        let counts = self.tables.iter().map(|(table, changes)| (*table, changes.rows.len())).collect();
+        Savepoint { counts, progress: self.progress.clone() }
+    }
+
+    /// Drops the notes since a savepoint, and brings back the earlier ones whose events the rollback undoes.
+    pub fn roll_back_to(&mut self, Savepoint { counts, progress }: Savepoint) {
+        self.tables.retain(|table, changes| counts.get(table).map(|count| changes.truncate(*count)).is_some());
+        self.progress = progress;
     }
 }

@@ -9,7 +9,7 @@ use crate::log::event_cache::EventCache;
 use crate::pg::executor::{self, trigger_depth};
 use crate::pg::scan::Stored;
 use crate::pg::{advisory, boundary};
-use crate::state::changes::Changes;
+use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::{self, Database};
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
@@ -89,6 +89,8 @@ struct Before {
     recorded: Option<u64>,
     /// Length of [`Transaction::held_off`].
     held_off: usize,
+    /// [`Transaction::changes`].
+    changes: Savepoint,
 }
 
 /// Values that the stamp trigger assigned to a row.
@@ -406,25 +408,18 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
                     arriving: transaction.arriving.clone(),
                     recorded: transaction.recorded,
                     held_off: transaction.held_off.len(),
+                    changes: transaction.changes.savepoint(),
                 };
                 transaction.subtransactions.push(before);
             });
         }
-        SUBXACT_EVENT_COMMIT_SUB => {
-            // SAFETY: as below.
-            let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
-            with(|transaction| {
-                transaction.subtransactions.pop();
-                transaction.changes.end_subtransaction(nest_level);
-            });
-        }
+        SUBXACT_EVENT_COMMIT_SUB => drop(with(|transaction| transaction.subtransactions.pop())),
         SUBXACT_EVENT_ABORT_SUB => {
             // SAFETY: reads a counter, which still has the value of the ending subtransaction.
             let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
             let undone = with(|transaction| {
                 transaction.held.clear();
                 transaction.recent.forget();
-                transaction.changes.undo_subtransaction(nest_level);
                 transaction.captures.retain(|capture| capture.nest_level < nest_level);
                 let before = transaction.subtransactions.pop()?;
                 transaction.written = before.written;
@@ -432,6 +427,7 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
                 transaction.applied = before.applied;
                 transaction.arriving = before.arriving;
                 transaction.recorded = before.recorded;
+                transaction.changes.roll_back_to(before.changes);
                 Some((before.plans, transaction.held_off.split_off(before.held_off)))
             });
             if let Some((plans, held_off)) = undone {

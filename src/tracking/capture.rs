@@ -1,4 +1,4 @@
-//! Notes the rows that statements change, and writes what became of them as events, just before commit.
+//! Notes the rows that statements change, and writes what became of them as events, as a rule just before commit.
 //!
 //! The trigger only notes the position of a row's first version. So a row that is changed several times, by whatever
 //! statement or trigger, gives one event, and a change that was undone gives none. Streams are written to in the order
@@ -11,7 +11,6 @@
 use crate::admin::settings;
 use crate::error::{Error, Result, internal, state};
 use crate::log::restore;
-use crate::pg::boundary::try_pg;
 use crate::pg::spi;
 use crate::sql_function;
 use crate::state::changes::{First, TableChanges};
@@ -20,7 +19,7 @@ use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::versions::{self, place_of};
-use crate::tracking::{merge, refusal, restored, rows};
+use crate::tracking::{commit_trigger, merge, refusal, restored, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -47,7 +46,7 @@ sql_function! {
                     if event == pg_sys::TRIGGER_EVENT_INSERT {
                         restored::refuse_used_key(&*table::of_relation(trigger.tg_relation)?)?;
                     }
-                    note(trigger, event);
+                    note(trigger, event)?;
                 }
             }
         }
@@ -56,17 +55,18 @@ sql_function! {
 }
 
 /// Notes the first version of a changed row, unless it is noted already.
-unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) {
+unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
     // SAFETY: a row trigger's data.
     unsafe {
         let (relation, tuple) = (trigger.tg_relation, &*trigger.tg_trigtuple);
         let existed = event != pg_sys::TRIGGER_EVENT_INSERT;
         let written_before = transaction::with(|t| t.changes.written_before((*relation).rd_id));
         if existed && !versions::existed(relation, tuple.t_data, written_before) {
-            return;
+            return Ok(());
         }
         let first = First { place: place_of(&tuple.t_self), existed };
-        settings::with_context(|context| transaction::with(|t| t.changes.add((*relation).rd_id, first, context)));
+        let add = |context: Option<&str>| transaction::with(|t| t.changes.add((*relation).rd_id, first, context));
+        if settings::with_context(add) { commit_trigger::queue_for(&*table::of_relation(relation)?) } else { Ok(()) }
     }
 }
 
@@ -78,26 +78,6 @@ unsafe fn truncate(relation: pg_sys::Relation) -> Result<()> {
     are_written()
 }
 
-/// Maximum rounds of triggers that change tracked tables because of the events of such changes.
-const ROUNDS_MAX: usize = 1_000;
-
-/// Runs just before commit.
-pub fn before_commit() -> Result<()> {
-    let mut rounds = 0;
-    while !transaction::with(|t| t.changes.is_empty()) {
-        rounds += 1;
-        if rounds > ROUNDS_MAX {
-            return Err(Error::new(state::TOO_DEEP, "triggers change tracked tables without end")
-                .detail("A trigger on a stream or view changes a tracked table, which appends to the stream again.")
-                .into());
-        }
-        write_all()?;
-        // Deferred triggers of streams and views, which PostgreSQL has already run for the transaction's statements.
-        try_pg(|| unsafe { pg_sys::AfterTriggerFireDeferred() })?;
-    }
-    Ok(())
-}
-
 /// Writes all noted changes as events, except those of tables that a running statement is still changing.
 pub fn write_all() -> Result<()> {
     write_expecting(None)
@@ -105,10 +85,10 @@ pub fn write_all() -> Result<()> {
 
 /// Like [`write_all`], where some rows of a table were written because its events say so.
 pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
-    // SAFETY: reads a counter.
-    let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
+    // SAFETY: reads the transaction's state.
+    let is_in_subtransaction = unsafe { pg_sys::IsSubTransaction() };
     let unfinished = if transaction::with(|t| t.changes.is_empty()) { Vec::new() } else { unfinished_tables()? };
-    let changes = transaction::with(|t| t.changes.take(nest_level, &unfinished));
+    let changes = transaction::with(|t| t.changes.take(is_in_subtransaction, &unfinished));
     if changes.is_empty() {
         return Ok(());
     }
@@ -136,11 +116,11 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
 struct Changed {
     relation: pg_sys::Relation,
     tracked: Rc<Tracked>,
-    changes: Rc<TableChanges>,
+    changes: TableChanges,
 }
 
 /// Opens a changed table. Returns None if it was dropped.
-fn open(table: Oid, changes: Rc<TableChanges>) -> Result<Option<Changed>> {
+fn open(table: Oid, changes: TableChanges) -> Result<Option<Changed>> {
     // SAFETY: the transaction holds a lock on the table since it changed it.
     unsafe {
         let relation = pg_sys::try_relation_open(table, pg_sys::AccessShareLock as i32);

@@ -10,7 +10,6 @@ use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
 use crate::state::changes::{First, Place, TableChanges};
-use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::table::Tracked;
@@ -19,7 +18,7 @@ use crate::tracking::versions::{Version, Versions};
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Rows that were written because the events say so. Only what differs from them is a change.
@@ -84,14 +83,10 @@ pub unsafe fn write(
         memory.reset();
         check_interrupts()
     };
-    // After a rollback to a savepoint, a row may have been noted twice.
-    let mut seen = transaction::with(|t| t.changes.is_partly_undone).then(HashSet::new);
     // If rows were only inserted, none can have returned under its key.
     let can_return = changes.rows.iter().any(|first| first.existed);
     for (number, first) in changes.rows.iter().enumerate() {
-        if seen.as_mut().is_none_or(|seen| seen.insert(first.place)) {
-            in_memory(&mut || writer.take(changes, number, *first, can_return))?;
-        }
+        in_memory(&mut || writer.take(changes, number, *first, can_return))?;
     }
     writer.match_keys(&mut in_memory)?;
     for i in 0..writer.moves.len() {
@@ -133,11 +128,7 @@ struct Writer<'a> {
 impl<'a> Writer<'a> {
     /// Writes the event of a changed row, unless it left its key or came to it.
     fn take(&mut self, changes: &TableChanges, number: usize, first: First, can_return: bool) -> Result<()> {
-        let Some(before) = self.versions.at(first.place) else { return Ok(()) };
-        let is_undone = if first.existed { !before.is_changed() } else { !before.is_own(self.versions.relation) };
-        if is_undone {
-            return Ok(());
-        }
+        let before = self.versions.at(first.place).ok_or_else(|| internal("a changed row is gone"))?;
         let place = before.place();
         if !first.existed {
             let Some(after) = self.versions.last_of(before) else { return Ok(()) };

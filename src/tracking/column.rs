@@ -2,6 +2,7 @@
 //!
 //! Unsafe: catalog caches.
 
+use crate::pg::relation::attribute;
 use pgrx::pg_sys::{self, Oid};
 use std::ffi::CStr;
 
@@ -33,6 +34,8 @@ pub struct Column {
     base: (Oid, i32),
     pub is_time: bool,
     pub is_crdt: bool,
+    /// True if the type is `money`, or is made of it.
+    pub has_money: bool,
 }
 
 impl Column {
@@ -73,6 +76,7 @@ impl Column {
             characters_max: (category as u8 == pg_sys::TYPCATEGORY_STRING).then(|| limit.unwrap_or(usize::MAX)),
             base: (base, modifier),
             is_time: [pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&base),
+            has_money: has_money(base),
             is_crdt: type_name.strip_prefix("gundb.").is_some_and(is_crdt),
         }
     }
@@ -103,6 +107,23 @@ impl Column {
             let fraction = text.split_once('.').map_or("", |(_, rest)| rest);
             fraction.bytes().take_while(u8::is_ascii_digit).skip(places).any(|digit| digit != b'0')
         })
+    }
+}
+
+fn has_money(kind: Oid) -> bool {
+    // SAFETY: catalog cache lookups. No type contains itself, so the recursion ends.
+    unsafe {
+        let kind = pg_sys::getBaseType(kind);
+        let parts = match pg_sys::get_typtype(kind) as u8 {
+            pg_sys::TYPTYPE_COMPOSITE => {
+                let row = pg_sys::lookup_rowtype_tupdesc_copy(kind, -1);
+                (0..(*row).natts as usize).map(|place| (*attribute(row, place)).atttypid).collect()
+            }
+            pg_sys::TYPTYPE_RANGE => vec![pg_sys::get_range_subtype(kind)],
+            pg_sys::TYPTYPE_MULTIRANGE => vec![pg_sys::get_multirange_range(kind)],
+            _ => vec![pg_sys::get_element_type(kind)],
+        };
+        kind == pg_sys::MONEYOID || parts.into_iter().any(|part| part != Oid::INVALID && has_money(part))
     }
 }
 

@@ -7,7 +7,7 @@
 //! Must hold: the text does not depend on the session's settings. [`Settings`] ensures that, with the same values as
 //! pg_dump.
 //!
-//! Unsafe: datums, and variables behind settings.
+//! Unsafe: datums.
 
 use crate::admin::settings;
 use crate::error::{Error, Result, state};
@@ -16,6 +16,7 @@ use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::events;
+use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{Told, UNLIMITED};
 use gundb_core::Decimal;
@@ -30,65 +31,6 @@ unsafe extern "C-unwind" {
     // Unguarded bindings, so that `try_pg` receives the complete error.
     fn OutputFunctionCall(function: *mut pg_sys::FmgrInfo, value: Datum) -> *mut core::ffi::c_char;
     fn datum_image_eq(a: Datum, b: Datum, by_value: bool, length: core::ffi::c_int) -> bool;
-    static mut bytea_output: core::ffi::c_int;
-    static mut xmloption: core::ffi::c_int;
-}
-
-/// Settings on which the text of values depends, set as pg_dump sets them while the value lives.
-pub struct Settings {
-    date_style: core::ffi::c_int,
-    interval_style: core::ffi::c_int,
-    float_digits: core::ffi::c_int,
-    bytea: core::ffi::c_int,
-    timezone: *mut pg_sys::pg_tz,
-    array_nulls: bool,
-    xml: core::ffi::c_int,
-}
-
-thread_local! {
-    // SAFETY: PostgreSQL keeps a time zone for the life of the backend.
-    static UTC: *mut pg_sys::pg_tz = unsafe { pg_sys::pg_tzset(c"UTC".as_ptr()) };
-}
-
-impl Settings {
-    pub fn pin() -> Settings {
-        // SAFETY: variables of this backend. To change the settings themselves would take longer than to print a row.
-        unsafe {
-            let pinned = Settings {
-                date_style: pg_sys::DateStyle,
-                interval_style: pg_sys::IntervalStyle,
-                float_digits: pg_sys::extra_float_digits,
-                bytea: bytea_output,
-                timezone: pg_sys::session_timezone,
-                array_nulls: pg_sys::Array_nulls,
-                xml: xmloption,
-            };
-            pg_sys::DateStyle = pg_sys::USE_ISO_DATES as i32;
-            pg_sys::IntervalStyle = pg_sys::INTSTYLE_POSTGRES as i32;
-            pg_sys::extra_float_digits = 1;
-            // BYTEA_OUTPUT_HEX
-            bytea_output = 1;
-            pg_sys::session_timezone = UTC.with(|zone| *zone);
-            pg_sys::Array_nulls = true;
-            xmloption = pg_sys::XmlOptionType::XMLOPTION_CONTENT as _;
-            pinned
-        }
-    }
-}
-
-impl Drop for Settings {
-    fn drop(&mut self) {
-        // SAFETY: gives back what was saved.
-        unsafe {
-            pg_sys::DateStyle = self.date_style;
-            pg_sys::IntervalStyle = self.interval_style;
-            pg_sys::extra_float_digits = self.float_digits;
-            bytea_output = self.bytea;
-            pg_sys::session_timezone = self.timezone;
-            pg_sys::Array_nulls = self.array_nulls;
-            xmloption = self.xml;
-        }
-    }
 }
 
 /// A value as it stands in an event.
@@ -372,6 +314,7 @@ impl<'a> Content<'a> {
             function
         });
         let function = &raw mut **output;
+        let _money = self.tracked.columns[number].has_money.then(pinned::money);
         // SAFETY: the output function of the value's type; it returns a NUL-terminated string.
         unsafe {
             let text = try_pg(|| OutputFunctionCall(function, value))?;

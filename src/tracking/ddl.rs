@@ -19,7 +19,7 @@ use crate::tracking::key::key_places;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{merge, refusal};
+use crate::tracking::{commit_trigger, merge, refusal};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -40,6 +40,7 @@ struct Before {
     tracked: Rc<Tracked>,
     /// The name that a new stream for it would have had.
     name: String,
+    was_fit: bool,
     statement: Statement,
 }
 
@@ -61,9 +62,19 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     let Some(statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
     let function = catalog::find_extension()?.map(|extension| extension.track_function);
     let Some(function) = function.filter(|function| *function != Oid::INVALID) else { return Ok(None) };
+    if statement.adds_code {
+        return commit_trigger::queue().map(|()| None);
+    }
+    for relative in &statement.relatives {
+        if catalog::is_tracked(*relative)? {
+            return Err(unfit(*relative, "it would be part of an inheritance tree")?.into());
+        }
+    }
     let mut matters = statement.tables.is_none();
     for table in statement.tables.iter().flatten() {
-        matters |= catalog::is_tracked(*table)? || catalog::is_history(*table)?;
+        // A tracked table of a version before 0.4.0 may be among the descendants.
+        let has_children = catalog::has_children(*table)?;
+        matters |= has_children || catalog::is_tracked(*table)? || catalog::is_history(*table)?;
     }
     if !matters {
         return Ok(None);
@@ -73,7 +84,8 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys };
     if let Some(tracked) = statement.altered.map(table::find).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
-        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), Before { tracked, name, statement }));
+        let was_fit = objection(table)?.is_none();
+        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), Before { tracked, name, was_fit, statement }));
         afterwards.altered = Some(table);
     }
     Ok(Some(afterwards))
@@ -89,7 +101,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
         return Err(key_is_fixed(table)?.into());
     }
     let before = altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
-    let Some(Before { tracked: before, name, statement }) = before else { return Ok(()) };
+    let Some(Before { tracked: before, name, was_fit, statement }) = before else { return Ok(()) };
     // SAFETY: the relation is open while it is read.
     unsafe {
         let relation = pg_sys::try_relation_open(before.table, pg_sys::AccessShareLock as i32);
@@ -106,6 +118,9 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
         keep_properties(&before, &columns)?;
     }
     let Some(now) = table::find(before.table)? else { return Ok(()) };
+    if was_fit && let Some(why) = objection(now.table)? {
+        return Err(unfit(now.table, &why)?.into());
+    }
     for column in now.columns.iter().filter(|column| column.is_sum) {
         let was_fit = |old: &Column| old.place == column.place && refusal::refuse_sum(&before, old).is_ok();
         if before.columns.iter().any(was_fit) {
@@ -116,8 +131,11 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
         refuse_new_values(&before, &now, &statement)?;
         warn_of_own_values(&before, &now)?;
     }
-    if let Some(stream_table) = stream::table_by_name(&now.stream)?.filter(|_| statement.changes_owner) {
-        catalog::adopt_history(stream_table, now.table)?;
+    if let Some(history) = stream::table_by_name(&now.stream)? {
+        if statement.changes_owner {
+            catalog::adopt_history(history, now.table)?;
+        }
+        catalog::follow_row_security(history, now.table)?;
     }
     let new_name = catalog::stream_name_of_table(now.table)?;
     if new_name != name && now.declarations.origin.is_some() {
@@ -127,6 +145,17 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
         catalog::hasten_late_rows(now.table)?;
     }
     if now.properties == before.properties { Ok(()) } else { share_columns(&before, &now) }
+}
+
+/// Returns the reason why a table cannot be tracked.
+fn objection(table: Oid) -> Result<Option<String>> {
+    Ok(refusal::objection(table, &catalog::trackable(table)?, "")?.map(|(why, _)| why))
+}
+
+fn unfit(table: Oid, why: &str) -> Result<Error> {
+    let label = catalog::quoted_table(table)?;
+    Ok(Error::new(state::IMMUTABLE, format!("the statement would make table {label} unfit for tracking: {why}"))
+        .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label))))
 }
 
 fn key_is_fixed(table: Oid) -> Result<Error> {

@@ -82,6 +82,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
         }
     };
     are_written()?;
+    catalog::follow_row_security(tracked.stream_table()?, table)?;
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, false)?;
         for sequence in catalog::sequences_of(table)? {
@@ -316,6 +317,7 @@ fn create_stream(table: Oid, name: &str) -> Result<Oid> {
     let place = Place { schema: SCHEMA.to_owned(), table: name.to_owned() };
     catalog::ensure_tracked_schema()?;
     let stream_table = as_table_owner(table, || catalog::create_stream_table(name, &place))?;
+    catalog::revoke_all(stream_table)?;
     catalog::declare_stream(name, false)?;
     let comes_back = catalog::take_stream(name)?;
     transaction::with(|t| t.peers_changed |= comes_back);

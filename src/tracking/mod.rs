@@ -7,11 +7,12 @@
 //! |---|---|
 //! | `table`, `column`, `key`, `constraints` | a tracked table as a backend knows it |
 //! | `declarations` | statements of all sites about it |
-//! | `capture` | the trigger that notes changed rows; writing of events just before commit |
+//! | `capture` | the trigger that notes changed rows; writing of their events |
+//! | `commit`, `commit_trigger` | the two moments before commit at which that happens |
 //! | `unfinished` | tables that a running statement is still changing |
 //! | `changes` | changed rows, turned into events |
 //! | `versions`, `rows` | versions of rows; all rows of a table |
-//! | `content`, `told` | the text of values and keys, from rows and from events |
+//! | `content`, `told`, `pinned` | the text of values and keys, from rows and from events; the settings that it depends on |
 //! | `events`, `histories` | events on their way into the stream; events read by key |
 //! | `merge` | events, written into the table |
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
@@ -27,9 +28,12 @@ mod begin;
 pub mod capture;
 mod changes;
 mod column;
+pub mod commit;
+mod commit_trigger;
 mod conflicts;
 mod constraints;
 mod content;
+mod conversion;
 pub mod ddl;
 mod declarations;
 pub mod declare;
@@ -44,6 +48,7 @@ pub mod keys;
 pub mod merge;
 mod once;
 pub mod past;
+mod pinned;
 pub mod refusal;
 pub mod restored;
 mod rows;

@@ -4,9 +4,10 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
+use crate::tracking::conversion::session_text;
 use crate::tracking::histories::with_histories;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::told::{Told, own_text, told};
+use crate::tracking::told::{Told, told};
 use crate::view::build::clock_up_to;
 use crate::view::reading::may_read;
 use gundb_core::{Clock, Json};
@@ -35,7 +36,8 @@ pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<
         histories.each(key, |_, mut changes| {
             changes.retain(|change| clock.covers(&change.mark.dot(histories.stream.id)));
             let Some(row) = histories.history(changes).row().map(|row| told(tracked, &row)) else { return Ok(()) };
-            texts.push(&row.iter().map(|json| own_text(json.as_ref()?)).collect::<Vec<_>>())
+            let text = |(column, json): (_, Option<String>)| json.map_or(Ok(None), |json| session_text(column, &json));
+            texts.push(&tracked.columns.iter().zip(row).map(text).collect::<Result<Vec<_>>>()?)
         })
     })?;
     Ok(rows.done())

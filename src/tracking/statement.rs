@@ -22,6 +22,10 @@ pub struct Statement {
     /// True if it may drop columns of tables that it does not name.
     pub cascades: bool,
     pub changes_owner: bool,
+    /// Further tables that it makes parents or partitions.
+    pub relatives: Vec<Oid>,
+    /// True if it may give a table code of a user's: a trigger, rule or index.
+    pub adds_code: bool,
 }
 
 /// Returns None for a statement that cannot concern tracked tables.
@@ -40,6 +44,12 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 it.tables = (node.objtype == pg_sys::ObjectType::OBJECT_TABLE).then(|| Vec::from_iter(it.altered));
                 for command in elements(node.cmds).map(|command| &*command.cast::<pg_sys::AlterTableCmd>()) {
                     it.changes_owner |= command.subtype == pg_sys::AlterTableType::AT_ChangeOwner;
+                    if command.subtype == pg_sys::AlterTableType::AT_AddInherit {
+                        it.relatives.extend(relation(command.def.cast())?);
+                    }
+                    if command.subtype == pg_sys::AlterTableType::AT_AttachPartition {
+                        it.relatives.extend(relation((*command.def.cast::<pg_sys::PartitionCmd>()).name)?);
+                    }
                     if command.subtype == pg_sys::AlterTableType::AT_AlterColumnType {
                         let name = CStr::from_ptr(command.name);
                         if !is_cast_of((*command.def.cast::<pg_sys::ColumnDef>()).raw_default, name) {
@@ -48,6 +58,16 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                     }
                 }
             }
+            // The node of a foreign table begins with that of a table.
+            T_CreateStmt | T_CreateForeignTableStmt => {
+                let parents = elements((*node.cast::<pg_sys::CreateStmt>()).inhRelations);
+                it.relatives = parents.filter_map(|name| relation(name.cast()).transpose()).collect::<Result<_>>()?;
+                if it.relatives.is_empty() {
+                    return Ok(None);
+                }
+                it.tables = Some(Vec::new());
+            }
+            T_CreateTrigStmt | T_RuleStmt | T_IndexStmt => (it.tables, it.adds_code) = (Some(Vec::new()), true),
             T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
             T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,
             T_ClusterStmt => it.rewrites = true,

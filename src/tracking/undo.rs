@@ -12,6 +12,7 @@ use crate::state::stream::Stream;
 use crate::tracking::capture::{write_all, write_expecting};
 use crate::tracking::changes::Expected;
 use crate::tracking::content::Content;
+use crate::tracking::conversion::session_text;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table;
 use crate::tracking::told::{Told, key_texts, own_text, told};
@@ -74,8 +75,10 @@ fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<
             let is_reset = patches.get(column.property.as_str()) == Some(&Patch::Reset);
             if let Some(at) = tracked.key.iter().position(|other| *other == number) {
                 cells.extend(row.is_none().then(|| Cell { place: column.place, text: Some(texts[at].clone()) }));
-            } else if json.is_some() && present(number)? != *json {
-                cells.push(Cell { place: column.place, text: json.as_deref().and_then(own_text) });
+            } else if let Some(json) = json
+                && present(number)?.as_ref() != Some(json)
+            {
+                cells.push(Cell { place: column.place, text: session_text(column, json)? });
             } else if is_reset && (column.has_default || !column.is_not_null) {
                 defaults.push(column.place);
             }

@@ -143,17 +143,6 @@ impl Version {
         place_of(&self.tuple.t_self)
     }
 
-    /// Returns whether this transaction has changed or deleted the version.
-    pub fn is_changed(&self) -> bool {
-        !matches!(self.fate(), Fate::Stands)
-    }
-
-    /// Returns whether this transaction has written the version.
-    pub fn is_own(&self, relation: pg_sys::Relation) -> bool {
-        // SAFETY: the buffer is pinned.
-        unsafe { is_own(relation, self.tuple.t_data) }
-    }
-
     fn fate(&self) -> Fate {
         // SAFETY: the buffer is pinned. It is locked because others may add their row locks to the header.
         unsafe {

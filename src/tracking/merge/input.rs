@@ -5,7 +5,7 @@
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
-use crate::tracking::content::Settings;
+use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::text_for;
 use gundb_core::Json;
@@ -59,7 +59,7 @@ impl<'a> Input<'a> {
         });
         // NULL is read too, since a domain may refuse it.
         let source = text.map(ret::c_string).transpose()?.map_or(core::ptr::null_mut(), Datum::cast_mut_ptr);
-        let _settings = Settings::pin();
+        let _settings = (Settings::pin(), text.filter(|_| column.has_money).and_then(pinned::money_for));
         // SAFETY: the input function of the column's type.
         let value = try_pg(|| unsafe { InputFunctionCall(function, source, *parameter, column.modifier) })?;
         Ok(text.map(|_| value))

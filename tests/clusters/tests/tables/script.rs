@@ -50,6 +50,11 @@ async fn table_migrations_run_at_different_times() {
 }
 
 #[tokio::test]
+async fn table_commits_survive_savepoints_and_code_of_users() {
+    run("commits").await;
+}
+
+#[tokio::test]
 async fn table_bad_input_is_named_and_loses_nothing() {
     run("bad-input").await;
 }

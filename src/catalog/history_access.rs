@@ -1,0 +1,59 @@
+//! Privileges and row security of the histories of tracked tables, which show every row and column of their tables.
+
+use crate::catalog::table_label;
+use crate::error::Result;
+use crate::pg::spi::{self, Mode, arg, as_owner};
+use pgrx::pg_sys::Oid;
+
+/// Name of the policy that marks a history whose row security gundb has enabled.
+const POLICY: &str = "gundb_hidden";
+
+/// Takes away all privileges on a table but its owner's, such as those of ALTER DEFAULT PRIVILEGES.
+pub fn revoke_all(table: Oid) -> Result<()> {
+    let statement =
+        "SELECT string_agg(DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END, ', ')
+                       FROM pg_class c, aclexplode(c.relacl) a WHERE c.oid = $1 AND a.grantee <> c.relowner";
+    let label = table_label(table)?;
+    as_owner(|| {
+        spi::connect(|spi| {
+            match spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.first().and_then(|row| row.text(1)) {
+                Some(roles) => {
+                    spi.run_once(&format!("REVOKE ALL ON {label} FROM {roles} CASCADE"), Mode::Write).map(drop)
+                }
+                None => Ok(()),
+            }
+        })
+    })
+}
+
+/// Hides the events of a table that has row security from everybody whom that restricts, and shows them again when it
+/// has none any more. Row security that a user has given to the history stays as it is.
+pub fn follow_row_security(history: Oid, table: Oid) -> Result<()> {
+    let statement = "
+        SELECT t.relrowsecurity AND NOT h.relrowsecurity, NOT t.relrowsecurity AND p.is_own, p.is_own, p.count = 1
+          FROM pg_class t, pg_class h,
+               LATERAL (SELECT bool_or(polname = $3), count(*) FROM pg_policy WHERE polrelid = h.oid) p (is_own, count)
+         WHERE t.oid = $1 AND h.oid = $2";
+    let label = table_label(history)?;
+    as_owner(|| {
+        spi::connect(|spi| {
+            let rows = spi.run(statement, &[arg::oid(table), arg::oid(history), arg::text(POLICY)], Mode::Latest, 1)?;
+            let [hides, shows, is_marked, is_only_policy] =
+                [1, 2, 3, 4].map(|column| rows.first().and_then(|row| row.bool(column)) == Some(true));
+            let statements = [
+                (hides && !is_marked, format!("CREATE POLICY {POLICY} ON {label} USING (false)")),
+                (hides, format!("ALTER TABLE {label} ENABLE ROW LEVEL SECURITY")),
+                (shows && is_only_policy, format!("DROP POLICY {POLICY} ON {label}")),
+                (shows && is_only_policy, format!("ALTER TABLE {label} DISABLE ROW LEVEL SECURITY")),
+            ];
+            let mut due = statements.iter().filter(|(is_due, _)| *is_due);
+            due.try_for_each(|(_, statement)| spi.run_once(statement, Mode::Write).map(drop))
+        })
+    })
+}
+
+/// Returns true if a history has row security only because its table has. That does not keep it from peers.
+pub fn is_hidden_history(history: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_policy WHERE polrelid = $1 AND polname = $2";
+    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(history), arg::text(POLICY)], Mode::Latest, 1)?.is_empty()))
+}

@@ -1,0 +1,50 @@
+//! Queues the deferred trigger that writes a transaction's events where that may run a user's code.
+//!
+//! PostgreSQL calls an extension's callback before commit only after it has closed all cursors, and after other
+//! extensions, such as postgres_fdw, have had their turn. No code of a user may run there. Deferred triggers fire
+//! earlier, but cost an insert, so histories that have nothing of a user's do without.
+//!
+//! Unsafe: relations.
+
+use crate::apply::rows::{Fires, are_plain};
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::relation::cells;
+use crate::state::{stream, transaction};
+use crate::tracking::table::Tracked;
+use pgrx::pg_sys;
+
+/// Queues the trigger if the events of this table need it.
+pub fn queue_for(tracked: &Tracked) -> Result<()> {
+    let is_needed = !transaction::with(|t| t.changes.is_trigger_queued()) && may_run_user_code(tracked)?;
+    if is_needed { queue() } else { Ok(()) }
+}
+
+/// Queues the trigger if the transaction has changes that are not events yet.
+pub fn queue() -> Result<()> {
+    if transaction::with(|t| t.changes.is_empty() || t.changes.is_trigger_queued()) || !catalog::has_commit_trigger()? {
+        return Ok(());
+    }
+    catalog::queue_commit_trigger()?;
+    transaction::with(|t| t.changes.set_trigger_queued(true));
+    Ok(())
+}
+
+/// Returns true if a table's events may reach a trigger, constraint, index or reducer of a user's.
+pub fn may_run_user_code(tracked: &Tracked) -> Result<bool> {
+    const LOCK: i32 = pg_sys::AccessShareLock as i32;
+    // A row whose CRDT value was replaced is written again.
+    if !tracked.crdts.is_empty() {
+        return Ok(true);
+    }
+    // SAFETY: the relation is open while it is read.
+    unsafe {
+        let relation = pg_sys::relation_open(tracked.stream_table()?, LOCK);
+        let stream = stream::of_relation(relation)?;
+        let is_plain = stream.views.is_empty()
+            && are_plain(relation, Fires::Here)?
+            && cells(pg_sys::RelationGetIndexList(relation)).len() == stream.own_indexes.len();
+        pg_sys::relation_close(relation, LOCK);
+        Ok(!is_plain)
+    }
+}
