@@ -22,6 +22,32 @@ CREATE CONSTRAINT TRIGGER write_events AFTER INSERT ON gundb.commit_request DEFE
 ALTER TABLE gundb.commit_request ENABLE ALWAYS TRIGGER write_events;
 
 -- --------------------------------------------------------------------------------------------------------------------
+-- The state of tables at this site
+-- --------------------------------------------------------------------------------------------------------------------
+
+-- A column may have several rows, so that nobody waits for another's.
+CREATE TABLE gundb.table_column (
+    stream     text    NOT NULL,
+    property   text    NOT NULL,
+    first      text,
+    exclusions integer NOT NULL
+);
+CREATE INDEX table_column_stream ON gundb.table_column (stream);
+ALTER TABLE gundb.table_column REPLICA IDENTITY FULL;
+COMMENT ON TABLE gundb.table_column IS
+    'The columns that tracked tables have or had here, each with the first value and the number of exclusions under '
+    'which its rows were written. If the definitions give others by now, the worker writes the column again.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.table_column', '');
+
+CREATE UNLOGGED TABLE gundb.table_failure (
+    relation oid  NOT NULL,
+    message  text NOT NULL
+);
+ALTER TABLE gundb.table_failure ALTER COLUMN message SET STATISTICS 0;
+COMMENT ON TABLE gundb.table_failure IS
+    'Errors that keep the worker from the upkeep of tracked tables. To read it, query gundb.health.';
+
+-- --------------------------------------------------------------------------------------------------------------------
 -- Row security
 -- --------------------------------------------------------------------------------------------------------------------
 

@@ -119,23 +119,22 @@ pub fn count_orphans(table: Oid) -> Result<Option<u64>> {
     spi::connect(|spi| Ok(spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?.first().and_then(count)))
 }
 
-/// Creates the triggers that track a table, and the one that protects its stream.
+/// Creates the triggers that track a table, and the one that protects its stream. A blank copy has them already.
 pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]) -> Result<()> {
     let (table, stream) = (table_label(table)?, table_label(stream_table)?);
     let arguments = arguments.iter().map(|argument| quote_literal(argument)).collect::<Vec<_>>().join(", ");
     spi::connect(|spi| {
         for statement in [
             format!(
-                "CREATE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
+                "CREATE OR REPLACE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON {table}
                      FOR EACH ROW EXECUTE FUNCTION gundb.track({arguments})"
             ),
             format!(
-                "CREATE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {table}
+                "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {table}
                      FOR EACH STATEMENT EXECUTE FUNCTION gundb.track()"
             ),
             format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"),
             format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track_truncate"),
-            // The history of a table that was dropped still has this trigger.
             format!(
                 "CREATE OR REPLACE TRIGGER gundb_guard_tracked BEFORE INSERT ON {stream}
                      FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_tracked()"
@@ -185,14 +184,6 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
 pub fn is_tracked(table: Oid) -> Result<bool> {
     let statement = "SELECT 1 FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND t.tgfoid = $2";
     let args = [arg::oid(table), arg::oid(extension()?.track_function)];
-    spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
-}
-
-/// Returns whether a column has a default that is not the number 0.
-pub fn has_default_but_zero(table: Oid, place: usize) -> Result<bool> {
-    let statement = "SELECT 1 FROM pg_catalog.pg_attrdef d
-                      WHERE d.adrelid = $1 AND d.adnum = $2 AND pg_catalog.pg_get_expr(d.adbin, $1) !~ '^''?[0.]+''?(::[a-z]+)?$'";
-    let args = [arg::oid(table), arg::int8(place as i64 + 1)];
     spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
 }
 
@@ -312,4 +303,10 @@ pub fn have_user_triggers(tables: impl Iterator<Item = Oid>) -> Result<bool> {
 pub fn has_children(table: Oid) -> Result<bool> {
     let statement = "SELECT FROM pg_catalog.pg_inherits WHERE inhparent = $1";
     spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.is_empty()))
+}
+
+/// Returns whether a table has no rows by now.
+pub fn is_empty(table: Oid) -> Result<bool> {
+    let statement = format!("SELECT FROM ONLY {} LIMIT 1", table_label(table)?);
+    spi::as_table_owner(table, || spi::connect(|spi| Ok(spi.run(&statement, &[], Mode::Latest, 1)?.is_empty())))
 }

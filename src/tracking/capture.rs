@@ -19,7 +19,7 @@ use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::versions::{self, place_of};
-use crate::tracking::{commit_trigger, merge, refusal, restored, rows};
+use crate::tracking::{blank, commit_trigger, merge, refusal, restored, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -66,7 +66,12 @@ unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
         }
         let first = First { place: place_of(&tuple.t_self), existed };
         let add = |context: Option<&str>| transaction::with(|t| t.changes.add((*relation).rd_id, first, context));
-        if settings::with_context(add) { commit_trigger::queue_for(&*table::of_relation(relation)?) } else { Ok(()) }
+        if !settings::with_context(add) {
+            return Ok(());
+        }
+        let tracked = table::of_relation(relation)?;
+        blank::before_write(&tracked)?;
+        commit_trigger::queue_for(&tracked)
     }
 }
 
@@ -74,7 +79,10 @@ unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
 unsafe fn truncate(relation: pg_sys::Relation) -> Result<()> {
     write_all()?;
     // SAFETY: an open relation.
-    unsafe { rows::delete_all(relation, &*table::of_relation(relation)?)? };
+    unsafe {
+        blank::before_write(&*table::of_relation(relation)?)?;
+        rows::delete_all(relation, &*table::of_relation(relation)?)?;
+    }
     are_written()
 }
 

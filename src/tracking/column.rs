@@ -3,6 +3,7 @@
 //! Unsafe: catalog caches.
 
 use crate::pg::relation::attribute;
+use gundb_core::Json;
 use pgrx::pg_sys::{self, Oid};
 use std::ffi::CStr;
 
@@ -31,7 +32,15 @@ pub struct Column {
     /// Maximum characters of a text; None for other types.
     pub characters_max: Option<usize>,
     /// The type and its modifier, seen through domains.
-    base: (Oid, i32),
+    pub base: (Oid, i32),
+    /// Name of `base`.
+    pub type_name: String,
+    /// Other types that sites have for the column at present.
+    pub other_types: Vec<String>,
+    /// The value of rows whose events do not speak of the column; None if no site has declared one.
+    pub first: Option<Json>,
+    /// True if the rows have yet to follow a new first value, or the end of an exclusion.
+    pub is_stale: bool,
     pub is_time: bool,
     pub is_crdt: bool,
     /// True if the type is `money`, or is made of it.
@@ -48,7 +57,8 @@ impl Column {
             pg_sys::getTypeOutputInfo(kind, &mut output, &mut false);
             pg_sys::get_type_category_preferred(kind, &mut category, &mut false);
             let base = pg_sys::getBaseTypeAndTypmod(kind, &mut modifier);
-            (base, CStr::from_ptr(pg_sys::format_type_be_qualified(base)).to_string_lossy())
+            let flags = (pg_sys::FORMAT_TYPE_TYPEMOD_GIVEN | pg_sys::FORMAT_TYPE_FORCE_QUALIFY) as u16;
+            (base, CStr::from_ptr(pg_sys::format_type_extended(base, modifier, flags)).to_string_lossy().into_owned())
         };
         // Modifiers count four bytes of header. That of numeric has the scale in its low eleven bits, with a sign.
         let limit = usize::try_from(modifier - 4).ok();
@@ -78,6 +88,10 @@ impl Column {
             is_time: [pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&base),
             has_money: has_money(base),
             is_crdt: type_name.strip_prefix("gundb.").is_some_and(is_crdt),
+            type_name,
+            other_types: Vec::new(),
+            first: None,
+            is_stale: false,
         }
     }
 
@@ -89,24 +103,10 @@ impl Column {
             || is_text(other) && (is_text(self) || self.scale.is_some() || self.base.0 == pg_sys::UUIDOID)
     }
 
-    /// Returns whether the type would round the value of this text.
-    pub fn would_round(&self, text: &str) -> bool {
-        /// The text of a `real` has at most this many significant digits.
-        const REAL_DIGITS: usize = 9;
-        let places = match self.base {
-            (pg_sys::FLOAT4OID, _) => {
-                let mantissa = text.split('e').next().unwrap_or(text);
-                return mantissa.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() > REAL_DIGITS;
-            }
-            (pg_sys::TIMESTAMPOID | pg_sys::TIMESTAMPTZOID | pg_sys::TIMEOID | pg_sys::TIMETZOID, precision) => {
-                usize::try_from(precision).ok()
-            }
-            _ => self.scale,
-        };
-        places.is_some_and(|places| {
-            let fraction = text.split_once('.').map_or("", |(_, rest)| rest);
-            fraction.bytes().take_while(u8::is_ascii_digit).skip(places).any(|digit| digit != b'0')
-        })
+    /// Returns whether every value stays what it is when it is cast to the type of another column.
+    pub fn fits_into(&self, other: &Column) -> bool {
+        let is_long_enough = |max: usize| max >= self.characters_max.unwrap_or(usize::MAX);
+        self.prints_like(other) && other.characters_max.is_none_or(is_long_enough)
     }
 }
 

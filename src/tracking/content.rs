@@ -15,10 +15,10 @@ use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
 use crate::tracking::column::{Column, Form};
-use crate::tracking::events;
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, UNLIMITED};
+use crate::tracking::told::{Told, UNLIMITED, own_text};
+use crate::tracking::{conversion, events};
 use gundb_core::Decimal;
 use gundb_core::json::{Json, Limits, Printer, TooLarge, canonical_text};
 use gundb_core::tracked::{self, ADD, merge_crdts};
@@ -159,7 +159,7 @@ impl<'a> Content<'a> {
                 Before::Nothing => break,
                 Before::Row(before) => unsafe { is_same(column, before, row) },
                 Before::Told(told) => match &told[number] {
-                    Some(json) => unsafe { self.json(number, row.value(column))? == *json },
+                    Some(json) => unsafe { self.is_as_told(number, json, row)? },
                     None => true,
                 },
             };
@@ -196,6 +196,23 @@ impl<'a> Content<'a> {
             .and_then(|()| printer.end_object())
             .map_err(too_large)?;
         Ok(Some(canonical_text(printer.as_str(), UNLIMITED).map_err(|_| events::too_large())?))
+    }
+
+    /// Returns whether a column of a row has the value of an event, given as JSON. The event may be from before a change
+    /// of the column's type, and spell the value differently.
+    ///
+    /// # Safety
+    /// The row is one of the table's.
+    pub unsafe fn is_as_told(&mut self, number: usize, json: &str, row: &Row) -> Result<bool> {
+        let column = &self.tracked.columns[number];
+        // SAFETY: the caller's promise.
+        unsafe {
+            if self.json(number, row.value(column))? == json {
+                return Ok(true);
+            }
+            let Some((text, value)) = own_text(json).zip(row.value(column)) else { return Ok(false) };
+            Ok(conversion::shown(column, &text)? == Some(conversion::print(column, value)?))
+        }
     }
 
     /// Returns the amount that a change adds to a summed column, or None if the event must have the column's value.
@@ -276,32 +293,8 @@ impl<'a> Content<'a> {
 
     /// Returns a value of a column as it stands in an event.
     unsafe fn value<'v>(&mut self, number: usize, value: Datum) -> Result<Value<'v>> {
-        let column = &self.tracked.columns[number];
         // SAFETY: the value has the column's type.
-        unsafe {
-            Ok(match column.form {
-                Form::Text => Value::Text(text_of(value).into()),
-                Form::Boolean => Value::Json(if value.value() != 0 { "true" } else { "false" }.into()),
-                Form::Smallint => Value::Json((value.value() as i16).to_string().into()),
-                Form::Integer => Value::Json((value.value() as i32).to_string().into()),
-                Form::Bigint => Value::Json((value.value() as i64).to_string().into()),
-                Form::Number => {
-                    let text = self.printed(number, value)?;
-                    // Others, such as 1e+20, NaN and -0, would not keep their text.
-                    if is_canonical(&text) { Value::Json(text.into()) } else { Value::Text(text.into()) }
-                }
-                Form::Json => {
-                    let text = text_of(value);
-                    of_json(text.into(), is_canonical(text))
-                }
-                Form::Jsonb => {
-                    let mut printer = Printer::new(self.limit);
-                    jsonb::print(bytes_of(value), &mut printer).map_err(|_| too_large(TooLarge { limit_bytes: 0 }))?;
-                    of_json(printer.finish().into(), true)
-                }
-                Form::Printed => Value::Text(self.printed(number, value)?.into()),
-            })
-        }
+        unsafe { value_of(&self.tracked.columns[number], value, self.limit, || self.printed(number, value)) }
     }
 
     /// Returns the text that a column's output function prints.
@@ -322,6 +315,53 @@ impl<'a> Content<'a> {
             pg_sys::pfree(text.cast());
             Ok(owned)
         }
+    }
+}
+
+/// Like [`Content::json`], for any column of the table, and slower.
+///
+/// # Safety
+/// The value is one of the column's.
+pub unsafe fn json_of(column: &Column, value: Option<Datum>) -> Result<String> {
+    let Some(value) = value else { return Ok("null".to_owned()) };
+    let mut printer = Printer::new(usize::MAX);
+    // SAFETY: the caller's promise.
+    let value = unsafe { value_of(column, value, usize::MAX, || conversion::print(column, value))? };
+    value.print(&mut printer).map_err(too_large)?;
+    Ok(printer.finish())
+}
+
+/// Returns a value as it stands in an event. `printed` returns the text that its type prints.
+unsafe fn value_of<'v>(
+    column: &Column,
+    value: Datum,
+    limit: usize,
+    printed: impl FnOnce() -> Result<String>,
+) -> Result<Value<'v>> {
+    // SAFETY: the value has the column's type.
+    unsafe {
+        Ok(match column.form {
+            Form::Text => Value::Text(text_of(value).into()),
+            Form::Boolean => Value::Json(if value.value() != 0 { "true" } else { "false" }.into()),
+            Form::Smallint => Value::Json((value.value() as i16).to_string().into()),
+            Form::Integer => Value::Json((value.value() as i32).to_string().into()),
+            Form::Bigint => Value::Json((value.value() as i64).to_string().into()),
+            Form::Number => {
+                let text = printed()?;
+                // Others, such as 1e+20, NaN and -0, would not keep their text.
+                if is_canonical(&text) { Value::Json(text.into()) } else { Value::Text(text.into()) }
+            }
+            Form::Json => {
+                let text = text_of(value);
+                of_json(text.into(), is_canonical(text))
+            }
+            Form::Jsonb => {
+                let mut printer = Printer::new(limit);
+                jsonb::print(bytes_of(value), &mut printer).map_err(|_| too_large(TooLarge { limit_bytes: 0 }))?;
+                of_json(printer.finish().into(), true)
+            }
+            Form::Printed => Value::Text(printed()?.into()),
+        })
     }
 }
 

@@ -9,17 +9,17 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
-use crate::pg::boundary::warning_with_hint;
 use crate::pg::spi::as_table_owner;
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{declare_layout, declare_name, own_sites};
+use crate::tracking::declarations::declare_name;
 use crate::tracking::key::key_places;
+use crate::tracking::rows::with_relation;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{commit_trigger, merge, refusal};
+use crate::tracking::{commit_trigger, first, migration, refusal};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -41,6 +41,8 @@ struct Before {
     /// The name that a new stream for it would have had.
     name: String,
     was_fit: bool,
+    /// Number of its positions, with those of generated and dropped columns.
+    places: usize,
     statement: Statement,
 }
 
@@ -85,7 +87,11 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     if let Some(tracked) = statement.altered.map(table::find).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
         let was_fit = objection(table)?.is_none();
-        BEFORE.with_borrow_mut(|before| before.insert(table.to_u32(), Before { tracked, name, was_fit, statement }));
+        // SAFETY: the relation is open.
+        let places = with_relation(table, |relation| Ok(unsafe { (*(*relation).rd_att).natts } as usize))?;
+        BEFORE.with_borrow_mut(|before| {
+            before.insert(table.to_u32(), Before { tracked, name, was_fit, places, statement })
+        });
         afterwards.altered = Some(table);
     }
     Ok(Some(afterwards))
@@ -101,7 +107,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
         return Err(key_is_fixed(table)?.into());
     }
     let before = altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
-    let Some(Before { tracked: before, name, was_fit, statement }) = before else { return Ok(()) };
+    let Some(Before { tracked: before, name, was_fit, places, statement }) = before else { return Ok(()) };
     // SAFETY: the relation is open while it is read.
     unsafe {
         let relation = pg_sys::try_relation_open(before.table, pg_sys::AccessShareLock as i32);
@@ -129,7 +135,6 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
     }
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;
-        warn_of_own_values(&before, &now)?;
     }
     if let Some(history) = stream::table_by_name(&now.stream)? {
         if statement.changes_owner {
@@ -144,7 +149,18 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
     if advisory::try_lock_rows(now.table) {
         catalog::hasten_late_rows(now.table)?;
     }
-    if now.properties == before.properties { Ok(()) } else { share_columns(&before, &now) }
+    let Some(origin) = now.declarations.origin else {
+        // The worker looks whether a blank copy can join now.
+        transaction::with(|t| t.peers_changed = true);
+        return Ok(());
+    };
+    if now.layout(origin) != before.layout(origin) {
+        migration::share_columns(&before, &now, origin, places)?;
+    }
+    if migration::follow_types(&before, &*first::reread(&now)?, &statement.computed)? {
+        return Ok(());
+    }
+    Err(key_is_fixed(now.table)?.into())
 }
 
 /// Returns the reason why a table cannot be tracked.
@@ -180,46 +196,17 @@ fn refuse_new_values(before: &Tracked, now: &Tracked, statement: &Statement) -> 
         .into())
 }
 
-/// Warns if the default of a new column, such as `now()`, has given the existing rows other values than at other sites.
-fn warn_of_own_values(before: &Tracked, now: &Tracked) -> Result<()> {
-    let is_new =
-        |column: &&Column| !before.properties.contains_key(&column.place) && !now.declarations.knows(&column.property);
-    // SAFETY: the statement has locked the table, which is open while it is read.
-    let varies = |column: &&Column| unsafe {
-        let relation = pg_sys::relation_open(now.table, pg_sys::NoLock as i32);
-        let default = pg_sys::build_column_default(relation, column.place as i32 + 1);
-        let has_rows = pg_sys::RelationGetNumberOfBlocksInFork(relation, pg_sys::ForkNumber::MAIN_FORKNUM) > 0;
-        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-        has_rows && pg_sys::contain_mutable_functions(default)
-    };
-    let Some(Column { name, .. }) = now.value_columns().filter(is_new).find(varies) else { return Ok(()) };
-    let label = catalog::quoted_table(now.table)?;
-    warning_with_hint(
-        format!("the existing rows of shared table {label} get other values in column \"{name}\" at each site"),
-        "To give this site's values to all, run gundb.track_table() for the table again, at this site only.",
-    )
-}
-
-/// Tells other sites of a table's changed columns, and fills new ones with what other sites have written to them.
-fn share_columns(before: &Tracked, now: &Tracked) -> Result<()> {
-    let Some(origin) = now.declarations.origin else { return Ok(()) };
-    let new = now.columns.iter().filter(|column| !before.properties.contains_key(&column.place));
-    let known = new.map(|column| column.property.clone()).filter(|property| now.declarations.knows(property));
-    let known = known.collect::<Vec<_>>();
-    declare_layout(&now.stream, &now.layout(origin))?;
-    table::invalidate(now.table);
-    if known.is_empty() { Ok(()) } else { merge::rewrite_all(now, Some(&known)) }
-}
-
 /// Makes the trigger's arguments say what events call the columns, if they have changed.
 fn keep_properties(before: &Tracked, columns: &BTreeMap<usize, String>) -> Result<()> {
     let dropped = before.dropped_properties();
     // DROP TYPE ... CASCADE drops columns without a change of the arguments.
-    let (own, mut layouts) = (own_sites()?, before.declarations.layouts(before.declarations.origin));
+    let noted = catalog::column_bases(&before.stream)?.into_iter().map(|(property, _)| property).collect::<Vec<_>>();
+    // The last layout may be from after the backup that this site was restored from, so it is only the second best.
+    let is_noted = before.properties.values().all(|(_, property)| noted.contains(property));
     let declared =
-        layouts.rfind(|(site, _)| own.contains(site)).into_iter().flat_map(|(_, last)| last.columns.values());
-    let used =
-        dropped.chain(declared).chain(before.properties.values().map(|(_, property)| property)).cloned().collect();
+        before.declarations.own_layout()?.filter(|_| !is_noted).into_iter().flat_map(|it| it.columns.values());
+    let present = before.properties.values().map(|(_, property)| property);
+    let used = dropped.chain(&noted).chain(declared).chain(present).cloned().collect();
     let kept =
         columns.iter().map(|(place, name)| (name.clone(), before.properties.get(place).map(|had| had.1.clone())));
     let arguments = table::arguments_for(&before.stream, kept.collect(), used);

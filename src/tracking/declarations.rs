@@ -5,24 +5,13 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::spi;
 use gundb_core::SiteId;
-use gundb_core::tracked::{Lineage, Membership, TABLE_TRACKED};
+use gundb_core::tracked::{Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 const TABLE_CONFIGURED: &str = "TableConfigured";
 const TABLE_RENAMED: &str = "TableRenamed";
-
-/// A site's table, declared when the site begins to track it and whenever its columns change.
-#[derive(Serialize, Deserialize)]
-pub struct Layout {
-    /// The site that began the table.
-    pub origin: Uuid,
-    /// Properties of the primary key.
-    pub key: Vec<String>,
-    /// Properties by the names of their columns.
-    pub columns: BTreeMap<String, String>,
-}
 
 /// Columns that do not show the last write, by their properties.
 #[derive(Serialize, Deserialize, Clone, Default, PartialEq, Eq)]
@@ -72,6 +61,27 @@ impl Declarations {
         self.layouts.iter().filter(move |(site, _)| self.lineage.origin_of(site) == origin)
     }
 
+    /// Returns the layouts of the sites that share this site's origin.
+    pub fn shared_layouts(&self) -> Layouts<'_> {
+        self.layouts_of(self.origin)
+    }
+
+    pub fn layouts_of(&self, origin: Option<SiteId>) -> Layouts<'_> {
+        Layouts(self.layouts(origin).map(|(site, layout)| (*site, layout)).collect())
+    }
+
+    /// Returns this site's last layout.
+    pub fn own_layout(&self) -> Result<Option<&Layout>> {
+        let own = own_sites()?;
+        Ok(self.layouts(self.origin).rfind(|(site, _)| own.contains(site)).map(|(_, layout)| layout))
+    }
+
+    /// Returns the number of choices that have excluded a property.
+    pub fn exclusions(&self, property: &str) -> usize {
+        let own = self.configurations.iter().filter(|(counts, one)| *counts && Some(SiteId(one.origin)) == self.origin);
+        own.filter(|(_, one)| one.choices.exclude.iter().any(|other| other == property)).count()
+    }
+
     /// Returns the last layout of each other site that shares this origin.
     pub fn layouts_of_others(&self, origin: Option<SiteId>) -> Result<BTreeMap<SiteId, &Layout>> {
         let own = own_sites()?;
@@ -95,7 +105,7 @@ impl Declarations {
 
     /// Returns true if some site has, or had, a column with this property.
     pub fn knows(&self, property: &str) -> bool {
-        self.layouts.iter().any(|(_, layout)| layout.columns.values().any(|other| other == property))
+        self.layouts.iter().any(|(_, layout)| layout.has(property))
     }
 
     /// Returns the choices that hold here.

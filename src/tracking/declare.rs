@@ -13,17 +13,21 @@ use crate::sql_function;
 use crate::state::{stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_layout, own_sites, stream_for};
-use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_sum_without_base, refuse_unfit};
+use crate::tracking::declarations::{Choices, Declarations, declare_choices, own_sites, stream_for};
+use crate::tracking::first::{self, Proposals};
+use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
+use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, capture, join, keys, merge, sync, table};
+use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sync, table};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
 use crate::view::online_build::with_stream;
+use gundb_core::tracked::Layouts;
 use gundb_core::{SiteId, StreamId, quantity};
+use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeSet;
 
@@ -64,6 +68,12 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
     capture::write_all()?;
     let tracked = match table::find(table)? {
+        Some(blank) if blank::awaited_site(&blank)?.is_some() => {
+            resume(table, &blank.stream, blank.stream_table()?, options)?
+        }
+        Some(blank) if blank.is_blank() && options.only_join && !blank::has_own_events(&blank)? => {
+            return Err(not_arrived(&blank.stream).into());
+        }
         Some(tracked) => again(table, tracked.stream_table()?, options)?,
         None => {
             let name = options
@@ -72,10 +82,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
             let name = stream_name(&name)?;
             as_owner(catalog::lock_streams)?;
             match history_of_table(table, name.as_str())? {
-                None if options.only_join => {
-                    let message = format!("stream \"{}\" has not arrived yet", name.as_str());
-                    return Err(Error::new(state::WRONG_STATE, message).into());
-                }
+                None if options.only_join => return Err(not_arrived(name.as_str()).into()),
                 None => begin(table, name.as_str(), options)?,
                 Some(stream_table) => resume(table, name.as_str(), stream_table, options)?,
             }
@@ -97,10 +104,15 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     Ok(tracked)
 }
 
+fn not_arrived(stream: &str) -> Error {
+    Error::new(state::WRONG_STATE, format!("stream \"{stream}\" has not arrived yet"))
+        .hint("Try again in a moment. SELECT * FROM gundb.pending; lists events that wait, with the reason.")
+}
+
 /// Begins the history of a table.
 fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     let stream_table = create_stream(table, name)?;
-    let arguments = arguments_among(table, name, None)?;
+    let arguments = stage::arguments_among(table, name, &Layouts::default(), None)?.values;
     let origin = Declarations::read(name)?.origin.map_or_else(run::site, Ok)?;
     let tracked = declare(table, arguments, origin, Choices::default(), options)?;
     let mut snapshot = Snapshot::latest()?;
@@ -117,30 +129,65 @@ fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     // SAFETY: as above.
     with_relation(table, |relation| unsafe { begin::catch_up(relation, &tracked, &snapshot, None) })?;
-    catalog::skip_search(table).map(|()| tracked)
+    catalog::skip_search(table)?;
+    start_afresh(tracked)
 }
 
 /// Tracks a table whose history exists. If other sites share it, the table follows the history; else the other way.
 fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Result<Tracked> {
     lock::briefly(&[lock::writers(table), lock::readers(stream_table)], || Ok(()))?;
+    let (declarations, own, blank) = (Declarations::read(name)?, own_sites()?, table::find(table)?);
+    if blank.as_ref().is_some_and(|blank| !blank.is_blank()) {
+        // Its first write has committed meanwhile.
+        return again(table, stream_table, options);
+    }
+    let origin = declarations.origin.or(declarations.origins().next());
+    // The transaction with the other site's layout may still wait for the tables of further streams.
+    if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
+        return Err(not_arrived(name).into());
+    }
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;
-    let (declarations, own) = (Declarations::read(name)?, own_sites()?);
-    let origin = declarations.origin.or(declarations.origins().next()).map_or_else(run::site, Ok)?;
-    let is_shared = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site))
-        || has_events_of_others(stream_table, &own)?;
-    let arguments = arguments_among(table, name, Some((&declarations, origin)))?;
+    let origin = origin.map_or_else(run::site, Ok)?;
+    let has_members = declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
+    let Arguments { values: arguments, doubt } =
+        stage::arguments_among(table, name, &declarations.layouts_of(Some(origin)), blank.as_deref())?;
+    if let Some(doubt) = doubt.filter(|_| has_members && !options.theirs) {
+        return wait(table, name, stream_table, declarations.origin.is_none(), doubt);
+    }
     let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
-    if is_shared {
-        join::give_rows(&tracked, options.theirs)?;
+    if has_members || has_events_of_others(stream_table, &own)? {
+        let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.property));
+        join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
         // That has noted the contested keys.
         catalog::skip_search(table)?;
     } else {
         sync::write(&tracked, &[])?;
     }
-    Ok(tracked)
+    start_afresh(tracked)
+}
+
+/// Deals with a table whose columns cannot be matched with those of the other sites yet. An empty one that was never
+/// tracked here becomes a blank copy, which the worker joins as soon as it can.
+fn wait(table: Oid, name: &str, stream_table: Oid, is_new_here: bool, doubt: String) -> Result<Tracked> {
+    let label = catalog::quoted_table(table)?;
+    let error = |message| Error::new(state::WRONG_STATE, message).detail(doubt).hint(stage::remedy(&label));
+    if !is_new_here || !catalog::is_empty(table)? {
+        return Err(error(format!("cannot match the columns of table {label} with those of the other sites")).into());
+    }
+    let arguments = table::find(table)?.map_or_else(|| vec![name.to_owned()], |blank| blank.arguments.clone());
+    as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &arguments))?;
+    boundary::report(PgLogLevel::WARNING, error(format!("table {label} cannot be written until it has joined")))?;
+    // SAFETY: the relation is open.
+    with_relation(table, |relation| unsafe { table::describe(relation, arguments, None) })
+}
+
+/// Records that a table, all of whose rows were just compared with their events, follows the present definitions.
+fn start_afresh(tracked: Tracked) -> Result<Tracked> {
+    catalog::clear_column_bases(&tracked.stream)?;
+    first::mark_fresh(&tracked, tracked.all_columns()).map(|()| tracked)
 }
 
 /// Makes events of whatever a tracked table has that its history lacks, and unites it with a table that another site
@@ -149,7 +196,15 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let label = catalog::quoted_table(table)?;
     lock::briefly(&[lock::writers(table), lock::appenders(stream_table)], || Ok(()))?;
     index(stream_table)?;
-    let before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
+    if before.is_blank() && catalog::shares_tables()? && !blank::has_own_events(&before)? {
+        blank::make_own(&before)?;
+    } else if let Some(origin) = before.declarations.origin {
+        first::publish(&before, origin, Proposals::new())?;
+    }
+    // Otherwise values that are about to give way would become events.
+    first::rewrite_stale(&*first::reread(&before)?)?;
+    before = first::reread(&before)?;
     let (declarations, arguments) = (&before.declarations, before.arguments.clone());
     // Without `theirs` only the later beginning gives way, or two sites could each revert their own rows.
     let first = declarations.origins().find(|origin| !options.theirs || Some(*origin) != declarations.origin);
@@ -161,10 +216,12 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
         let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
         merge::rewrite_all(&tracked, None)?;
         boundary::notice(format!("table {label} now shares the rows of the other sites"))?;
-        return Ok(tracked);
+        return start_afresh(tracked);
     }
     let tracked = declare(table, arguments, origin, declarations.choices(), options)?;
-    boundary::notice(match sync::write(&tracked, &declarations.choices().exclude)? {
+    let written = sync::write(&tracked, &declarations.choices().exclude)?;
+    first::mark_fresh(&tracked, first::stale(&tracked))?;
+    boundary::notice(match written + first::decide(&tracked, origin)? {
         0 => format!("table {label} is tracked already, and its history is complete"),
         written => format!("table {label} is tracked already; {} added to its history", quantity(written, "event")),
     })?;
@@ -186,10 +243,8 @@ fn declare(
     if !catalog::shares_tables()? {
         return Ok(plain);
     }
-    let summed = choices.sum.clone();
+    let excluded_before = choices.exclude.clone();
     choose(&plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
-    let is_new_sum = |column: &&Column| choices.sum.contains(&column.property) && !summed.contains(&column.property);
-    plain.columns.iter().filter(is_new_sum).try_for_each(|column| refuse_sum_without_base(&plain, column, origin))?;
     choose(&plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;
     if let Some(both) = choices.sum.iter().find(|property| choices.exclude.contains(property)) {
         return Err(Error::new(state::INVALID_PARAMETER, format!("cannot both sum and exclude \"{both}\"")).into());
@@ -204,10 +259,16 @@ fn declare(
             .hint(format!("Give it the primary key ({}).", other.key.join(", ")))
             .into());
     }
-    let here = run::site()?;
-    if layouts().rfind(|(site, _)| *site == here).is_none_or(|(_, last)| last.columns != layout.columns) {
-        declare_layout(&plain.stream, &layout)?;
+    // Rows that are inserted while a column is excluded need a first value when the exclusion ends.
+    let mut proposals = Proposals::new();
+    for column in &plain.columns {
+        if choices.exclude.contains(&column.property) != excluded_before.contains(&column.property) {
+            let null = || (!column.is_not_null).then(|| "null".to_owned());
+            let value = defaults::default_value(table, column)?.or_else(null);
+            proposals.extend(value.map(|value| (column.property.clone(), Some(value))));
+        }
     }
+    first::publish(&plain, origin, proposals)?;
     if choices != plain.declarations.last_choices(Some(origin), false) {
         declare_choices(&plain.stream, origin, choices)?;
     }
@@ -236,28 +297,6 @@ fn choose(
         chosen.sort();
     }
     plain.columns.iter().filter(|column| chosen.contains(&column.property)).try_for_each(|column| refuse(plain, column))
-}
-
-/// Returns the trigger's arguments for a table, whose columns get the properties that the sites of an origin last had
-/// for columns of their names.
-fn arguments_among(table: Oid, stream: &str, among: Option<(&Declarations, SiteId)>) -> Result<Vec<String>> {
-    let layouts = among.iter().flat_map(|(declarations, origin)| declarations.layouts(Some(*origin)));
-    let layouts = layouts.map(|(_, layout)| &layout.columns).collect::<Vec<_>>();
-    // SAFETY: the relation is open.
-    let names = with_relation(table, |relation| Ok(unsafe { table::column_names(relation) }))?;
-    // The table is at the stage of its migrations whose layout is most like it.
-    let distance = |at: &usize| {
-        let shared = names.values().filter(|name| layouts[*at].contains_key(*name)).count();
-        names.len() + layouts[*at].len() - 2 * shared
-    };
-    let stage = (0..layouts.len()).rev().min_by_key(distance);
-    let first = stage.and_then(|stage| layouts.iter().position(|layout| *layout == layouts[stage]));
-    let earlier = &layouts[..first.map_or(0, |first| first + 1)];
-    let columns = names.into_values().map(|name| {
-        let property = earlier.last().and_then(|layout| layout.get(&name)).cloned();
-        (name, property)
-    });
-    Ok(table::arguments_for(stream, columns.collect(), earlier.iter().flat_map(|one| one.values().cloned()).collect()))
 }
 
 fn has_events_of_others(stream_table: Oid, own: &BTreeSet<SiteId>) -> Result<bool> {

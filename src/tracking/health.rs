@@ -7,7 +7,8 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
-use crate::tracking::{refusal, table};
+use crate::tracking::table::{self, Tracked};
+use crate::tracking::{blank, first, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::quantity;
@@ -41,6 +42,14 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
     let label = catalog::quoted_table(tracked.table)?;
     let literal = catalog::quote_literal(&label);
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;
+    if let Some(failure) = catalog::table_failure(tracked.table)? {
+        let remedy = "Remove the cause of that error. The worker tries again every second.";
+        report("CRITICAL", format!("The worker cannot maintain table {label}: {failure}."), remedy.to_owned());
+    }
+    if let Some(site) = catalog::tracked_at(&tracked.stream)?.filter(|_| tracked.is_blank()) {
+        return blank_problem(tracked, &name_of_site(&site)?, report);
+    }
+    column_problems(tracked, report)?;
     if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
         let (other, origin) = (name_of_site(&head.site)?, tracked.declarations.origin);
         let is_first = origin.is_some() && tracked.declarations.origins().next() == origin;
@@ -95,6 +104,52 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
             ),
             None => report("OK", format!("Table {label} is too large to look for orphans here."), list),
         }
+    }
+    Ok(())
+}
+
+/// Reports a table that has not joined the table of another site.
+fn blank_problem(tracked: &Tracked, other: &str, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+    let label = catalog::quoted_table(tracked.table)?;
+    let literal = catalog::quote_literal(&label);
+    let waits = format!("Table {label} cannot be written, since it has not joined the table of {other} yet.");
+    if blank::has_own_events(tracked)? {
+        let message = format!(
+            "Table {label} was written here without having joined the table of {other}. Its rows may have replaced rows \
+             with the same keys at the other sites."
+        );
+        let remedy = format!(
+            "Give new keys to the rows that you want to keep here. Then bring back the others' rows everywhere: SELECT \
+             gundb.track_table_with({literal}, theirs => true);"
+        );
+        report("CRITICAL", message, remedy);
+    } else if let Some(doubt) = stage::doubt_of(tracked)? {
+        report("CRITICAL", format!("{waits} {doubt}"), stage::remedy(&label));
+    } else {
+        report(
+            "WARNING",
+            waits,
+            format!("The worker joins an empty table. Else run SELECT gundb.track_table({literal});"),
+        );
+    }
+    Ok(())
+}
+
+/// Reports columns whose rows may differ between sites, although the sites have the same events.
+fn column_problems(tracked: &Tracked, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+    let label = catalog::quoted_table(tracked.table)?;
+    let literal = catalog::quote_literal(&label);
+    for column in first::stale(tracked) {
+        let message =
+            format!("Column \"{}\" of {label} is being written again, as the other sites have it.", column.name);
+        report("WARNING", message, format!("Wait for the worker, or run SELECT gundb.retry_pending({literal});"));
+    }
+    for (column, site) in first::undecided(tracked) {
+        let message = format!(
+            "Column \"{}\" of {label} has no agreed value for the rows that were written without it.",
+            column.name
+        );
+        report("WARNING", message, format!("At {}, run SELECT gundb.track_table({literal});", name_of_site(&site)?));
     }
     Ok(())
 }

@@ -88,7 +88,7 @@ impl Histories<'_> {
     }
 
     pub fn history_of_all(&self, changes: Vec<Change>) -> History<'_> {
-        History::new(changes, &self.tracked.crdts, &self.contexts)
+        History::new(changes, &self.tracked.crdts, &self.contexts).with_first_values(&self.tracked.first_values)
     }
 
     /// Fails if the context of an event could not be read.

@@ -7,19 +7,22 @@ use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::tracking::column::Column;
 use crate::tracking::content::Before;
+use crate::tracking::conversion::shown;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, with_histories};
-use crate::tracking::sync::appending_for_each_key;
+use crate::tracking::sync::{appending_for_each_key, write_unspoken};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, told};
+use crate::tracking::told::{Told, own_text, told};
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::tracked::{INSERTED, row_id};
 use gundb_core::{Json, SiteId, StreamId, quantity};
 
 /// Appends events for the rows of an untracked table that the history does not know. Fails if other rows differ from
-/// the history, unless `theirs`.
-pub fn give_rows(tracked: &Tracked, theirs: bool) -> Result<()> {
+/// the history, unless `theirs`. The values of the properties that are `only_here` become events, or they would be lost
+/// when another site adds such a column.
+pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Result<()> {
     let (stream, mut differences) = (StreamId::of_name(&tracked.stream), Differences::new(tracked));
     appending_for_each_key(tracked, |content, key, row, history| {
         let Some(row) = row else { return Ok(None) };
@@ -30,11 +33,16 @@ pub fn give_rows(tracked: &Tracked, theirs: bool) -> Result<()> {
                 let id = Some(row_id(stream, &data));
                 return Ok(Some(RowEvent { id, ..RowEvent::new(INSERTED, key.to_owned(), data) }));
             }
-            differences.compare(key, Some(content.told(row)?), history.row().map(|row| told(tracked, &row)));
+            let shared = |(json, column): (Option<_>, &Column)| json.filter(|_| !only_here.contains(&column.property));
+            let here = content.told(row)?.into_iter().zip(&tracked.columns).map(shared).collect();
+            differences.compare(key, Some(here), history.row().map(|row| told(tracked, &row)))?;
         }
         Ok(None)
     })?;
-    if theirs { Ok(()) } else { differences.refuse() }
+    if !theirs {
+        differences.refuse()?;
+    }
+    write_unspoken(tracked, only_here, "null").map(drop)
 }
 
 /// Reverts the events of a table that was begun apart, for each key that the table of `origin` has too. Fails if such
@@ -54,7 +62,7 @@ pub fn give_way(tracked: &Tracked, origin: SiteId, theirs: bool) -> Result<()> {
             }
             let (own, others) = (histories.history(own), histories.history_of_all(others));
             let [here, there] = [&own, &others].map(|history| history.row().map(|row| told(tracked, &row)));
-            differences.compare(key, here, there);
+            differences.compare(key, here, there)?;
             for change in own.standing().into_iter().filter(|change| !others.holds(&change.id)) {
                 let of = own.to_revert(change);
                 let event =
@@ -83,22 +91,30 @@ impl<'a> Differences<'a> {
         Differences { tracked, count: 0, examples: Vec::new() }
     }
 
-    fn compare(&mut self, key: &str, here: Option<Told>, there: Option<Told>) {
+    fn compare(&mut self, key: &str, here: Option<Told>, there: Option<Told>) -> Result<()> {
         let difference = match (here, there) {
             (None, None) => None,
             (None, Some(_)) => Some("deleted here".to_owned()),
             (Some(_), None) => Some("deleted there".to_owned()),
-            (Some(here), Some(there)) => {
-                self.tracked.columns.iter().zip(here.into_iter().zip(there)).find_map(|(column, (here, there))| {
-                    let (here, there) = here.zip(there).filter(|(here, there)| here != there)?;
-                    Some(format!("{} is {here:.60} here and {there:.60} there", column.name))
-                })
-            }
+            (Some(here), Some(there)) => self.first_difference(here, there)?,
         };
         self.count += u64::from(difference.is_some());
         if self.examples.len() < Self::EXAMPLES_MAX {
             self.examples.extend(difference.map(|difference| format!("Key {key}: {difference}.")));
         }
+        Ok(())
+    }
+
+    fn first_difference(&self, here: Told, there: Told) -> Result<Option<String>> {
+        for (column, (here, there)) in self.tracked.columns.iter().zip(here.into_iter().zip(there)) {
+            let Some((here, there)) = here.zip(there).filter(|(here, there)| here != there) else { continue };
+            let read = |json: &str| own_text(json).map_or(Ok(None), |text| shown(column, &text));
+            let value = read(&here)?;
+            if value.is_none() || value != read(&there)? {
+                return Ok(Some(format!("{} is {here:.60} here and {there:.60} there", column.name)));
+            }
+        }
+        Ok(None)
     }
 
     fn refuse(self) -> Result<()> {

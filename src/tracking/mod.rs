@@ -1,7 +1,7 @@
 //! Tracked tables: ordinary tables whose changes are events, and which show the events of all sites.
 //!
-//! Must hold: after each commit, a row of the table is what its events give, in each column that events speak of, or it
-//! is listed as late. [`gundb_core::tracked`] says what events give.
+//! Must hold: after each commit, a row of the table is what its events and the first values give, or it is listed as
+//! late, or the column is stale. [`gundb_core::tracked`] says what events give.
 //!
 //! | file | contents |
 //! |---|---|
@@ -13,18 +13,24 @@
 //! | `changes` | changed rows, turned into events |
 //! | `versions`, `rows` | versions of rows; all rows of a table |
 //! | `content`, `told`, `pinned` | the text of values and keys, from rows and from events; the settings that it depends on |
+//! | `conversion` | the text of an event, read by another type than printed it |
 //! | `events`, `histories` | events on their way into the stream; events read by key |
 //! | `merge` | events, written into the table |
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
 //! | `begin`, `join` | events for the rows of the first site, and of later ones |
+//! | `blank`, `stage` | tables that have yet to join; the properties of their columns |
+//! | `first`, `defaults` | the values of columns that no event speaks of; those that PostgreSQL gives |
+//! | `upkeep` | work that follows from the declarations of other sites |
 //! | `sync` | differences between a table and its history |
 //! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
-//! | `ddl`, `once` | migrations of the schema, and of data |
+//! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
+//! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `past`, `inspect` | earlier states; checks |
 //! | `conflicts`, `health` | writes that lost; problems that an operator must know of |
 
 mod begin;
+mod blank;
 pub mod capture;
 mod changes;
 mod column;
@@ -37,7 +43,9 @@ mod conversion;
 pub mod ddl;
 mod declarations;
 pub mod declare;
+mod defaults;
 mod events;
+mod first;
 pub mod forget;
 mod health;
 pub mod histories;
@@ -46,16 +54,19 @@ mod join;
 mod key;
 pub mod keys;
 pub mod merge;
+mod migration;
 mod once;
 pub mod past;
 mod pinned;
 pub mod refusal;
 pub mod restored;
 mod rows;
+mod stage;
 mod statement;
 mod sync;
 pub mod table;
 mod told;
 pub mod undo;
 mod unfinished;
+pub mod upkeep;
 mod versions;

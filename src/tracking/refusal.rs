@@ -2,14 +2,13 @@
 //!
 //! Unsafe: trigger data.
 
-use crate::admin::{name_of_site, settings};
+use crate::admin::settings;
 use crate::catalog::{self, Trackable};
 use crate::error::{Error, Result, state};
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{Constraint, Kind};
 use crate::tracking::content::{Before, Content, Row, is_same};
 use crate::tracking::table::{self, Tracked};
-use gundb_core::SiteId;
 use pgrx::pg_sys::{self, Oid};
 
 const USE_STREAM: &str = "For a log that only grows, use a stream: SELECT gundb.create_stream('name').";
@@ -110,20 +109,6 @@ pub fn refuse_sum(tracked: &Tracked, column: &Column) -> Result<()> {
         return Ok(());
     };
     Err(Error::new(state::WRONG_OBJECT, format!("cannot sum \"{}\": {why}", column.name)).hint(hint).into())
-}
-
-/// Raises an error if rows of another site would begin a sum with a default that no event has.
-pub fn refuse_sum_without_base(tracked: &Tracked, column: &Column, origin: SiteId) -> Result<()> {
-    let others = tracked.declarations.layouts_of_others(Some(origin))?;
-    match others.iter().find(|(_, layout)| layout.columns.values().all(|property| *property != column.property)) {
-        Some((site, _)) if catalog::has_default_but_zero(tracked.table, column.place)? => {
-            let (name, site) = (&column.name, name_of_site(site)?);
-            Err(Error::new(state::WRONG_STATE, format!("cannot sum \"{name}\" yet: {site} does not have the column"))
-                .hint("Add the column at all sites first, or give it the default 0.")
-                .into())
-        }
-        _ => Ok(()),
-    }
 }
 
 /// Raises an error if a column cannot stay each site's own.

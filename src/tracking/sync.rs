@@ -13,7 +13,7 @@ use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::told;
+use crate::tracking::told::{Told, told};
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::pg_sys;
 use std::collections::HashSet;
@@ -39,14 +39,19 @@ pub fn each_key(
     })
 }
 
+/// Stands in a [`Told`] for a value that no row has, so that the column is written.
+pub const ANYTHING_ELSE: &str = "";
+
 /// Appends events until the history ends with the rows that the table has. Returns their number. Nobody else may be
 /// writing to the table or its stream. The properties of `anyway` are written whatever the history says.
 pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
+    // Without a first value, NULL needs no event. Other values get none either if sites share the table: such an event
+    // could replace what another site has written meanwhile.
+    let unspoken = (!tracked.declarations.is_shared()?).then(|| "null".to_owned());
     appending_for_each_key(tracked, |content, key, row, history| {
-        // A column that no event speaks of is as good as NULL.
         let known = |(json, column): (Option<String>, &Column)| match anyway.contains(&column.property) {
-            true => Some(String::new()),
-            false => json.or_else(|| Some("null".to_owned())),
+            true => Some(ANYTHING_ELSE.to_owned()),
+            false => json.or_else(|| unspoken.clone()),
         };
         let before =
             history.row().map(|row| told(tracked, &row).into_iter().zip(&tracked.columns).map(known).collect());
@@ -59,6 +64,25 @@ pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
             }
         };
         Ok(data.map(|data| RowEvent::new(kind, key.to_owned(), data)))
+    })
+}
+
+/// Appends events for the rows that have another value than the first in these columns, although no event speaks of
+/// them. `otherwise` stands for a first value that does not exist. Returns the number of events.
+pub fn write_unspoken(tracked: &Tracked, properties: &[String], otherwise: &str) -> Result<u64> {
+    if properties.is_empty() {
+        return Ok(0);
+    }
+    appending_for_each_key(tracked, |content, key, row, history| {
+        let Some((row, spoken)) = row.zip(history.row()) else { return Ok(None) };
+        let first = |column: &Column| {
+            let is_due = properties.contains(&column.property) && !spoken.cells.contains_key(column.property.as_str());
+            is_due.then(|| column.first.as_ref().map_or_else(|| otherwise.to_owned(), ToString::to_string))
+        };
+        let before: Told = tracked.columns.iter().map(first).collect();
+        // SAFETY: a row of the table.
+        let data = unsafe { content.data(Before::Told(&before), row)? };
+        Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
     })
 }
 

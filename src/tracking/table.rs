@@ -7,16 +7,16 @@
 //!
 //! Unsafe: relation and index descriptors.
 
-use crate::catalog;
+use crate::catalog::{self, Basis};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::relation::{attribute, triggers};
 use crate::state::stream;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
-use crate::tracking::declarations::{Choices, Declarations, Layout};
+use crate::tracking::declarations::{Choices, Declarations};
 use crate::tracking::key::key_places;
 use gundb_core::SiteId;
-use gundb_core::tracked::{ADD, tied_groups};
+use gundb_core::tracked::{ADD, FirstValues, Layout, tied_groups};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +29,8 @@ pub struct Tracked {
     pub stream: String,
     /// The columns that events have, in the order of jsonb's keys.
     pub columns: Vec<Column>,
+    /// The columns that stay each site's own.
+    pub excluded: Vec<Column>,
     /// Numbers of the primary key's columns in `columns`, in the key's order.
     pub key: Vec<usize>,
     /// The arguments of the trigger.
@@ -37,6 +39,7 @@ pub struct Tracked {
     pub properties: BTreeMap<usize, (String, String)>,
     pub constraints: Vec<Constraint>,
     pub declarations: Declarations,
+    pub first_values: FirstValues,
     /// Properties of the columns whose values merge.
     pub crdts: Vec<String>,
     /// Properties to which events may add amounts.
@@ -76,7 +79,30 @@ impl Tracked {
     /// Returns the table as other sites are told of it.
     pub fn layout(&self, origin: SiteId) -> Layout {
         let key = self.key.iter().map(|number| self.columns[*number].property.clone()).collect();
-        Layout { origin: origin.0, key, columns: self.properties.values().cloned().collect() }
+        Layout {
+            origin: origin.0,
+            key,
+            columns: self.properties.values().cloned().collect(),
+            types: self.all_columns().map(|column| (column.property.clone(), column.type_name.clone())).collect(),
+            places: self.all_columns().map(|column| (column.property.clone(), column.place)).collect(),
+            first: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the columns that events have, and the excluded ones.
+    pub fn all_columns(&self) -> impl Iterator<Item = &Column> {
+        self.columns.iter().chain(&self.excluded)
+    }
+
+    /// Returns true if the table has its trigger, but this site has not said since whose beginning it tracks it.
+    pub fn is_blank(&self) -> bool {
+        self.declarations.origin.is_none()
+    }
+
+    /// Returns the definitions on which the values of a column depend now.
+    pub fn basis(&self, column: &Column) -> Basis {
+        let exclusions = self.declarations.exclusions(&column.property);
+        Basis { first: column.first.as_ref().map(ToString::to_string), exclusions }
     }
 
     /// Returns the table with the events.
@@ -242,22 +268,57 @@ pub unsafe fn describe(
     let named =
         |constraint: &Constraint| constraint.places.iter().copied().filter(|place| !key.contains(place)).collect();
     let groups = tied_groups(constraints.iter().map(named));
-    let mut columns = Vec::new();
+    let layouts = declarations.shared_layouts();
+    let (first_values, current) = (layouts.first_values(), layouts.current());
+    let (mut columns, mut excluded) = (Vec::new(), Vec::new());
     for (place, (name, property)) in &properties {
         // SAFETY: a column of the open table.
         let mut column = Column::of(&unsafe { *attribute((*relation).rd_att, *place) }, name.clone(), property.clone());
         column.group = *groups.iter().find(|group| group.contains(place)).and_then(|all| all.first()).unwrap_or(place);
         column.is_sum = choices.sum.contains(property) && !key.contains(place);
         column.is_crdt &= declarations.origin.is_some();
+        column.first = first_values.get(property).cloned();
+        let types = current.values().filter_map(|layout| layout.types.get(property)).collect::<BTreeSet<_>>();
+        column.other_types = types.into_iter().filter(|other| **other != column.type_name).cloned().collect();
         if key.contains(place) || !choices.exclude.contains(property) {
             columns.push(column);
+        } else {
+            excluded.push(column);
         }
     }
     columns.sort_by(|a, b| (a.property.len(), &a.property).cmp(&(b.property.len(), &b.property)));
     let key = key.iter().filter_map(|place| columns.iter().position(|column| column.place == *place)).collect();
     let crdts = columns.iter().filter(|column| column.is_crdt).map(|column| column.property.clone()).collect();
     let ever_summed = declarations.ever_summed();
-    Ok(Tracked { table, stream, columns, key, arguments, properties, constraints, declarations, crdts, ever_summed })
+    let mut tracked = Tracked {
+        table,
+        stream,
+        columns,
+        excluded,
+        key,
+        arguments,
+        properties,
+        constraints,
+        declarations,
+        first_values,
+        crdts,
+        ever_summed,
+    };
+    mark_stale(&mut tracked).map(|()| tracked)
+}
+
+/// Marks the columns whose rows were written under other definitions than hold now.
+fn mark_stale(tracked: &mut Tracked) -> Result<()> {
+    if !catalog::notes_columns()? {
+        return Ok(());
+    }
+    let recorded = catalog::column_bases(&tracked.stream)?;
+    for number in (0..tracked.columns.len()).filter(|number| !tracked.key.contains(number)) {
+        let column = &tracked.columns[number];
+        let now = (column.property.clone(), tracked.basis(column));
+        tracked.columns[number].is_stale = now.1 != Basis::default() && !recorded.contains(&now);
+    }
+    Ok(())
 }
 
 /// Returns the names of the columns that events have, by their positions. Generated columns follow from the others.

@@ -10,13 +10,15 @@ use std::borrow::Cow;
 /// Limits for values that are stored already.
 pub const UNLIMITED: Limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX };
 
-/// For each column of a tracked table, its value as JSON, or None if no event speaks of the column.
+/// For each column of a tracked table, its value as JSON, or None if it has neither an event nor a first value.
 pub type Told = Vec<Option<String>>;
 
 /// Returns the values that a row has for the columns of this site's table.
 pub fn told(tracked: &Tracked, row: &Row) -> Told {
     let value = |column: &Column| {
-        let cell = row.cells.get(column.property.as_str())?;
+        let Some(cell) = row.cells.get(column.property.as_str()) else {
+            return column.first.as_ref().map(Json::to_string);
+        };
         let json = cell.value().to_string();
         let Some(scale) = column.scale.filter(|scale| *scale > 0 && cell.is_sum()) else { return Some(json) };
         let (whole, fraction) = json.split_once('.').unwrap_or((&json, ""));

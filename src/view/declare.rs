@@ -248,7 +248,7 @@ sql_function! {
         if call.arg(0).is_none() && catalog::may_own(catalog::extension()?.event)? {
             folded += apply::retry()?;
         }
-        for table in if call.arg(0).is_none() { catalog::late_tables()? } else { Vec::new() } {
+        for (table, _) in if call.arg(0).is_none() { catalog::tracked_tables()? } else { Vec::new() } {
             if catalog::may_own(table)? {
                 folded += retry_rows(table)?;
             }
@@ -259,6 +259,7 @@ sql_function! {
 
 fn retry_rows(table: Oid) -> Result<i64> {
     tracking::capture::write_all()?;
+    tracking::upkeep::finish(table)?;
     Ok(tracking::merge::retry(table)? as i64)
 }
 

@@ -72,6 +72,8 @@ const TELL_EVERY: Duration = Duration::from_millis(2);
 const TELL_EVERY_BUSY: Duration = Duration::from_millis(10);
 const TELL_STEP: Duration = Duration::from_micros(250);
 const TELL_EVERY_MAX: Duration = Duration::from_millis(20);
+/// Interval at which the worker looks whether a restore has ended.
+const RESTORE_POLL: Duration = Duration::from_millis(100);
 /// Distance between the clock and the stored mark, in milliseconds, at which the mark is moved.
 const MARK_NEAR_MS: u64 = 2_500;
 
@@ -165,6 +167,12 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut is_first, mut tell_at) = (true, Instant::now());
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
     loop {
+        // An append of the worker's would end the restore, with half of the data loaded.
+        while mine.is_restoring() {
+            if !event_loop::wait(Some(RESTORE_POLL), None)? {
+                return Ok(false);
+            }
+        }
         let now = Instant::now();
         if is_first || mine.is_called() && now >= tell_at {
             let Some(News { streams, is_anew }) = transaction(|| attend(mine, is_first))? else { return Ok(true) };

@@ -10,7 +10,7 @@ use crate::state::stream::Stream;
 use crate::tracking::histories::with_histories;
 use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
 use crate::tracking::merge::row::{Arrived, Lack};
-use crate::tracking::table;
+use crate::tracking::{blank, table};
 use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
 use std::ops::ControlFlow;
@@ -49,6 +49,10 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
         return batch::file(table, &rows);
     }
     let Some(tracked) = table::find(table)? else { return Ok(()) };
+    // A blank copy gets all rows when it joins.
+    if blank::awaited_site(&tracked)?.is_some() {
+        return Ok(());
+    }
     // SAFETY: the caller's promise.
     let since = unsafe {
         let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest);

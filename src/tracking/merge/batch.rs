@@ -85,14 +85,22 @@ pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Res
 
 /// Writes all rows again, or some of their columns. The caller has locked all writers out of the table.
 pub fn rewrite_all(tracked: &Tracked, properties: Option<&[String]>) -> Result<()> {
+    rewrite_where(tracked, properties.map_or(Lack::Anything, Lack::Columns), |_| true)
+}
+
+/// Like [`rewrite_all`], only for the rows whose events speak of these columns.
+pub fn rewrite_spoken(tracked: &Tracked, properties: &[String]) -> Result<()> {
+    rewrite_where(tracked, Lack::Columns(properties), |changes| {
+        let mut written = changes.iter().filter_map(Change::write).flat_map(|write| write.columns());
+        written.any(|name| properties.iter().any(|other| other == name))
+    })
+}
+
+fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) -> bool) -> Result<()> {
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         histories.each(None, |key, changes| {
-            let mut written = changes.iter().filter_map(Change::write).flat_map(|write| write.columns());
-            if properties.is_some_and(|wanted| !written.any(|name| wanted.iter().any(|other| other == name))) {
-                return Ok(());
-            }
-            batch.add(Job { key: key.to_owned(), lack: properties.map_or(Lack::Anything, Lack::Columns), late: None })
+            if is_wanted(&changes) { batch.add(Job { key: key.to_owned(), lack, late: None }) } else { Ok(()) }
         })?;
         batch.finish().map(drop)
     })

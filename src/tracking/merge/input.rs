@@ -5,6 +5,7 @@
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
+use crate::tracking::conversion;
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::text_for;
@@ -35,15 +36,20 @@ impl<'a> Input<'a> {
         Input { tracked, functions: vec![None; tracked.columns.len()], memory }
     }
 
-    /// Reads a value of the column with this number.
+    /// Reads a value of the column with this number. Fails if the type would round or cut it.
     pub fn value(&mut self, number: usize, json: &Json) -> Result<Option<Datum>> {
         let (column, text) = (&self.tracked.columns[number], text_for(json));
-        // PostgreSQL would round it without a word, and the sites would differ.
-        if let Some(value) = text.as_ref().filter(|text| column.would_round(text)) {
-            let why = format!("column \"{}\" has too few decimal places for {value}", column.name);
-            return Err(Error::new(state::REFUSED_ROW, why).into());
+        let value = self.text(number, text.as_deref().map(|text| conversion::readable(column, text)))?;
+        let Some((text, datum)) = text.zip(value).filter(|(text, _)| conversion::may_lose(column, text)) else {
+            return Ok(value);
+        };
+        // SAFETY: a value of the column.
+        let shown = unsafe { conversion::print(column, datum)? };
+        if !conversion::loses(column, &text, &shown, None)? {
+            return Ok(value);
         }
-        self.text(number, text.as_deref())
+        let why = format!("column \"{}\" of type {} cannot hold {text:.60}", column.name, column.type_name);
+        Err(Error::new(state::REFUSED_ROW, why).into())
     }
 
     pub fn text(&mut self, number: usize, text: Option<&str>) -> Result<Option<Datum>> {

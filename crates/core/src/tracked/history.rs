@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::change::{Action, Change, Write};
-use super::row::{Fold, Row};
+use super::layout::FirstValues;
+use super::row::{Cell, Fold, Row};
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, revert_id};
 use crate::json::Json;
@@ -17,6 +18,7 @@ pub struct History<'c, C> {
     pub(super) changes: Vec<Change>,
     /// Columns of later events with a repeated id. A table that got such an event first has its values.
     repeated_columns: BTreeSet<String>,
+    first: &'c FirstValues,
     pub(super) crdts: &'c [String],
     pub(super) causality: &'c C,
 }
@@ -30,7 +32,7 @@ pub enum Patch<'a> {
     Add(Decimal),
     /// Merge this CRDT value.
     Merge(Cow<'a, Json>),
-    /// Set the column's default, since none of its writes counts any more.
+    /// Set the column's default, since none of its writes counts any more, and it has no first value.
     Reset,
 }
 
@@ -47,7 +49,12 @@ impl<'c, C: Causality> History<'c, C> {
             later.id == first.id
         });
         changes.sort_unstable_by_key(|change| change.mark);
-        History { changes, repeated_columns, crdts, causality }
+        History { changes, repeated_columns, first: const { &FirstValues::new() }, crdts, causality }
+    }
+
+    /// Sets the values that columns have while no change speaks of them, and from which their sums count.
+    pub fn with_first_values(self, first: &'c FirstValues) -> Self {
+        History { first, ..self }
     }
 
     /// Returns the changes.
@@ -56,7 +63,7 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     pub(super) fn fold(&self) -> Fold<'_, 'c, C> {
-        Fold::of(&self.changes, self.crdts, self.causality)
+        Fold::of(&self.changes, self.first, self.crdts, self.causality)
     }
 
     /// Returns the row, or None if there is none.
@@ -67,11 +74,11 @@ impl<'c, C: Causality> History<'c, C> {
 
     /// Passes each change to `found`, with the row after it.
     pub fn each_state<E>(&self, mut found: impl FnMut(&Change, Option<&Row<'_>>) -> Result<(), E>) -> Result<(), E> {
-        let mut fold = Fold::of(&[], self.crdts, self.causality);
+        let mut fold = Fold::of(&[], self.first, self.crdts, self.causality);
         for (at, change) in self.changes.iter().enumerate() {
             match change.action {
                 Action::Update(_) => fold.take(change),
-                _ => fold = Fold::of(self.changes.split_at(at + 1).0, self.crdts, self.causality),
+                _ => fold = Fold::of(self.changes.split_at(at + 1).0, self.first, self.crdts, self.causality),
             }
             found(change, (!fold.lives.is_empty()).then_some(&fold.row))?;
         }
@@ -84,10 +91,10 @@ impl<'c, C: Causality> History<'c, C> {
         let are_updates = self.are_updates(&is_new);
         let writes = self.changes.iter().filter(|change| !are_updates || is_new(&change.mark));
         let mut patches = BTreeMap::new();
-        let repeated = self.repeated_columns.iter().map(String::as_str).filter(|_| !are_updates);
-        for column in writes.filter_map(Change::write).flat_map(Write::columns).chain(repeated) {
-            let patch = || row.cells.get(column).map_or(Patch::Reset, |cell| Patch::Set(cell.value()));
-            patches.entry(column).or_insert_with(patch);
+        let others = self.repeated_columns.iter().chain(self.first.keys()).map(String::as_str).filter(|_| !are_updates);
+        for column in writes.filter_map(Change::write).flat_map(Write::columns).chain(others) {
+            let value = || row.cells.get(column).map(Cell::value).or(self.first.get(column).map(Cow::Borrowed));
+            patches.entry(column).or_insert_with(|| value().map_or(Patch::Reset, Patch::Set));
         }
         Some(patches)
     }

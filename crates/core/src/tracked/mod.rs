@@ -10,6 +10,8 @@
 //! | `row` | the row that they give |
 //! | `conflict` | writes that lost |
 //! | `clash` | two rows with one unique value: which gives way, and how |
+//! | `layout` | the columns of each site, and their first values |
+//! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
 
@@ -18,15 +20,19 @@ mod clash;
 mod conflict;
 mod history;
 pub mod key_blocks;
+mod layout;
 mod lineage;
 mod row;
+mod stage;
 
 pub use change::{Action, Change, Clash, Write};
 pub use clash::{Concession, Settlement, UniqueColumn, tied_groups};
 pub use conflict::{ConflictKind, RowConflict};
 pub use history::{History, Patch};
+pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
 pub use row::{Cell, Row, merge_crdts, number};
+pub use stage::{Joiner, Stage};
 
 use uuid::Uuid;
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::change::{Action, Change, text};
+use super::layout::FirstValues;
 use crate::crdt::Crdt;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, is_reverted};
@@ -70,15 +71,16 @@ pub(super) struct Fold<'a, 'c, C> {
     amounts: BTreeMap<&'a str, Vec<(&'a Change, &'a Decimal)>>,
     /// The first update of each run that counts. Later ones have seen as much, which saves reading their epochs.
     informed: BTreeMap<(SiteId, Run), EventPosition>,
+    first: &'a FirstValues,
     crdts: &'c [String],
     causality: &'c C,
 }
 
 impl<'a, 'c, C: Causality> Fold<'a, 'c, C> {
-    pub(super) fn of(changes: &'a [Change], crdts: &'c [String], causality: &'c C) -> Self {
+    pub(super) fn of(changes: &'a [Change], first: &'a FirstValues, crdts: &'c [String], causality: &'c C) -> Self {
         let reverts = changes.iter().filter(|change| change.action == Action::Revert).map(|change| change.id).collect();
         let (row, lives, yields, amounts, informed) = Default::default();
-        let mut fold = Fold { row, lives, reverts, yields, amounts, informed, crdts, causality };
+        let mut fold = Fold { row, lives, reverts, yields, amounts, informed, first, crdts, causality };
         for change in changes.iter().filter(|change| !matches!(change.action, Action::Update(_))) {
             match (&change.action, &change.clash) {
                 _ if fold.is_reverted(change) => {}
@@ -155,7 +157,10 @@ impl<'a, 'c, C: Causality> Fold<'a, 'c, C> {
         }
         for (column, amount) in &write.amounts {
             self.amounts.entry(column).or_default().push((change, amount));
-            let cell = self.row.cells.entry(column).or_insert_with(|| Cell::new(change, Cow::Owned(Json::Null)));
+            // The amount of an insert is the whole value.
+            let base = self.first.get(column).filter(|_| matches!(change.action, Action::Update(_)));
+            let first = || Cell::new(change, Cow::Borrowed(base.unwrap_or(&Json::Null)));
+            let cell = self.row.cells.entry(column).or_insert_with(first);
             cell.added = Some(cell.added.as_ref().map_or_else(|| amount.clone(), |sum| sum.plus(amount)));
         }
     }

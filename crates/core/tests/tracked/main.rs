@@ -3,6 +3,7 @@
 mod clashes;
 mod conflicts;
 mod key_blocks;
+mod layouts;
 mod network;
 mod rows;
 mod specification;

@@ -1,5 +1,6 @@
 //! Tracked tables that several sites write to.
 
+mod blank_copies;
 mod locks;
 #[path = "../nodes/mod.rs"]
 mod nodes;

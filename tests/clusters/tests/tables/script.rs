@@ -1,6 +1,7 @@
 //! The files in `cases/`. After each case the tables must be equal, and match their events.
 //!
-//! In SQL, `LISTED` is the query for the case's conflicts, `PENDING` for its late rows, and `EVENTS` the stream of `t`.
+//! In SQL, `LISTED` is the query for the case's conflicts, `PENDING` for its late rows, `HEALTH` for the health of
+//! tables, and `EVENTS` the stream of `t`.
 
 use crate::scripted::Script;
 use gundb_clusters::Postgres;
@@ -8,10 +9,11 @@ use gundb_clusters::Postgres;
 const LISTED: &str = r#"SELECT kind, key, "column", other_value, other_site FROM gundb.conflict
                          WHERE stream LIKE current_schema || '.%' ORDER BY 1, 2, 3"#;
 const PENDING: &str = "SELECT DISTINCT key, sqlstate FROM gundb.pending ORDER BY 1";
+const HEALTH: &str = r#"SELECT status FROM gundb.health WHERE "check" = 'tables'"#;
 
 const SCRIPT: Script = Script {
     directory: "tables",
-    words: &[("LISTED", LISTED), ("PENDING", PENDING), ("EVENTS", "tracked.\"$case.t\"")],
+    words: &[("LISTED", LISTED), ("PENDING", PENDING), ("HEALTH", HEALTH), ("EVENTS", "tracked.\"$case.t\"")],
     begin: "",
     end: r#"meet
 same SELECT stream, gundb.view_digest("table") FROM gundb.tracked_table ORDER BY 1
@@ -52,6 +54,11 @@ async fn table_migrations_run_at_different_times() {
 #[tokio::test]
 async fn table_commits_survive_savepoints_and_code_of_users() {
     run("commits").await;
+}
+
+#[tokio::test]
+async fn table_migrations_give_the_same_values_everywhere() {
+    run("first-values").await;
 }
 
 #[tokio::test]

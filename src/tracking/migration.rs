@@ -1,0 +1,147 @@
+//! The values that ALTER TABLE gives to rows without firing triggers: those of new columns, and those of a new type.
+//!
+//! Must hold: after the statement, each row is what its events and the first values give, or the statement fails.
+
+use crate::catalog::{self, RowEvent};
+use crate::error::{Error, Failure, Result, state};
+use crate::pg::boundary;
+use crate::tracking::column::Column;
+use crate::tracking::content::{Before, Content, Row};
+use crate::tracking::conversion::{loses, shown};
+use crate::tracking::first::{self, Proposals};
+use crate::tracking::sync::{self, ANYTHING_ELSE};
+use crate::tracking::table::Tracked;
+use crate::tracking::told::{Told, own_text, told};
+use crate::tracking::{defaults, merge};
+use gundb_core::SiteId;
+use gundb_core::tracked::UPDATED;
+
+/// Tells other sites of a table's changed columns, and fills new ones with what other sites have given them.
+/// `places_before` is the number of positions that the table had, with those of generated and dropped columns.
+pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId, places_before: usize) -> Result<()> {
+    let is_new = |column: &&Column| !before.properties.contains_key(&column.place);
+    let (mut own, mut varying) = (Proposals::new(), Vec::new());
+    for column in now.all_columns().filter(is_new) {
+        let added = defaults::added_value(now.table, column)?;
+        // A column that was generated until now has values too.
+        if added.is_none() && (column.place < places_before || defaults::has_default(now.table, column)?) {
+            varying.push(column.property.clone());
+        }
+        own.insert(
+            column.property.clone(),
+            added.map_or_else(|| defaults::default_value(now.table, column), |it| Ok(Some(it)))?,
+        );
+    }
+    let known = first::properties(now.columns.iter().filter(is_new).filter(|it| now.declarations.knows(&it.property)));
+    first::publish(now, origin, own.clone())?;
+    let now = first::reread(now)?;
+    let gives_way = |column: &&Column| now.basis(column).first != own[&column.property];
+    let replaced = now.columns.iter().filter(is_new).filter(gives_way).collect::<Vec<_>>();
+    for Column { name, first, .. } in &replaced {
+        let value = first.as_ref().map(ToString::to_string).unwrap_or_default();
+        boundary::notice(format!(
+            "existing rows get {value:.60} in column \"{name}\", as at the site that added it first"
+        ))?;
+    }
+    if !replaced.is_empty() {
+        let replaced = first::properties(replaced.into_iter());
+        varying.retain(|property| !replaced.contains(property));
+        merge::rewrite_all(&now, Some(&replaced))?;
+    }
+    if !known.is_empty() {
+        merge::rewrite_spoken(&now, &known)?;
+    }
+    sync::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
+    first::mark_fresh(&now, now.all_columns().filter(is_new))
+}
+
+/// The relation of a value after ALTER TYPE to the value of its event.
+enum Cast {
+    Faithful,
+    /// The old type could not hold the event's value, which the row must take now.
+    Outdated,
+    /// The statement has made another value of it.
+    Computed,
+}
+
+/// Compares the columns whose type has changed with their events. `computed` are the names of those with an expression
+/// in USING. Returns false if keys have changed.
+pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Result<bool> {
+    let pair = |(number, new): (usize, &'_ Column)| {
+        let old = before.columns.iter().position(|old| old.place == new.place)?;
+        (computed.contains(&new.name) || !before.columns[old].fits_into(new)).then_some((number, old))
+    };
+    let changed = now.columns.iter().enumerate().filter_map(pair).collect::<Vec<_>>();
+    if changed.is_empty() {
+        return Ok(true);
+    }
+    let (is_shared, mut outdated, mut has_same_keys) = (now.declarations.is_shared()?, Vec::new(), true);
+    sync::appending_for_each_key(now, |content, key, row, history| {
+        let Some((row, events)) = row.zip(history.row().map(|row| told(now, &row))) else {
+            has_same_keys &= row.is_none() || !is_shared || changed.iter().all(|(new, _)| !now.key.contains(new));
+            return Ok(None);
+        };
+        let mut written: Told = vec![None; events.len()];
+        for &(number, old) in changed.iter().filter(|(number, _)| !now.key.contains(number)) {
+            let (Some(json), column) = (&events[number], &now.columns[number]) else { continue };
+            match judge(content, number, column, &before.columns[old], json, row)? {
+                Cast::Faithful => {}
+                Cast::Outdated => outdated.push(key.to_owned()),
+                Cast::Computed if is_shared => {
+                    // SAFETY: a value of the column.
+                    let cast = unsafe { content.json(number, row.value(column))? };
+                    return Err(cast_computes(now, column, key, json, &cast)?);
+                }
+                Cast::Computed => written[number] = Some(ANYTHING_ELSE.to_owned()),
+            }
+        }
+        // SAFETY: a row of the table.
+        let data = unsafe { content.data(Before::Told(&written), row)? };
+        Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
+    })?;
+    if !outdated.is_empty() {
+        merge::rewrite(now, outdated, &first::properties(changed.iter().map(|(number, _)| &now.columns[*number])))?;
+    }
+    Ok(has_same_keys)
+}
+
+fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json: &str, row: &Row) -> Result<Cast> {
+    // SAFETY: a row of the table.
+    let is_as_told = unsafe { content.is_as_told(number, json, row)? };
+    let text = own_text(json);
+    let holds = |column: &Column, peer: &Column| -> Result<bool> {
+        let Some(text) = &text else { return Ok(true) };
+        shown(column, text)?.map_or(Ok(false), |shown| Ok(!loses(column, text, &shown, Some(peer))?))
+    };
+    Ok(if is_as_told && holds(new, old)? {
+        Cast::Faithful
+    } else if new.is_stale || !holds(old, new)? {
+        Cast::Outdated
+    } else {
+        Cast::Computed
+    })
+}
+
+fn cast_computes(tracked: &Tracked, column: &Column, key: &str, event: &str, cast: &str) -> Result<Failure> {
+    let (label, name) = (catalog::quoted_table(tracked.table)?, &column.name);
+    let hint = match column.is_time {
+        true => {
+            "If the times are meant as UTC, run SET LOCAL TimeZone = 'UTC'; first. Otherwise add a column, fill it by \
+                 gundb.once('name', 'UPDATE ...'), then drop the old one."
+                .to_owned()
+        }
+        false => format!(
+            "Round or shorten the values by an UPDATE first. To keep their digits as they are, cast by way of text: USING \
+             {}::text::{}.",
+            catalog::quote_identifier(name),
+            column.type_name
+        ),
+    };
+    Ok(Error::new(
+        state::IMMUTABLE,
+        format!("the new type changes values of column \"{name}\" of shared table {label}"),
+    )
+    .detail(format!("Key {key}: {event:.60} would become {cast:.60}. That makes no event, so sites would differ."))
+    .hint(hint)
+    .into())
+}

@@ -1,0 +1,108 @@
+//! The work that follows for a table from the declarations of other sites, or from an update of the extension: a blank
+//! copy joins, and stale columns are written again.
+//!
+//! Must hold: nothing is done while a restore may still bring rows or declarations.
+
+use crate::catalog::{self, Basis};
+use crate::error::{Error, Result, state};
+use crate::log::restore;
+use crate::pg::{boundary, spi};
+use crate::state::place::{Standing, standing};
+use crate::tracking::declare::{self, Options};
+use crate::tracking::table::{self, Tracked};
+use crate::tracking::{blank, first, merge, stage};
+use pgrx::PgLogLevel;
+use pgrx::pg_sys::{self, Oid};
+
+/// Maximum rows that one step writes again.
+const KEYS_AT_ONCE: i64 = 1_000;
+
+/// The position of a rewrite between its steps.
+#[derive(Default, Clone)]
+pub struct Rewrite {
+    /// The stale columns, each with the basis that it is brought to.
+    goal: Vec<(String, Basis)>,
+    /// The last key that is done.
+    after: Option<String>,
+}
+
+/// The work that is left after a step.
+pub enum Left {
+    Nothing,
+    /// Work that cannot be done now.
+    Waiting,
+    Rewrite(Rewrite),
+}
+
+/// Takes one step. The transaction has no changes of the table that are not events yet.
+pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
+    let is_outdated = tracked.declarations.own_layout()?.is_some_and(|layout| layout.types.is_empty());
+    let has_work = is_outdated || first::stale(tracked).next().is_some() || can_join(tracked)?;
+    if !has_work || !catalog::notes_columns()? {
+        return Ok(Left::Nothing);
+    }
+    if restore::is_open() || catalog::is_being_restored()? || standing()? != Standing::Settled {
+        return Ok(Left::Waiting);
+    }
+    match tracked.declarations.origin {
+        None => {
+            declare::track(tracked.table, &Options { only_join: true, ..Options::default() }).map(|_| Left::Nothing)
+        }
+        Some(origin) if is_outdated => adopt(tracked, origin).map(|()| Left::Rewrite(rewrite)),
+        Some(_) => rewrite_some(tracked, rewrite),
+    }
+}
+
+/// Does at once all that can be done for a table.
+pub fn finish(table: Oid) -> Result<()> {
+    let mut rewrite = Rewrite::default();
+    while let Some(tracked) = table::find(table)?
+        && let Left::Rewrite(rest) = step(&tracked, rewrite)?
+    {
+        rewrite = rest;
+    }
+    Ok(())
+}
+
+fn can_join(tracked: &Tracked) -> Result<bool> {
+    // While the data of a dump is loaded, the site's own layouts can be there before its identity is.
+    Ok(tracked.is_blank()
+        && tracked.declarations.origins().next().is_some()
+        && spi::with_latest_snapshot(catalog::site_if_any)?.is_some()
+        && blank::awaited_site(tracked)?.is_some()
+        && stage::doubt_of(tracked)?.is_none()
+        && catalog::is_empty(tracked.table)?)
+}
+
+/// Declares the types and first values of a table that an earlier version has tracked.
+fn adopt(tracked: &Tracked, origin: gundb_core::SiteId) -> Result<()> {
+    first::publish(tracked, origin, first::Proposals::new())?;
+    let tracked = first::reread(tracked)?;
+    first::mark_fresh(&tracked, tracked.all_columns().filter(|column| !column.is_stale))
+}
+
+fn rewrite_some(tracked: &Tracked, mut rewrite: Rewrite) -> Result<Left> {
+    let goal = first::stale(tracked).map(|column| (column.property.clone(), tracked.basis(column))).collect();
+    if rewrite.goal != goal {
+        rewrite = Rewrite { goal, after: None };
+    }
+    // Otherwise all rows would be listed as late.
+    catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;
+    let history = tracked.stream_table()?;
+    let label = catalog::table_label(history)?;
+    let keys =
+        spi::with_latest_snapshot(|| catalog::keys_after(history, &label, rewrite.after.as_deref(), KEYS_AT_ONCE))?;
+    rewrite.after = keys.last().filter(|_| keys.len() == KEYS_AT_ONCE as usize).cloned();
+    merge::rewrite(tracked, keys, &first::properties(first::stale(tracked)))?;
+    if rewrite.after.is_some() {
+        return Ok(Left::Rewrite(rewrite));
+    }
+    first::mark_fresh(tracked, first::stale(tracked))?;
+    let names =
+        first::stale(tracked).map(|column| catalog::quote_identifier(&column.name)).collect::<Vec<_>>().join(", ");
+    let message = format!(
+        "gundb: rewrote {names} of table {} by its events and first values",
+        catalog::quoted_table(tracked.table)?
+    );
+    boundary::report(PgLogLevel::LOG, Error::new(state::COMPLETED, message)).map(|()| Left::Nothing)
+}
