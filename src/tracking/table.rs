@@ -148,6 +148,11 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
     });
 }
 
+/// Makes this session read the declarations of all tables again.
+pub fn clear_cache() {
+    KNOWN.with_borrow_mut(BTreeMap::clear);
+}
+
 /// Makes all sessions read a table's declarations again, this one at once.
 pub fn invalidate(table: Oid) {
     // SAFETY: a tuple of pg_class, released after use. The table may have been dropped.

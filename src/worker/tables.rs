@@ -44,6 +44,8 @@ impl KeyBlocks {
     pub fn news(&mut self, now: Instant, streams: &[String]) {
         self.streams.extend(streams.iter().cloned());
         if streams.iter().any(|name| name == SYSTEM_STREAM) {
+            // A commit wakes the worker before it tells other sessions what it has invalidated.
+            table::clear_cache();
             self.due = Some(now);
         } else if !streams.is_empty() {
             self.due.get_or_insert(now + CHECK_EVERY);

@@ -39,7 +39,7 @@ JOIN pg_extension e ON d.refobjid = e.oid AND e.extname = 'gundb'
 WHERE p.prosecdef AND NOT EXISTS (SELECT FROM unnest(p.proconfig) AS setting WHERE setting LIKE 'search_path=%')
 ORDER BY 1;
 
--- Tables with persistent state and sequences are dumped. The site's place, invitations, the temporary state of peers, and notes that are made again are not.
+-- Tables with persistent state and sequences are dumped. The site's place, invitations, temporary state, and notes that are made again are not.
 SELECT c.oid::regclass
 FROM pg_class c
 JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'

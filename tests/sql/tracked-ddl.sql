@@ -15,7 +15,7 @@ SELECT tgname, tgenabled FROM pg_trigger WHERE tgrelid = 'item'::regclass AND NO
 SELECT type, data FROM tracked.item ORDER BY hlc;
 SELECT "row" - 'id' AS "row" FROM gundb.view_history('item', '00000000-0000-0000-0000-000000000001');
 
--- What was changed before ALTER in the same transaction is in the history as it was.
+-- What was changed before ALTER in the same transaction is in the history as it was, and so is what USING computes.
 BEGIN;
 UPDATE item SET name = 'Big Lamp' WHERE name = 'Lamp';
 ALTER TABLE item ALTER COLUMN cents TYPE bigint USING cents * 10;
@@ -33,7 +33,7 @@ TRUNCATE things;
 INSERT INTO things VALUES ('00000000-0000-0000-0000-000000000001', 'Lamp again');
 UPDATE things SET cents = 1;
 COMMIT;
-SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 5;
+SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 7;
 SELECT * FROM gundb.view_at(NULL::things);
 
 -- What is undone gives no event, even if ALTER has made events of it.
@@ -45,7 +45,7 @@ ALTER TABLE things ADD COLUMN note text;
 UPDATE things SET note = 'new';
 ROLLBACK TO s;
 COMMIT;
-SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 8;
+SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 10;
 
 -- The key stays.
 ALTER TABLE things DROP CONSTRAINT item_pkey;
@@ -55,7 +55,7 @@ ALTER TABLE things DISABLE TRIGGER ALL;
 UPDATE things SET cents = 5;
 ALTER TABLE things DISABLE TRIGGER gundb_track;
 UPDATE things SET cents = 6;
-SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 9;
+SELECT type, key, data FROM tracked.item ORDER BY hlc OFFSET 11;
 
 SELECT gundb.drop_stream('item');
 INSERT INTO tracked.item (type, key) VALUES ('Deleted', '1');
@@ -67,7 +67,7 @@ DROP SCHEMA "My Shop" CASCADE;
 SELECT count(*) FROM tracked.item;
 SELECT gundb.drop_stream('item');
 
--- A default that differs by site is reported, once the table is shared and has rows.
+-- Only a default that differs by row makes events.
 CREATE TABLE guest (id int PRIMARY KEY);
 SELECT gundb.track_table('guest');
 SELECT gundb.add_peer('stick', 'file:///nowhere');
@@ -75,3 +75,4 @@ ALTER TABLE guest ADD came timestamptz DEFAULT now();
 INSERT INTO guest VALUES (1);
 ALTER TABLE guest ADD fee numeric(5, 2) DEFAULT 0, ADD twice int GENERATED ALWAYS AS (2 * id) STORED;
 ALTER TABLE guest ADD token uuid DEFAULT gen_random_uuid();
+SELECT type, jsonb_object_keys(data) FROM tracked.guest WHERE type = 'Updated';

@@ -10,10 +10,23 @@ const LISTED: &str = r#"SELECT kind, key, "column", other_value, other_site FROM
                          WHERE stream LIKE current_schema || '.%' ORDER BY 1, 2, 3"#;
 const PENDING: &str = "SELECT DISTINCT key, sqlstate FROM gundb.pending ORDER BY 1";
 const HEALTH: &str = r#"SELECT status FROM gundb.health WHERE "check" = 'tables'"#;
+/// Statements that leave `t` as version 0.3.4 would have after ADD COLUMN vat.
+const OLD_TRIGGER: &str = "CREATE TRIGGER gundb_track AFTER INSERT OR UPDATE OR DELETE ON t
+                               FOR EACH ROW EXECUTE FUNCTION gundb.track('$case.t')";
+const OLD_LAYOUT: &str = "INSERT INTO gundb.definition (type, key, data)
+                          SELECT type, key, jsonb_set(data - 'types' - 'places', '{columns,vat}', '\"vat\"')
+                            FROM gundb.definition WHERE type = 'TableTracked' AND key = '$case.t' LIMIT 1";
 
 const SCRIPT: Script = Script {
     directory: "tables",
-    words: &[("LISTED", LISTED), ("PENDING", PENDING), ("HEALTH", HEALTH), ("EVENTS", "tracked.\"$case.t\"")],
+    words: &[
+        ("LISTED", LISTED),
+        ("PENDING", PENDING),
+        ("HEALTH", HEALTH),
+        ("OLD_TRIGGER", OLD_TRIGGER),
+        ("OLD_LAYOUT", OLD_LAYOUT),
+        ("EVENTS", "tracked.\"$case.t\""),
+    ],
     begin: "",
     end: r#"meet
 same SELECT stream, gundb.view_digest("table") FROM gundb.tracked_table ORDER BY 1

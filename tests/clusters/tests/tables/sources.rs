@@ -51,3 +51,15 @@ async fn table_takes_the_events_of_an_edge_node_and_names_the_bad_ones() {
     assert_eq!(paris.rows("SELECT key FROM gundb.check_view('t') ORDER BY 1").await, [["1"], ["3"]]);
     nodes::stop([boat]).await;
 }
+
+#[tokio::test]
+async fn table_with_row_security_reaches_a_peer_that_dials_in() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, lima) = (server.database("paris").await, server.database("lima").await);
+    let table = "CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t VALUES (1); ALTER TABLE t ENABLE ROW LEVEL SECURITY";
+    paris.run(&format!("{table}; SELECT gundb.track_table('t')")).await;
+    paris.run("CREATE ROLE lima LOGIN; SELECT gundb.grant_peer('lima', accept => 'any')").await;
+    let url = url(server.home(), "lima", "paris");
+    lima.run(&format!("SELECT gundb.add_peer('paris', '{url}')")).await;
+    until(&lima, "SELECT EXISTS (SELECT FROM gundb.event WHERE type = 'Inserted')").await;
+}
