@@ -1,6 +1,6 @@
 //! Privileges and row security of the histories of tracked tables, which show every row and column of their tables.
 
-use crate::catalog::table_label;
+use crate::catalog::{may_own, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg, as_owner};
 use pgrx::pg_sys::Oid;
@@ -50,6 +50,16 @@ pub fn follow_row_security(history: Oid, table: Oid) -> Result<()> {
             due.try_for_each(|(_, statement)| spi.run_once(statement, Mode::Write).map(drop))
         })
     })
+}
+
+/// Runs before CREATE POLICY. Drops gundb's policy if the statement creates that one: a dump has it too, and enables
+/// the row security of the tracked table earlier.
+pub fn make_room_for_policy(table: Oid, name: &str) -> Result<()> {
+    if name != POLICY || !is_hidden_history(table)? || !may_own(table)? {
+        return Ok(());
+    }
+    let statement = format!("DROP POLICY {POLICY} ON {}", table_label(table)?);
+    spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop))
 }
 
 /// Returns true if a history has row security only because its table has. That does not keep it from peers.

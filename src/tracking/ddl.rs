@@ -67,6 +67,9 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     if statement.adds_code {
         return commit_trigger::queue().map(|()| None);
     }
+    if let Some((table, name)) = &statement.policy {
+        catalog::make_room_for_policy(*table, name)?;
+    }
     for relative in &statement.relatives {
         if catalog::is_tracked(*relative)? {
             return Err(unfit(*relative, "it would be part of an inheritance tree")?.into());

@@ -26,6 +26,8 @@ pub struct Statement {
     pub relatives: Vec<Oid>,
     /// True if it may give a table code of a user's: a trigger, rule or index.
     pub adds_code: bool,
+    /// The table and the name of the policy that it creates.
+    pub policy: Option<(Oid, String)>,
 }
 
 /// Returns None for a statement that cannot concern tracked tables.
@@ -68,6 +70,11 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 it.tables = Some(Vec::new());
             }
             T_CreateTrigStmt | T_RuleStmt | T_IndexStmt => (it.tables, it.adds_code) = (Some(Vec::new()), true),
+            T_CreatePolicyStmt => {
+                let node = &*node.cast::<pg_sys::CreatePolicyStmt>();
+                let name = CStr::from_ptr(node.policy_name).to_string_lossy().into_owned();
+                (it.tables, it.policy) = (Some(Vec::new()), relation(node.table)?.map(|table| (table, name)));
+            }
             T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
             T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,
             T_ClusterStmt => it.rewrites = true,

@@ -7,7 +7,7 @@ use gundb_clusters::{Cluster, Postgres, Session};
 const ROWS: &str = "SELECT string_agg(concat(id, ' ', title), ', ' ORDER BY id) FROM t";
 const HEALTH: &str = r#"SELECT status FROM gundb.health WHERE "check" = 'tables'"#;
 
-/// Returns paris, whose table has a row and a renamed column, and counts in a block of keys.
+/// Returns paris, whose table has a row, a renamed column and row security, and counts in a block of keys.
 async fn shop(server: &Cluster) -> Session {
     let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
     let table = "SELECT gundb.set_site_name(current_database()); CREATE TABLE t (id serial PRIMARY KEY, name text)";
@@ -15,7 +15,7 @@ async fn shop(server: &Cluster) -> Session {
     carry(&paris, &tokyo).await;
     tokyo.run(&format!("{table}; SELECT gundb.track_table('t')")).await;
     meet_for_keys(&[&paris, &tokyo]).await;
-    paris.run("ALTER TABLE t RENAME name TO title").await;
+    paris.run("ALTER TABLE t RENAME name TO title; ALTER TABLE t ENABLE ROW LEVEL SECURITY").await;
     paris
 }
 
