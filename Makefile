@@ -75,7 +75,7 @@ test: setup ## Every tier of tests, with the minutes of each
 	@GUNDB_PACKAGES="--workspace --exclude gundb" tests/tiers.sh test-core extensions test-sql test-clusters test-use
 
 # These mostly wait for servers, so they run side by side.
-test-use: test-python test-docs test-lifecycle test-demo
+test-use: test-python test-docs test-lifecycle test-demo test-storm
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)'; else cargo test --all-targets; fi
@@ -90,6 +90,14 @@ sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10
 
 sim-forget: ## Seeds of the simulator for forgetting, on all cores (SEEDS=20000)
 	@cargo run --release -p gundb-sim -- --forget --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going
+
+storm: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables, on real servers (LIVES=1000, or SEEDS=7,20-29)
+	@$(PROGRAM)
+	@tests/storm.sh --seeds $(or $(SEEDS),1-$(or $(LIVES),1000))
+
+test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
+	@$(PROGRAM)
+	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
@@ -268,6 +276,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

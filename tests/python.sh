@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the installed Python package, clients/python, on sites of a temporary PostgreSQL 15, and checks it with mypy and
-# ruff. Arguments are passed to pytest.
+# Tests the installed Python package, clients/python, on sites of a temporary PostgreSQL 15, and checks it and
+# tests/storm with mypy and ruff. Arguments are passed to pytest.
 #
 # Invariants: everything is installed into target/venv-python, with the versions in
 # clients/python/tests/requirements.txt. Later runs only install the package itself.
@@ -8,22 +8,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 package=clients/python
-requirements=$package/tests/requirements.txt
 venv=target/venv-python
+tests/python-environment.sh
 exec 8>target/venv-python.lock
 flock 8 # two runs may start together
-if ! cmp -s "$requirements" "$venv/requirements.txt"; then
-    echo "python: installing what $requirements names into $venv"
-    [[ -x $venv/bin/python ]] || python3 -m venv "$venv"
-    "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps -r "$requirements"
-    cp "$requirements" "$venv/requirements.txt"
-fi
 "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --no-index --force-reinstall "./$package"
 exec 8>&-
 
-"$venv/bin/ruff" check --no-cache "$package" tests/console benches/console.py
-"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console benches/console.py
-"$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests"
+"$venv/bin/ruff" check --no-cache "$package" tests/console tests/storm benches/console.py
+"$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console tests/storm benches/console.py
+"$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests" tests/storm
 
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh

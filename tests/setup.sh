@@ -70,6 +70,7 @@ list_missing() {
     need make have make
     need pkg-config have pkg-config
     need age have age
+    need locales test -e /usr/share/i18n/locales/de_DE
     need clang have clang
     need libclang-dev compgen -G '/usr/lib/llvm-*/lib/libclang*.so*'
     [[ -x target/venv/bin/python ]] || need python3-venv python3 -c 'import ensurepip, venv'

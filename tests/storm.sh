@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Runs tests/storm on temporary servers: random lives of an application with tracked tables. --help lists the arguments.
+#
+#   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+tests/python-environment.sh
+# shellcheck source=tests/cluster.sh
+source tests/cluster.sh
+jobs=${JOBS:-$(($(nproc) + 1))}
+
+# A locale that prints money in another way. It is compiled once.
+locales=target/storm-locales
+if [[ ! -d $locales ]]; then
+    mkdir -p "$locales.$$"
+    localedef --inputfile=de_DE --charmap=UTF-8 "$locales.$$/de_DE.UTF-8"
+    mv --no-target-directory "$locales.$$" "$locales"
+fi
+cp -r "$locales" "$cluster_home/locales"
+chmod -R a+rX "$cluster_home/locales"
+export LOCPATH=$cluster_home/locales
+
+settings=(fsync=off synchronous_commit=off full_page_writes=off wal_level=minimal max_wal_senders=0 autovacuum=off
+    jit=off shared_buffers=16MB max_connections=40 max_worker_processes=16 timezone=UTC)
+for version in 15 18; do
+    cluster_start "$version-1" "$version" "${settings[@]}"
+    if ((jobs > 1)); then
+        cluster_stop "$version-1"
+        for ((job = 2; job <= jobs; job++)); do cluster_start "$version-$job" "$version" --like "$version-1"; done
+        cluster_launch "$version-1"
+    fi
+done
+
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -m storm \
+    --home "$cluster_home" --jobs "$jobs" --program "${GUNDB_BINARY-target/debug/gundb}" "$@"

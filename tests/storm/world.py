@@ -1,0 +1,252 @@
+"""The sites of one life, and what each step does to them.
+
+Where gundb refuses something by design, the step does what the refusal tells a user to do. A step that a site cannot
+take, because it has not joined, is left out.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import psycopg
+
+from storm import application
+from storm.application import TABLES
+from storm.edge import Edge
+from storm.judge import await_repeated_orders, judge
+from storm.life import SITES, Life, Step
+from storm.server import CRASH, Server, wait_until
+from storm.site import Dump, Record, Site
+from storm.transactions import transact
+from storm.verdict import Finding, Verdict
+
+JOIN = "SELECT " + ", ".join(f"gundb.track_table('{table}')" for table in TABLES)
+# The SQLSTATE for a joining table with a column that other sites may have under another name.
+MAY_BE_RENAMED = "55000"
+HAS_JOINED = f"SELECT 1 FROM gundb.tracked_table HAVING count(begun_at) = {len(TABLES)}"
+HAS_KEYS = f"{HAS_JOINED} AND NOT EXISTS (SELECT FROM gundb.key_block WHERE first_key = 0)"
+
+
+@dataclass(frozen=True)
+class Equipment:
+    """Everything that a life runs on."""
+
+    servers: Mapping[int, Server]
+    # The program gundb.
+    program: Path
+    # Seconds that workers get at the end of a life for what they do by themselves.
+    patience: float
+
+
+@dataclass
+class Outcome:
+    finding: Finding | None = None
+    record: Record = field(default_factory=Record)
+
+    def is_like(self, other: "Outcome") -> bool:
+        mine, theirs = self.finding, other.finding
+        return bool(mine and theirs and (mine.verdict, mine.cause) == (theirs.verdict, theirs.cause))
+
+
+def live(life: Life, equipment: Equipment) -> Outcome:
+    """Lives a life in new databases, and drops them."""
+    with TemporaryDirectory(prefix="gundb-storm-") as directory:
+        world = World(life, equipment, Path(directory))
+        try:
+            world.run()
+        except Finding as finding:
+            world.outcome.finding = finding
+        except psycopg.Error as error:
+            world.outcome.finding = Finding(Verdict.ERROR, f"{error.sqlstate}: {error}", error.sqlstate or "")
+        world.end()
+    return world.outcome
+
+
+class World:
+    def __init__(self, life: Life, equipment: Equipment, directory: Path) -> None:
+        self.life, self.equipment, self.directory = life, equipment, directory
+        self.outcome = Outcome()
+        self.sites: dict[str, Site] = {}
+        # Pairs of a site and the peer that it dials.
+        self.links: set[tuple[str, str]] = set()
+        # A dump of a site, with its recovery code.
+        self.backups: dict[str, tuple[Dump, str]] = {}
+        self.edge: Edge | None = None
+
+    def run(self) -> None:
+        for server in self.equipment.servers.values():
+            server.session.ask(f"ALTER ROLE app {'SUPERUSER' if self.life.is_owner_superuser else 'NOSUPERUSER'}")
+        first = self.create("a")
+        first.app.run(application.FIRST_ROWS)
+        first.migrate(self.life.migrations, self.life.first_stage)
+        first.app.run(application.BEGIN_TRACKING)
+        for step in self.life.steps:
+            self.take_step(step)
+        for site in self.sites.values():
+            site.migrate(self.life.migrations, max((one.number for one in self.life.migrations), default=0))
+        self.outcome.record.story.append("-- all sites exchange events until there are no new ones")
+        if any(step.action == "forget" for step in self.life.steps):
+            await_repeated_orders(list(self.sites.values()))
+        judge(list(self.sites.values()), self.equipment.patience)
+
+    def end(self) -> None:
+        """Drops the databases. A crash outweighs any other finding."""
+        for site in self.sites.values():
+            site.close()
+        for server in self.equipment.servers.values():
+            server.clear(SITES)
+            if crashes := [line for line in server.new_log_lines() if CRASH.search(line)]:
+                self.outcome.finding = Finding(Verdict.CRASH, "\n".join(crashes))
+
+    def create(self, name: str, server: Server | None = None, dump: Dump | None = None) -> Site:
+        server = server or self.equipment.servers[18 if name in self.life.on_18 else 15]
+        owner = "a superuser" if self.life.is_owner_superuser else "no superuser"
+        self.outcome.record.story.append(f"{name}: -- is on PostgreSQL {server.version}; the tables' owner is {owner}")
+        site = self.sites[name] = Site(name, server, self.outcome.record, dump)
+        site.admin.ask(f"SELECT gundb.set_site_name('{name}'), gundb.grant_peer('peer', accept => 'any')")
+        return site
+
+    def take_step(self, step: Step) -> None:
+        if step.action == "join":
+            self.join(self.create(step.site), step.stage)
+        elif step.action == "schema_only":
+            self.join_by_dump(step, self.sites.get(step.other, self.sites["a"]))
+        elif step.site in self.sites:
+            site, other = self.sites[step.site], self.sites.get(step.other, self.sites["a"])
+            if step.action not in ("carry", "live", "edge"):
+                self.act_alone(site, step, other)
+            elif other is not site:
+                self.connect(site, step.action, other)
+            self.sites[step.site].retry_pending()
+
+    def act_alone(self, site: Site, step: Step, other: Site) -> None:
+        table, dice = step.table, step.dice
+        match step.action:
+            case "write":
+                is_alone = all(site.name not in link for link in self.links)
+                transact(site, step.statements, lambda: carry(site, other), is_alone)
+            case "migrate":
+                site.migrate(self.life.migrations, step.stage)
+            case "vacuum_full":
+                site.app.run(f"VACUUM FULL {table}")
+            case "track_again":
+                site.app.run(f"SELECT gundb.track_table('{table}')")
+            case "toggle_sum":
+                sums = [one.name for one in site.columns.values() if one.table == table and one.is_amount]
+                chosen = ",".join(name for name in sums if dice.chance(name, 70))
+                site.app.run(f"SELECT gundb.track_table_with('{table}', sum => '{{{chosen}}}')")
+            case "toggle_exclude":
+                chosen = dice.pick("exclude", ["", "", "seen"])
+                site.app.run(f"SELECT gundb.track_table_with('product', exclude => '{{{chosen}}}')")
+            case "forget":
+                keep = dice.pick("keep", ["", {"product": "stock", "line": "pos", "tag": "hits"}[table]])
+                keys = f"SELECT key FROM tracked.{table} WHERE type = 'Inserted' AND key IS NOT NULL"
+                for key in site.admin.ask(f"{keys} ORDER BY md5(key || {dice.below('key', 9)}) LIMIT 1"):
+                    site.admin.run(f"SELECT gundb.forget('{table}', key => '{key}', keep => '{{{keep}}}')")
+            case "history_cursor":
+                watch_history(site, table, "leave_cursor", application.LEAVE_CURSOR)
+            case "history_abroad":
+                watch_history(site, table, "copy_abroad", application.COPY_ABROAD.format(port=site.server.port))
+            case "event_trigger":
+                site.admin.run(application.LOG_DDL)
+            case "back_up":
+                self.back_up(site)
+            case "restore":
+                self.restore(site)
+
+    def connect(self, site: Site, way: str, other: Site) -> None:
+        link = (site.name, other.name)
+        if way == "edge":
+            self.edge = self.edge or Edge(self.equipment.program, self.directory / "edge")
+            self.edge.exchange(other)
+            self.edge.exchange(site)
+        elif way == "live" and link in self.links:
+            self.disconnect(link)
+        elif way == "live":
+            site.admin.run(f"SELECT gundb.add_peer('{other.name}', '{other.url()}')")
+            self.links.add(link)
+        else:
+            carry(site, other)
+
+    def disconnect(self, link: tuple[str, str]) -> None:
+        self.sites[link[0]].admin.run(f"SELECT gundb.drop_peer('{link[1]}')")
+        self.links.remove(link)
+
+    def cut_off(self, site: Site) -> None:
+        for link in sorted(link for link in self.links if site.name in link):
+            self.disconnect(link)
+
+    def join(self, site: Site, stage: int) -> None:
+        first = self.sites["a"]
+        site.migrate(self.life.migrations, max(stage, self.life.first_stage))
+        self.receive_streams(site)
+        try:
+            site.app.run(JOIN)
+        except psycopg.Error as error:
+            if error.sqlstate != MAY_BE_RENAMED or site.stage <= first.stage:
+                raise
+        # gundb refuses a table with such a column, or lets it wait if it is empty.
+        if site.stage > first.stage and not site.admin.ask(HAS_JOINED):
+            site.note("-- has not joined, since it is ahead of the others")
+            first.migrate(self.life.migrations, site.stage)
+            self.receive_streams(site)
+            site.app.run(JOIN)
+        self.await_keys(site)
+
+    def join_by_dump(self, step: Step, source: Site) -> None:
+        name = step.site
+        # A dump of PostgreSQL 18 does not load into 15.
+        server = self.equipment.servers[18] if name in self.life.on_18 else source.server
+        self.outcome.record.story.append(f"{name}: -- is made from pg_dump --schema-only of {source.name}")
+        site = self.create(name, server, source.dump("--schema-only"))
+        carry(site, source)
+        self.receive_streams(site)
+        # The application does not know when the site has joined and has keys.
+        transact(site, step.statements, lambda: None, is_alone=False)
+        self.await_keys(site)
+
+    def receive_streams(self, site: Site) -> None:
+        carry(site, self.sites["a"])
+        is_stored = "SELECT NOT EXISTS (SELECT FROM gundb.staged)"
+        wait_until(lambda: site.admin.ask(is_stored)[0], "the streams have tables")
+
+    def await_keys(self, site: Site) -> None:
+        first = self.sites["a"]
+        site.note("-- exchanges bundles with a until it has keys")
+
+        def has_keys() -> bool:
+            first.take(site)
+            site.take(first)
+            return bool(site.admin.ask(HAS_KEYS))
+
+        wait_until(has_keys, "a site that joins has keys")
+
+    def back_up(self, site: Site) -> None:
+        self.cut_off(site)
+        # A dump cannot restore a foreign key that has orphans.
+        if not site.admin.ask("SELECT 1 FROM gundb.orphans('line')"):
+            site.note("-- is saved by pg_dump")
+            self.backups[site.name] = (site.dump(), site.admin.ask("SELECT gundb.recovery_code()")[0])
+
+    def restore(self, lost: Site) -> None:
+        if lost.name not in self.backups:
+            return
+        self.cut_off(lost)
+        lost.note("-- is dropped, and restored from its dump, with its recovery code and take_over")
+        lost.close()
+        lost.server.drop_database(lost.name)
+        dump, code = self.backups[lost.name]
+        site = self.sites[lost.name] = Site(lost.name, lost.server, self.outcome.record, dump)
+        site.admin.ask("SELECT gundb.join(%s)", code)
+        site.admin.ask("SELECT gundb.take_over()")
+
+
+def carry(site: Site, source: Site) -> None:
+    site.note(f"-- imports a bundle of {source.name}")
+    site.take(source)
+
+
+def watch_history(site: Site, table: str, function: str, definition: str) -> None:
+    trigger = f"{function} AFTER INSERT ON tracked.{table} FOR EACH ROW EXECUTE FUNCTION {function}()"
+    site.admin.run(f"{definition}; CREATE OR REPLACE TRIGGER {trigger}")
