@@ -218,6 +218,10 @@ bench-forget: setup ## Forgetting 1,000 events among ten million, beside reverti
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/forget.sh
 
+bench-self-check: setup ## The self-check of a million rows: at once, by the worker, and idle (BENCH_ROWS=… for fewer)
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/self_check.sh
+
 bench-console: setup binary ## The console's first page with 300 peers and 1,000 streams, and what 50 viewers cost
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/console.sh
@@ -275,7 +279,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-tables lint \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
     binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

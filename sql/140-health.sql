@@ -11,7 +11,8 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
-                    copies, clocks, adoption, rebuild, foreign_keys, standing, tables, forgotten, history, keys}'::text[])
+                    copies, clocks, adoption, rebuild, foreign_keys, standing, tables, self_check, forgotten,
+                    history, keys}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -195,6 +196,9 @@ BEGIN
           INTO status, message, what_to_do
           FROM (SELECT * FROM gundb.table_problems() t
                  ORDER BY array_position('{CRITICAL, WARNING, UNKNOWN, OK}', t.status), t.message) p;
+
+    WHEN 'self_check' THEN
+        SELECT * INTO status, message, what_to_do FROM gundb.judge_self_check();
 
     WHEN 'forgotten', 'history' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_members(check_health.name);

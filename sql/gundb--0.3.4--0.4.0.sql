@@ -29,3 +29,7 @@ $$;
 
 -- Makes the worker look at everything again.
 SELECT gundb.check_loading();
+
+-- include 260-self-check.sql
+
+-- replace 140-health.sql

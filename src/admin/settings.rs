@@ -2,7 +2,7 @@
 
 use gundb_core::forget::FORGET_AFTER_MS;
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
-use gundb_core::{Json, Limits};
+use gundb_core::{Json, Limits, self_check};
 use pgrx::guc::{GucContext, GucFlags, GucRegistry, GucSetting};
 use pgrx::pg_sys;
 use std::ffi::{CStr, CString, c_char, c_void};
@@ -12,6 +12,7 @@ static MAX_DATABASES: GucSetting<i32> = GucSetting::<i32>::new(64);
 static MAX_EVENT_SIZE: GucSetting<i32> = GucSetting::<i32>::new(64 * 1024);
 static MAX_TIME_DRIFT: GucSetting<i32> = GucSetting::<i32>::new((CLOCK_LEAD_MAX_MS / 1_000) as i32);
 static FORGET_AFTER: GucSetting<i32> = GucSetting::<i32>::new((FORGET_AFTER_MS / 1_000) as i32);
+static SELF_CHECK_INTERVAL: GucSetting<i32> = GucSetting::<i32>::new((self_check::INTERVAL_MS / 1_000) as i32);
 static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
@@ -39,6 +40,11 @@ pub fn max_time_drift_ms() -> u64 {
 /// Time between the arrival of an order to forget and the destruction of the content.
 pub fn forget_after_ms() -> u64 {
     FORGET_AFTER.get() as u64 * 1_000
+}
+
+/// Time between two walks of the self-check through a table or view.
+pub fn self_check_interval_ms() -> u64 {
+    SELF_CHECK_INTERVAL.get() as u64 * 1_000
 }
 
 /// Returns whether the session user is stored in `meta.actor`.
@@ -135,6 +141,16 @@ pub fn register() {
         c"Events from further ahead wait in gundb.pending. gundb.health warns if this site's own events are further \
           ahead.",
         &MAX_TIME_DRIFT,
+        1,
+        365 * 24 * 3600,
+        GucContext::Sighup,
+        GucFlags::UNIT_S,
+    );
+    GucRegistry::define_int_guc(
+        c"gundb.self_check_interval",
+        c"Sets how often the worker compares the rows of each tracked table and view with their events.",
+        c"gundb.health shows the result. gundb.self_check() does it at once.",
+        &SELF_CHECK_INTERVAL,
         1,
         365 * 24 * 3600,
         GucContext::Sighup,

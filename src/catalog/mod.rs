@@ -26,6 +26,7 @@ mod reports;
 mod restamp;
 mod runs;
 mod secrets;
+mod self_check;
 mod staged;
 mod streams;
 mod tables;
@@ -68,6 +69,7 @@ pub use runs::*;
 pub use secrets::{
     conceal_statement, forget_peer_secrets, lock_secrets, peer_secret, set_peer_secret, set_site_secrets, site_secrets,
 };
+pub use self_check::*;
 pub use staged::*;
 pub use streams::*;
 pub use tables::*;

@@ -138,12 +138,14 @@ pub fn row_statements(view: &View, relation: Oid) -> Result<RowStatements> {
     let of_one_key = join(keys.iter().map(|(name, _)| format!("given.{name} = put.{name}")).collect(), " AND ");
     let values_one =
         join(all.iter().enumerate().map(|(at, (_, kind))| format!("${}::text::{kind}", at + 1)).collect(), ", ");
-    // The output of times depends on the session, but keys must have gundb's canonical text.
+    // The output of times depends on the session, but keys must have gundb's canonical text. Infinity has none.
     let as_canonical = |(name, kind): &(String, String)| match kind.as_str() {
         "timestamptz" => {
-            format!("pg_catalog.to_char(t.{name} AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')")
+            format!(
+                "coalesce(pg_catalog.to_char(t.{name} AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"'), t.{name}::text)"
+            )
         }
-        "date" => format!("pg_catalog.to_char(t.{name}, 'YYYY-MM-DD')"),
+        "date" => format!("coalesce(pg_catalog.to_char(t.{name}, 'YYYY-MM-DD'), t.{name}::text)"),
         _ => format!("t.{name}::text"),
     };
     let as_text = |(name, _): &(String, String)| format!("t.{name}::text");

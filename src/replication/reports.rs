@@ -11,7 +11,7 @@ use crate::pg::call::ret;
 use crate::pg::{spi, subtransaction};
 use crate::replication::store::Database;
 use crate::trust::{keyring, status};
-use crate::{admin, catalog, monitoring, sql_function};
+use crate::{admin, catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
 use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, survey};
@@ -29,7 +29,11 @@ impl Reporter<Failure> for Database {
     }
 
     fn own_report(&self) -> Result<Option<Report>> {
-        if_possible(|| own()?.map(|own| Ok(Report { alerts: catalog::alerts()?, ..own })).transpose())
+        let with_findings = |own: Report| {
+            let (alert, checks) = if_possible(self_check::results::for_report)?;
+            Ok(Report { alerts: catalog::alerts()?.into_iter().chain(alert).collect(), checks, ..own })
+        };
+        if_possible(|| own()?.map(with_findings).transpose())
     }
 
     fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>> {
@@ -63,14 +67,23 @@ fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     })
 }
 
-/// Returns this site's report without alerts; None if it is no site yet.
+/// Returns this site's report without alerts and checks; None if it is no site yet.
 fn own() -> Result<Option<Report>> {
     let named = || catalog::site_if_any()?.map(|site| Ok((site, admin::name_of_site(&site)?))).transpose();
     let Some((site, name)) = spi::as_owner(|| spi::with_latest_snapshot(named))? else { return Ok(None) };
     let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
     // The process works in the data directory.
     let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
-    Ok(Some(Report { site, name, software, now_ms: run::now_ms(), disk, alerts: Vec::new(), peers }))
+    Ok(Some(Report {
+        site,
+        name,
+        software,
+        now_ms: run::now_ms(),
+        disk,
+        alerts: Vec::new(),
+        peers,
+        checks: Vec::new(),
+    }))
 }
 
 #[allow(clippy::useless_conversion, reason = "the widths differ between systems")]

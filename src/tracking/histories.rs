@@ -248,7 +248,7 @@ impl RawChange {
     }
 }
 
-fn change(event: &Stored) -> Change {
+pub fn change(event: &Stored) -> Change {
     decode(event.id, event.mark, event.kind, jsonb::members(event.data), event.meta)
 }
 

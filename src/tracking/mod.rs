@@ -28,11 +28,13 @@
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `past`, `inspect` | earlier states; checks |
 //! | `conflicts`, `health` | writes that lost; problems that an operator must know of |
+//! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
 mod begin;
 mod blank;
 pub mod capture;
 mod changes;
+pub mod check;
 mod column;
 pub mod commit;
 mod commit_trigger;
@@ -53,6 +55,8 @@ pub mod inspect;
 mod join;
 mod key;
 pub mod keys;
+mod lookup;
+pub mod mend;
 pub mod merge;
 mod migration;
 mod once;
@@ -67,6 +71,6 @@ mod sync;
 pub mod table;
 mod told;
 pub mod undo;
-mod unfinished;
+pub mod unfinished;
 pub mod upkeep;
 mod versions;

@@ -173,7 +173,7 @@ pub unsafe fn check(
 
 /// Returns whether two stored states are the same. For a reducer, only the latest result counts: which others are kept
 /// depends on the order in which events arrived.
-fn is_same_state(view: &ViewTable, a: &[u8], b: &[u8]) -> bool {
+pub fn is_same_state(view: &ViewTable, a: &[u8], b: &[u8]) -> bool {
     a == b
         || view.record.reducer.is_some()
             && matches!((reduction::decoded(a), reduction::decoded(b)), (Ok(a), Ok(b)) if a.latest() == b.latest())

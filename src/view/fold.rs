@@ -174,7 +174,7 @@ pub fn is_noted(view: &ViewTable) -> bool {
 }
 
 /// Returns true if the view's key is the event's own.
-fn has_event_key(view: &ViewTable) -> bool {
+pub fn has_event_key(view: &ViewTable) -> bool {
     matches!(view.view.key.0.as_slice(), [part] if part.path.root == Root::Key && part.datum_type == DatumType::Text)
 }
 

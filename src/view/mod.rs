@@ -29,6 +29,7 @@
 //! | `build` | a whole view, built from its events; checks and retries |
 //! | `online_build` | online build of new states |
 //! | `compare` | comparison of rows with states |
+//! | `check`, `key_index` | steps of the self-check; an index in memory for keys that the stream has none for |
 //! | `lock` | short exclusive locks |
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
@@ -46,6 +47,7 @@ mod applied;
 mod as_of;
 pub mod batch;
 pub mod build;
+pub mod check;
 mod compare;
 pub mod conflict;
 mod constraint_errors;
@@ -59,6 +61,7 @@ pub mod fold;
 mod guard;
 mod heap_writer;
 mod history;
+mod key_index;
 mod key_locks;
 mod left_out;
 pub mod lock;
@@ -68,7 +71,7 @@ pub mod online_build;
 mod primary_key_table;
 mod progress;
 pub mod reading;
-mod rebuild;
+pub mod rebuild;
 mod reducer;
 mod reducer_merge;
 mod reduction;

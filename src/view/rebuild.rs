@@ -16,7 +16,7 @@ use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts
 use crate::view::table::ViewTable;
 use crate::view::{build, left_out, reducer};
 use crate::{admin, sql_function};
-use pgrx::pg_sys::Oid;
+use pgrx::pg_sys::{self, Oid};
 
 sql_function! {
     /// `rebuild_view(view)`
@@ -35,6 +35,13 @@ sql_function! {
         spi::with_latest_snapshot(|| set_begin(&own_view_alone(call)?, begins))?;
         Ok(call.void())
     }
+}
+
+/// Builds a view of the caller's anew, which ends its differences from its events.
+pub fn mend(relation: Oid) -> Result<()> {
+    catalog::lock(relation, pg_sys::ShareUpdateExclusiveLock)?;
+    let view = ViewTable::of_table(relation)?;
+    rebuild(&view, view.record.clone()).map(drop)
 }
 
 fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {

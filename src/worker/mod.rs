@@ -24,6 +24,7 @@
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
+//! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
 //!
 //! Unsafe: background workers.
@@ -41,6 +42,7 @@ mod orders;
 mod peers;
 mod reviews;
 mod revocations;
+mod self_check;
 mod store;
 mod tables;
 mod transaction;
@@ -162,7 +164,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut orders = orders::Orders::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
-    let mut reviews = reviews::Reviews::new();
+    let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
@@ -198,7 +200,8 @@ fn work(mine: &Database) -> Result<bool> {
         }
         deferred.attend(mine)?;
         let keys_in = key_blocks.attend(mine.peers_generation())?;
-        let (orders_in, tidy_in) = (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?));
+        let (orders_in, tidy_in) =
+            (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?).min(self_check.attend()?));
         let revocations_in = revocations.attend(mine)?;
         let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;

@@ -29,6 +29,8 @@ pub(crate) mod domain {
     pub const REPLICA: [u8; 2] = [0x06, 1];
     /// A digest of a view's rows.
     pub const ROWS: [u8; 2] = [0x07, 1];
+    /// The digests of the self-check.
+    pub const CHECK: [u8; 2] = [0x08, 1];
 }
 
 /// A hash of a lane up to and including one event. Text: 32 hexadecimal digits.

@@ -88,6 +88,10 @@ pub struct Commands {
     approve: &'static str,
     restore: &'static str,
     pub(crate) for_overdue_orders: &'static str,
+    pub(crate) self_check: &'static str,
+    /// Advice for a view that differs from its events, and the command that shows its rows at a clock.
+    for_differing_view: fn(&str) -> String,
+    rows_at: fn(&str, &str) -> String,
 }
 
 impl Commands {
@@ -102,6 +106,14 @@ impl Commands {
         restore: "SELECT gundb.restore_forgotten('ID');",
         for_overdue_orders: "SELECT * FROM gundb.forgotten; lists the sites. Connect or update them. For one that is \
                              gone: SELECT gundb.retire_site('name');",
+        self_check: "SELECT * FROM gundb.self_check();",
+        for_differing_view: |name| {
+            format!(
+                "SELECT * FROM gundb.difference; shows the values. To compute the rows again: SELECT gundb.mend({});",
+                literal(name)
+            )
+        },
+        rows_at: |name, clock| format!("SELECT * FROM gundb.view_at(NULL::{name}, clock => '{clock}');"),
     };
     /// Commands of an edge node.
     pub const SHELL: Commands = Commands {
@@ -114,6 +126,14 @@ impl Commands {
         restore: "\"gundb forgotten restore ID\".",
         for_overdue_orders: "\"gundb forgotten\" lists the sites. Connect or update them. For one that is gone: \"gundb \
                              retire NAME\".",
+        self_check: "\"gundb self-check\".",
+        for_differing_view: |name| {
+            format!(
+                "\"gundb view check {name}\" lists the keys. Run \"gundb view rebuild {name}\", and check the \
+                 disk."
+            )
+        },
+        rows_at: |name, clock| format!("\"gundb view at {name} --clock '{clock}'\"."),
     };
 
     /// Returns the advice for an order to forget that is stuck.
@@ -124,6 +144,32 @@ impl Commands {
         format!("If the order is right, run {} If not, run {}", self.approve, self.restore)
             .replace("ID", &id.to_string())
     }
+
+    /// Returns the advice for rows that differ from their events.
+    pub(crate) fn for_differences(&self, name: &str, is_view: bool) -> String {
+        if is_view {
+            return (self.for_differing_view)(name);
+        }
+        let table = literal(name);
+        format!(
+            "SELECT * FROM gundb.difference; shows the values. To keep the rows and give them to all sites: SELECT \
+             gundb.mend({table}); To write the rows from the events: SELECT gundb.mend({table}, theirs => true);"
+        )
+    }
+
+    /// Returns the advice for sites that get different rows from the events of a clock.
+    pub(crate) fn for_disagreement(&self, name: &str, clock: &str) -> String {
+        format!(
+            "Give both sites the same version of gundb, and verify their events. To find the rows, compare at both \
+             sites {}",
+            (self.rows_at)(name, clock)
+        )
+    }
+}
+
+/// Returns a text as an SQL literal.
+fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
 }
 
 /// Input of one check. As JSON it is an object whose only key is the check's name.

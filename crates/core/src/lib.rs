@@ -20,6 +20,7 @@
 //! | [`forget`] | orders that remove the content of events |
 //! | [`members`] | acknowledgements, and stable history |
 //! | [`health`] | health checks that all kinds of sites share |
+//! | [`self_check`] | results of comparing rows with their events, and with other sites |
 //! | [`limits`] | limits and name rules that every site applies |
 //! | [`order`] | sorting events by their contexts |
 //! | [`page`] | pages of whole transactions, merged from lanes |
@@ -80,6 +81,7 @@ pub mod report;
 pub mod restamp;
 pub mod retry;
 pub mod schema;
+pub mod self_check;
 pub mod stream_name;
 pub mod suggest;
 pub mod sync;

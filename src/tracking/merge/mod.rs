@@ -25,5 +25,6 @@ mod writer;
 
 pub use arrival::{bring_in, mark_late};
 pub use batch::{refresh, rewrite, rewrite_all, rewrite_spoken};
+pub use input::Input;
 pub use late::{retry, retry_due};
 pub use writer::table_being_written;

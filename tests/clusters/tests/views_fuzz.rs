@@ -278,6 +278,11 @@ async fn assert_sound(session: &Session, when: &str) {
             panic!("check_view('{view}') {when}: {wrong:?}");
         }
     }
+    assert_eq!(
+        session.rows("SELECT relation FROM gundb.self_check() WHERE differing > 0").await,
+        [[""; 1]; 0],
+        "{when}"
+    );
     let lost = "SELECT count(*) FROM gundb.view_state WHERE view NOT IN (SELECT number FROM gundb.view_definition)";
     assert_eq!(session.number(lost).await, 0, "states of no view {when}");
 }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::health::{Finding, Status};
 use crate::id::SiteId;
+use crate::self_check::Check;
 pub use survey::{SiteStatus, survey};
 
 /// Time after which a site reports again though nothing has changed.
@@ -45,6 +46,9 @@ pub struct Report {
     pub alerts: Vec<Alert>,
     /// Its peers.
     pub peers: Vec<Link>,
+    /// Digests of some of its tracked tables and views.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<Check>,
 }
 
 /// Size of a file system.
@@ -143,15 +147,13 @@ impl Report {
         self
     }
 
-    /// Returns a hash of what a person would act on. Figures that merely move do not count.
+    /// Returns a hash of what a person or another site would act on. Figures that merely move do not count.
     pub fn substance(&self) -> [u8; 32] {
         let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, &alert.status)).collect();
         let mut peers: Vec<_> = self.peers.iter().map(|link| (&link.name, link.judge(), link.is_skewed())).collect();
         peers.sort();
-        blake3::hash(
-            format!("{:?}", (&self.name, &self.software, self.disk.map(Disk::status), alerts, peers)).as_bytes(),
-        )
-        .into()
+        let substance = (&self.name, &self.software, self.disk.map(Disk::status), alerts, peers, &self.checks);
+        blake3::hash(format!("{substance:?}").as_bytes()).into()
     }
 
     /// Returns true if this report replaces one that was made at `earlier_ms` by the same author's clock. A report from

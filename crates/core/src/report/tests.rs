@@ -19,7 +19,16 @@ fn link(name: &str, state: &str) -> Link {
 
 fn report(name: &str, peers: Vec<Link>) -> Report {
     let software = "gundb 0.3.4".to_owned();
-    Report { site: site(name), name: name.to_owned(), software, now_ms: NOW, disk: None, alerts: Vec::new(), peers }
+    Report {
+        site: site(name),
+        name: name.to_owned(),
+        software,
+        now_ms: NOW,
+        disk: None,
+        alerts: Vec::new(),
+        peers,
+        checks: Vec::new(),
+    }
 }
 
 fn held(report: &Report, age_ms: u64) -> HeldReport {

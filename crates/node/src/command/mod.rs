@@ -25,6 +25,7 @@ mod progress;
 mod read;
 mod restamp;
 mod revert;
+mod self_check;
 mod status;
 mod stream;
 mod text;
@@ -120,6 +121,8 @@ enum Command {
     Compare(compare::Compare),
     /// Verify the hashes of all events, to find damage
     Verify(status::Verify),
+    /// Compare the rows of all views with their events, and with other sites
+    SelfCheck(self_check::SelfCheck),
     /// Shrink the store's file
     Compact(compact::Compact),
     /// List what has arrived but waits, and retry, accept or dismiss it
@@ -226,6 +229,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Digest(command) => command.run(context),
         Command::Compare(command) => command.run(context),
         Command::Verify(command) => command.run(context),
+        Command::SelfCheck(command) => command.run(context),
         Command::Compact(command) => command.run(context),
         Command::Pending(command) => command.run(context),
         Command::Restamp(command) => command.run(context),

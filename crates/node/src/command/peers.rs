@@ -122,6 +122,10 @@ impl Sync {
         }
         let configuration = Config::read(&file(context, self.config)).map_err(CommandError::from)?;
         let edge = Arc::new(context.open()?);
+        // A device without a daemon has no other occasion, and this round's report should have the result.
+        if let Err(error) = edge.self_check_if_due() {
+            warn(context, &format!("cannot compare the views with their events: {error}"), "Run gundb verify.");
+        }
         let store: SharedStore = edge.clone();
         let mut ahead = None;
         let synced = sync::sync_once(&store, Edge::limits(), &configuration, &self.peers, timeout, |outcome| {

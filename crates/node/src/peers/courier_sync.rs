@@ -6,6 +6,7 @@
 //! a hello that confirms them is there.
 
 use crate::peers::courier_store::{CourierStore, LocalCourierStore, scope};
+use crate::peers::findings::FindingsWatch;
 use crate::peers::import_result::{ImportError, ImportResult};
 use crate::peers::in_flight::{InFlight, content};
 use gundb_core::bundle::{Bundle, Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file};
@@ -44,6 +45,7 @@ pub struct CourierSync {
     in_flight: InFlight,
     /// The last hello that was written.
     said: Option<Hello>,
+    findings: FindingsWatch,
     /// If written parcels are not visible: the clock of everything in flight, and the time when it was sent.
     sent: Option<(Clock, u64)>,
     /// Time after which unconfirmed parcels in flight count as lost.
@@ -129,6 +131,7 @@ impl CourierSync {
             opened_at: Clock::new(),
             in_flight: InFlight::default(),
             said: None,
+            findings: FindingsWatch::default(),
             sent: None,
             resend,
             owes_hello: false,
@@ -390,6 +393,9 @@ impl CourierSync {
         let mine = if round.withheld.is_some() { withheld::with_notice(mine) } else { mine };
         if self.addressing.is_awaited {
             round.withheld = Some("no events were written, since no hello with the peer's key has arrived".to_owned());
+        }
+        if self.findings.has_news(store, &mine, &self.limits, now_ms) {
+            self.said = None;
         }
         // The medium may differ from that of the last round, and have an older hello or none.
         let said = if self.courier.keeps() { self.written_hello(store)? } else { self.said.clone() };

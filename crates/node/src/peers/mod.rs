@@ -17,6 +17,7 @@
 //! | [`gateway`] | peers served on behalf of a PostgreSQL site |
 //! | [`courier_sync`] | sync rounds with a courier peer |
 //! | [`courier_store`] | operations that a site offers to couriers |
+//! | `findings` | findings of the self-check as news for a courier |
 //! | `in_flight` | courier bundles in flight |
 //! | `import_result` | result of importing a parcel |
 //! | [`reading`] | events for applications |
@@ -34,6 +35,7 @@ pub mod courier_sync;
 mod courier_worker;
 pub mod daemon;
 pub mod edit;
+mod findings;
 pub mod gateway;
 pub mod grants;
 mod import_result;

@@ -8,6 +8,7 @@ use gundb_core::bundle::Frame;
 use gundb_core::bundle::{Bundle, decode_bundle, encode_bundle};
 use gundb_core::health::Finding;
 use gundb_core::report::SiteStatus;
+use gundb_core::self_check::Checked;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
@@ -19,7 +20,7 @@ use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow,
-    edge_health,
+    Walked, edge_health,
 };
 use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
@@ -163,6 +164,14 @@ impl Site for Edge {
 
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>> {
         Edge::view_history(self, name, key)
+    }
+
+    fn self_check(&self) -> Result<Vec<Walked>> {
+        let walked = |Checked { name, record, .. }| {
+            let (agrees_with, differs_from) = (record.sites(true), record.sites(false));
+            Walked { name, keys: record.keys, differing: record.differing, agrees_with, differs_from }
+        };
+        Ok(Edge::self_check(self)?.into_iter().map(walked).collect())
     }
 
     fn check_view(&self, name: &str) -> Result<Vec<(String, String)>> {

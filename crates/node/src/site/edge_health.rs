@@ -5,6 +5,7 @@ use gundb_core::health::{Commands, Facts, Finding, Peer, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::Stability;
 use gundb_core::restamp::ahead_ms;
+use gundb_core::self_check;
 use gundb_trust::Tool;
 
 use crate::error::Result;
@@ -26,11 +27,13 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     let (members, name) = (log.members()?, |site| definitions.site_name(site));
     let forgotten = members.finding(&requests(log.records()?), now_ms, &Commands::SHELL, name);
     let history = Stability::finding(members.stability(&log)?, name);
+    let interval_ms = edge.self_check_interval.as_millis() as u64;
+    let walks = self_check::finding(&edge.checked()?, now_ms, interval_ms, &Commands::SHELL);
     let judged = facts.iter().map(|facts| facts.judge(&Commands::SHELL));
     Ok([daemon(peers)]
         .into_iter()
         .chain(judged)
-        .chain([forgotten, history, keys(edge, peers)])
+        .chain([walks, forgotten, history, keys(edge, peers)])
         .chain(outdated_view(edge))
         .collect())
 }

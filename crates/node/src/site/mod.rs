@@ -102,6 +102,8 @@ pub trait Site {
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>>;
     /// Returns the keys whose row differs from the fold of their events, with the problem.
     fn check_view(&self, name: &str) -> Result<Vec<(String, String)>>;
+    /// Compares all views, and at a PostgreSQL site all tracked tables, with their events and with other sites.
+    fn self_check(&self) -> Result<Vec<Walked>>;
     /// Rebuilds a view from all its events. Returns the number of rows.
     fn rebuild_view(&self, name: &str, progress: &Progress) -> Result<u64>;
     fn drop_view(&self, name: &str) -> Result<()>;
@@ -125,11 +127,11 @@ pub trait Site {
     fn now_ms(&self) -> Result<u64>;
     /// Runs the health checks. An edge store does not know its peers, so the caller passes them.
     fn health(&self, peers: &[PeerStatus]) -> Result<Vec<Finding>>;
-    /// Returns statistics about the site.
     /// Returns the state of all sites. `peers` is as for `health`.
     fn site_states(&self, _peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {
         Ok(Vec::new())
     }
+    /// Returns statistics about the site.
     fn figures(&self) -> Result<Figures>;
     /// Returns the clock of all events held.
     fn clock(&self) -> Result<Clock>;
@@ -280,4 +282,16 @@ impl From<Event> for ReadEvent {
         let Event { dot, hlc, id, kind, key, data, meta, .. } = event;
         ReadEvent { dot, hlc, id, kind, key, data, meta }
     }
+}
+
+/// The result of the self-check for a view or a tracked table.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
+pub struct Walked {
+    pub name: String,
+    /// Number of keys, and of those whose rows differ from their events.
+    pub keys: u64,
+    pub differing: u64,
+    /// Sites that get the same values from the same events, and those that get others.
+    pub agrees_with: Vec<String>,
+    pub differs_from: Vec<String>,
 }

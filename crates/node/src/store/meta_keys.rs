@@ -69,6 +69,11 @@ pub fn reviewed(view: u32) -> String {
     format!("reviewed {view}")
 }
 
+/// Key of the result of the last walk of the self-check through a view.
+pub fn walked(view: u32) -> String {
+    format!("walked {view}")
+}
+
 /// Key of a note about the keys of sites.
 pub fn trust(name: &str) -> String {
     format!("trust {name}")

@@ -21,6 +21,7 @@
 //! | `restamp` | recovery from a wrong clock |
 //! | `forget` | orders to forget, and acknowledgements |
 //! | `keys` | this site's key, those of others, invitations and revocations |
+//! | `reports` | reports of other sites |
 //! | `compact` | compaction of the file |
 //! | `read` | pages of events, single events, digests |
 //! | `consume` | durable consumers |
@@ -39,6 +40,7 @@ pub mod keys;
 pub(crate) mod meta_keys;
 mod read;
 pub mod reader;
+pub(crate) mod reports;
 pub(crate) mod restamp;
 mod shutdown_token;
 mod sync;
@@ -51,7 +53,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use gundb_core::report::Alert;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -75,6 +77,7 @@ use crate::store::shutdown_token::TokenPaths;
 use crate::store::tables::STREAM;
 use crate::store::writer::{File, Open, Shared, Thread, Writer};
 use crate::store::writer_state::WriterState;
+use crate::view::self_check::Schedule;
 
 /// File name within the store's directory.
 const FILE: &str = "gundb.redb";
@@ -88,11 +91,14 @@ pub struct Options {
     pub durability: Durability,
     /// Size of the page cache.
     pub cache_bytes: usize,
+    /// Time between two comparisons of a view's rows with their events.
+    pub self_check_interval: Duration,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { durability: Durability::Full, cache_bytes: 4 << 20 }
+        let self_check_interval = Duration::from_millis(gundb_core::self_check::INTERVAL_MS);
+        Options { durability: Durability::Full, cache_bytes: 4 << 20, self_check_interval }
     }
 }
 
@@ -109,12 +115,19 @@ pub struct Edge {
     links: Mutex<Option<Weak<Links>>>,
     /// The alerts in these reports, and the time until which they are used.
     pub(crate) alerts: Mutex<Option<(Instant, Vec<Alert>)>>,
+    pub(crate) self_check_interval: Duration,
 }
 
 impl Edge {
-    fn new(shared: Arc<Shared>, writer: Writer, thread: Option<JoinHandle<()>>, file: Option<PathBuf>) -> Edge {
+    fn new(
+        shared: Arc<Shared>,
+        writer: Writer,
+        thread: Option<JoinHandle<()>>,
+        file: Option<PathBuf>,
+        options: Options,
+    ) -> Edge {
         let (deciding, links, alerts) = Default::default();
-        Edge { shared, writer, thread, file, deciding, links, alerts }
+        Edge { shared, writer, thread, file, deciding, links, alerts, self_check_interval: options.self_check_interval }
     }
 
     /// Creates a store for a new site. Creates the directory too if it is missing.
@@ -151,9 +164,7 @@ impl Edge {
     pub fn open(directory: &Path, options: Options) -> Result<Edge> {
         let file = existing(directory)?;
         let (token_paths, opened) = (TokenPaths::of(&file), file.clone());
-        let mut edge = Edge::start(Box::new(move || Ok(builder(options).open(&opened)?)), options, token_paths)?;
-        edge.file = Some(file);
-        Ok(edge)
+        Edge::start(Box::new(move || Ok(builder(options).open(&opened)?)), options, token_paths, Some(file))
     }
 
     /// Opens or creates a store on any storage backend, such as one that injects faults.
@@ -167,7 +178,7 @@ impl Edge {
             }
             Ok(database)
         };
-        Edge::start(Box::new(open), options, TokenPaths::none())
+        Edge::start(Box::new(open), options, TokenPaths::none(), None)
     }
 
     /// Opens a store for reading, also while another process writes to it. If no process writes and a crash left the
@@ -184,7 +195,7 @@ impl Edge {
                 let shared = Arc::new(Shared::new(File::Read(database), &state));
                 let writer = Writer::new(channel().0);
                 writer.stop();
-                Ok(Edge::new(shared, writer, None, Some(file)))
+                Ok(Edge::new(shared, writer, None, Some(file), options))
             }
             Err(redb::DatabaseError::DatabaseAlreadyOpen) => Err(redb::DatabaseError::DatabaseAlreadyOpen.into()),
             Err(_) => Edge::open(directory, options),
@@ -196,7 +207,7 @@ impl Edge {
         self.shared.renew()
     }
 
-    fn start(open: Open, options: Options, token_paths: TokenPaths) -> Result<Edge> {
+    fn start(open: Open, options: Options, token_paths: TokenPaths, file: Option<PathBuf>) -> Result<Edge> {
         let database = catch_corruption(&open)?;
         let snapshot = ReadSnapshot::open(&database.begin_read()?)?;
         check_format(&snapshot)?;
@@ -206,12 +217,14 @@ impl Edge {
         drop(snapshot);
         let shared = Arc::new(Shared::new(File::Write(database), &state));
         let (sender, receiver) = channel();
-        let Options { durability, .. } = options;
-        let mut thread = Thread { shared: shared.clone(), open, has_failed: false, state, durability, token_paths };
+        let Options { durability, self_check_interval, .. } = options;
+        let walks = Schedule::new(self_check_interval, file.as_deref().and_then(Path::parent).map(Path::to_owned));
+        let mut thread =
+            Thread { shared: shared.clone(), open, has_failed: false, state, durability, token_paths, walks };
         let upkeep = thread.upkeep();
         let thread =
             std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;
-        Ok(Edge::new(shared, Writer::new(sender), Some(thread), None))
+        Ok(Edge::new(shared, Writer::new(sender), Some(thread), file, options))
     }
 
     /// Returns the state as of the last commit.

@@ -3,6 +3,7 @@
 //! Invariant: content that this program did not write causes an error, never a panic.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use gundb_core::apply::LaneHead;
 use gundb_core::forget::for_sending;
@@ -53,6 +54,15 @@ pub trait Reader {
         group: u32,
         hash: Option<u64>,
         found: &mut dyn FnMut(u64, Place) -> Result<bool>,
+    ) -> Result<()> {
+        self.each_keyed_in(group, (hash.unwrap_or(0), Place(0))..=(hash.unwrap_or(u64::MAX), Place(u64::MAX)), found)
+    }
+    /// Like [`Reader::each_keyed`], for a range of hashes and places.
+    fn each_keyed_in(
+        &self,
+        group: u32,
+        range: RangeInclusive<(u64, Place)>,
+        found: &mut dyn FnMut(u64, Place) -> Result<bool>,
     ) -> Result<()>;
     /// Returns the clock of an epoch.
     fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>>;
@@ -61,7 +71,11 @@ pub trait Reader {
     /// Returns the state of a row.
     fn row(&self, view: u32, key: &[u8]) -> Result<Option<Vec<u8>>>;
     /// Passes the states of a view's rows to `found` until it returns false.
-    fn each_row(&self, view: u32, found: Found<'_>) -> Result<()>;
+    fn each_row(&self, view: u32, found: Found<'_>) -> Result<()> {
+        self.each_row_after(view, None, found)
+    }
+    /// Like [`Reader::each_row`], for the keys after one.
+    fn each_row_after(&self, view: u32, after: Option<&[u8]>, found: Found<'_>) -> Result<()>;
     /// Returns the reason if a view leaves out an event.
     fn left_out(&self, view: u32, place: Place) -> Result<Option<String>>;
     /// Returns the events that a view leaves out, with the reasons.
@@ -277,15 +291,15 @@ macro_rules! reader {
                 })
             }
 
-            fn each_keyed(
+            fn each_keyed_in(
                 &self,
                 group: u32,
-                hash: Option<u64>,
+                range: RangeInclusive<(u64, Place)>,
                 found: &mut dyn FnMut(u64, Place) -> Result<bool>,
             ) -> Result<()> {
                 catch_corruption(|| {
-                    let first = keyed_bytes(group, hash.unwrap_or(0), Place(0));
-                    let last = keyed_bytes(group, hash.unwrap_or(u64::MAX), Place(u64::MAX));
+                    let ends = [*range.start(), *range.end()];
+                    let [first, last] = ends.map(|(hash, place)| keyed_bytes(group, hash, place));
                     for entry in self.keyed.range::<&[u8; 20]>(&first..=&last)? {
                         let (key, _) = entry?;
                         if !found(hash_in_keyed(key.value()), place_in_keyed(key.value()))? {
@@ -315,9 +329,10 @@ macro_rules! reader {
                 catch_corruption(|| Ok(self.row.get((view, key))?.map(|state| state.value().to_vec())))
             }
 
-            fn each_row(&self, view: u32, found: Found<'_>) -> Result<()> {
+            fn each_row_after(&self, view: u32, after: Option<&[u8]>, found: Found<'_>) -> Result<()> {
                 catch_corruption(|| {
-                    for entry in self.row.range((view, [].as_slice())..(view + 1, [].as_slice()))? {
+                    let first = after.map_or(Vec::new(), |after| [after, &[0]].concat());
+                    for entry in self.row.range((view, first.as_slice())..(view + 1, [].as_slice()))? {
                         let (key, state) = entry?;
                         if !found(key.value().1, state.value())? {
                             break;

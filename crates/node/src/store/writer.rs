@@ -23,6 +23,7 @@ use crate::store::reader::{ReadSnapshot, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
 use crate::store::transaction::{StoreTransaction, now_ms};
 use crate::store::writer_state::{Views, WriterState};
+use crate::view::self_check::{self, Schedule};
 
 /// Maximum calls in one transaction of the file.
 const GROUP_MAX: usize = 1_024;
@@ -250,9 +251,10 @@ pub struct Thread {
     pub state: WriterState,
     pub durability: Durability,
     pub token_paths: TokenPaths,
+    pub walks: Schedule,
 }
 
-/// Times of the next upkeep of revocations, orders to forget, acknowledgements and contested keys.
+/// Times of the next upkeep of revocations, orders to forget, acknowledgements, contested keys and the self-check.
 pub struct Upkeep {
     due: Instant,
     /// Earliest time because of new events, so that upkeep takes at most a twentieth of the thread's time.
@@ -282,13 +284,23 @@ impl Thread {
             }
         };
         self.call(crate::view::contested::review);
+        self.call(self_check::mark_new);
+        if self.walks.pause().is_zero()
+            && let Some(finish) = self.walks.step(self.shared.snapshot(), &self.state.views)
+        {
+            self.call(finish);
+        }
+        let pause = pause.min(self.walks.pause());
         self.state.needs_upkeep = false;
         let rested = Instant::now() + (started.elapsed() * 20).clamp(Upkeep::PAUSE_MIN, Upkeep::PAUSE_MAX);
         Upkeep { due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)), rested }
     }
 
     /// Runs a call of this thread in a transaction of its own. Returns None if it fails.
-    fn call<T: Send + 'static>(&mut self, call: fn(&mut StoreTransaction<'_, '_>) -> Result<T>) -> Option<T> {
+    fn call<T: Send + 'static>(
+        &mut self,
+        call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Option<T> {
         let (answer, answered) = sync_channel(1);
         let _ = self.write(&mut vec![Box::new(Call { call, value: None, must_last: true, answer })], true);
         answered.try_recv().ok()?.ok()

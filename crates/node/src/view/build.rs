@@ -10,14 +10,14 @@ use gundb_core::view::Reading;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
-use crate::store::Edge;
 use crate::store::reader::Reader;
 use crate::store::tables::{Place, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::store::writer_state::Views;
+use crate::store::{Edge, meta_keys};
 use crate::view::maintain::fold_again;
 use crate::view::reading::read;
-use crate::view::{Definition, View, contested, rebuild_outdated};
+use crate::view::{Definition, View, contested, rebuild_outdated, self_check};
 
 /// Events that are read before their index entries are written.
 const CHUNK_EVENTS: usize = 10_000;
@@ -121,6 +121,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     writing.tables.left_out.retain_in((group, 0)..=(group, u64::MAX), |_, _| false)?;
     let (first, last) = (keyed_bytes(group, 0, Place(0)), keyed_bytes(group, u64::MAX, Place(u64::MAX)));
     writing.tables.keyed.retain_in::<&[u8; 20], _>(&first..=&last, |_, _| false)?;
+    writing.remove_meta(&meta_keys::walked(group))?;
     contested::clear(writing, view)
 }
 
@@ -157,6 +158,7 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
         }
     }
     contested::mark_reviewed(writing, view)?;
+    self_check::mark_due(writing, view)?;
     let mut after = None;
     loop {
         let hash = next_hash(writing, view, after)?;

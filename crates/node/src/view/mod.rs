@@ -13,6 +13,7 @@
 //! | `as_of` | current and past rows, a key's history, consistency checks |
 //! | `conflict` | writes whose authors had not seen each other's |
 //! | `revert` | events that revert others |
+//! | `self_check` | the daily comparison of rows with their events, and with other sites |
 //! | `upcast` | rebuilds for new upcasts |
 //! | `text` | values as printed by PostgreSQL, and digests |
 
@@ -24,6 +25,7 @@ mod folding;
 mod maintain;
 mod reading;
 mod revert;
+pub(crate) mod self_check;
 mod text;
 mod upcast;
 

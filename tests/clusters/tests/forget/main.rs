@@ -35,6 +35,7 @@ PT: SELECT * FROM gundb.outdated_views() ~>
 same SELECT id, key, data, meta FROM s WHERE type <> 'gundb.Forgotten' ORDER BY hlc, site
 same SELECT view::text, gundb.view_digest(view) FROM gundb.view WHERE stream = '$case' ORDER BY 1
 PT: SELECT c.* FROM gundb.view v, gundb.check_view(v.view) c WHERE v.stream = '$case' =>
+PT: SELECT * FROM gundb.self_check() WHERE differing > 0 =>
 PT: SELECT * FROM gundb.verify() =>
 PT: PENDING ~>",
 };

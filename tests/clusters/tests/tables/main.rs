@@ -10,6 +10,7 @@ mod reviews;
 mod script;
 #[path = "../scripted/mod.rs"]
 mod scripted;
+mod self_check;
 mod sources;
 
 use scripted::{carry, eventually, meet, meet_for_keys, until};

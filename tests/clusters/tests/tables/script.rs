@@ -31,6 +31,7 @@ const SCRIPT: Script = Script {
     end: r#"meet
 same SELECT stream, gundb.view_digest("table") FROM gundb.tracked_table ORDER BY 1
 PT: SELECT c.* FROM gundb.tracked_table t, gundb.check_view(t."table") c =>
+PT: SELECT * FROM gundb.self_check() WHERE differing > 0 =>
 PT: PENDING =>
 PT: DROP SCHEMA $case CASCADE"#,
 };

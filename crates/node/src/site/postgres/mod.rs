@@ -42,7 +42,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::site::{
-    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow,
+    EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
 };
 use crate::store::{Appended, Dismissal, New, Restamped};
 use crate::view::{Change, Definition, Row, View};
@@ -220,6 +220,13 @@ impl Site for Database {
 
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>> {
         views::Known::find(&self.connection, name)?.history(&self.connection, key)
+    }
+
+    fn self_check(&self) -> Result<Vec<Walked>> {
+        let statement =
+            "SELECT (to_jsonb(c) || jsonb_build_object('name', c.relation))::text FROM gundb.self_check() c";
+        let walked = |json| serde_json::from_str(json).map_err(|_| connection::rubbish("a result is not an object"));
+        self.connection.rows(statement, &[])?.iter().map(|row| walked(row.text(0)?)).collect()
     }
 
     fn check_view(&self, name: &str) -> Result<Vec<(String, String)>> {

@@ -1,0 +1,21 @@
+//! The [self-check](gundb_core::self_check) of tracked tables and views. `tracking::check` and `view::check` compare
+//! rows with events; this module leads them through whole relations, and keeps what they find.
+//!
+//! Must hold: a row and its events are read under one snapshot. Nothing is mended unasked. No value is stored, and no
+//! key that is forgotten.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `cursor` | the position of a walk in a stream's keys and in a table's blocks |
+//! | `difference` | a row that differs from its events |
+//! | `relation` | a tracked table or a view, open for checking |
+//! | `walk` | a walk through one relation, step by step |
+//! | `results` | the last walks: which are due, health, and this site's report |
+//! | `functions` | SQL functions that check, list and mend |
+
+pub mod cursor;
+pub mod difference;
+mod functions;
+mod relation;
+pub mod results;
+pub mod walk;

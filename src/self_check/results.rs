@@ -1,0 +1,91 @@
+//! The results of the last walks: which walks are due, the health check, and what this site's report says of them.
+
+use crate::admin::settings;
+use crate::error::Result;
+use crate::log::{restore, run};
+use crate::monitoring::ensure_readable;
+use crate::pg::call::ret;
+use crate::view::batch::BETWEEN;
+use crate::{catalog, sql_function};
+use gundb_core::health::Commands;
+use gundb_core::report::Alert;
+use gundb_core::self_check::{self, Check, Checked, Record, in_rotation};
+use pgrx::pg_sys::Oid;
+
+/// Keys that health names for each relation.
+const EXAMPLES: usize = 5;
+
+/// A tracked table or a view with the result of its last walk.
+pub struct Listed {
+    pub relation: Oid,
+    /// The number of a view's states; 0 for a tracked table.
+    number: i32,
+    pub record: Record,
+}
+
+/// Returns all tracked tables and views. A view that was rebuilt has had no walk yet.
+pub fn all() -> Result<Vec<Listed>> {
+    let mut records = catalog::walk_records()?;
+    let tables = catalog::tracked_tables()?.into_iter().map(|(table, _)| (table, 0));
+    let mut all = Vec::from_iter(tables.chain(catalog::views()?.iter().map(|view| (view.relation, view.number))));
+    all.sort_by_key(|(relation, _)| relation.to_u32());
+    let listed = |(relation, number)| Listed {
+        relation,
+        number,
+        record: records.remove(&(relation, number)).unwrap_or_default(),
+    };
+    Ok(all.into_iter().map(listed).collect())
+}
+
+/// Returns the relations whose walk is due, the most urgent last. Notes since when new ones are due, and drops the
+/// results of those that are gone.
+pub fn due() -> Result<Vec<Oid>> {
+    if catalog::find_extension()?.is_none() || !catalog::checks_itself()? || is_restoring()? {
+        return Ok(Vec::new());
+    }
+    let (mut all, now_ms) = (all()?, run::now_ms());
+    catalog::keep_walk_records(&all.iter().map(|one| one.relation).collect::<Vec<_>>())?;
+    for Listed { relation, number, .. } in all.iter().filter(|one| one.record == Record::default()) {
+        let comparisons = catalog::lock_walk_record(*relation)?.comparisons;
+        let record = Record { due_since_ms: Some(now_ms), comparisons, ..Record::default() };
+        catalog::put_walk_record(*relation, *number, &record)?;
+    }
+    all.retain(|one| one.record.is_due(now_ms, settings::self_check_interval_ms()));
+    all.sort_by_key(|one| std::cmp::Reverse(one.record.walked_ms));
+    Ok(all.iter().map(|one| one.relation).collect())
+}
+
+/// Returns true while rows and events may be loaded one without the other.
+pub fn is_restoring() -> Result<bool> {
+    Ok(restore::is_open() || catalog::is_being_restored()?)
+}
+
+/// Returns the alert and the digests for this site's report.
+pub fn for_report() -> Result<(Option<Alert>, Vec<Check>)> {
+    if !catalog::checks_itself()? {
+        return Ok((None, Vec::new()));
+    }
+    let (mut all, now_ms) = (all()?, run::now_ms());
+    let checks = in_rotation(all.iter_mut().filter_map(|one| one.record.check.take()), now_ms);
+    let checked = all.into_iter().map(|one| checked(one, Vec::new())).collect::<Result<_>>()?;
+    Ok((self_check::alert(checked, now_ms, settings::self_check_interval_ms()), checks))
+}
+
+fn checked(Listed { relation, number, record }: Listed, keys: Vec<String>) -> Result<Checked> {
+    Ok(Checked { name: catalog::quoted_table(relation)?, is_view: number != 0, record, keys })
+}
+
+sql_function! {
+    /// `judge_self_check()`
+    fn gundb_judge_self_check(call) {
+        ensure_readable(&["walk", "differing_key", "view_definition", "view_begin", "view_upcast"])?;
+        let with_keys = |one: Listed| {
+            let keys = if one.record.differing > 0 { catalog::differing_keys(one.relation)? } else { Vec::new() };
+            checked(one, keys.iter().take(EXAMPLES).map(|key| key.join(BETWEEN)).collect())
+        };
+        let all = all()?.into_iter().map(with_keys).collect::<Result<Vec<_>>>()?;
+        let finding = self_check::finding(&all, run::now_ms(), settings::self_check_interval_ms(), &Commands::SQL);
+        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
+        call.row(&texts.map(|text| text.map(ret::text)))
+    }
+}

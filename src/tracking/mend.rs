@@ -1,0 +1,62 @@
+//! Ends differences between the rows of a tracked table and their events.
+
+use crate::admin::settings;
+use crate::catalog::{self, RowEvent};
+use crate::error::Result;
+use crate::pg::scan::Visibility;
+use crate::pg::spi;
+use crate::tracking::check::{differing_columns, row_of};
+use crate::tracking::content::Before;
+use crate::tracking::events::Appender;
+use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::lookup::{Lookup, with_lookup};
+use crate::tracking::unfinished::are_written;
+use crate::tracking::{blank, merge, table};
+use crate::view::lock;
+use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
+use pgrx::pg_sys::{self, Oid};
+use std::collections::BTreeSet;
+
+/// Appends events for what the rows of these keys show or, if `theirs`, writes the rows as their events give them.
+pub fn mend(table: Oid, mut keys: BTreeSet<String>, theirs: bool) -> Result<()> {
+    // A row that is missing cannot be locked. Readers go on, and arriving rows are late.
+    lock::briefly(&[(table, pg_sys::ExclusiveLock)], || Ok(()))?;
+    table::find(table)?.filter(|_| !theirs).map_or(Ok(()), |tracked| blank::before_write(&tracked))?;
+    let Some(tracked) = table::find(table)? else { return Ok(()) };
+    let mut append = |histories: &Histories, lookup: &mut Lookup| {
+        let late = catalog::late_among(table, keys.iter().map(String::as_str))?;
+        keys.retain(|key| !late.contains(key));
+        let mut appender = Appender::open(&tracked)?;
+        settings::with_context(|context| appender.set_context(context))?;
+        for key in &keys {
+            event_for(histories, lookup, key)?.map_or(Ok(()), |event| appender.push(event))?;
+        }
+        appender.flush()
+    };
+    if !theirs {
+        let with_stream =
+            |lookup: &mut Lookup| with_histories(&tracked, Visibility::Snapshot, |all| append(all, lookup));
+        spi::as_table_owner(table, || spi::with_latest_snapshot(|| with_lookup(&tracked, with_stream)))?;
+        are_written()?;
+    }
+    // Also after appending, since a CRDT value in an event is merged with the earlier ones.
+    merge::refresh(table, keys, None)
+}
+
+/// Returns the event after which the history of a key ends with its row, unless it does already.
+fn event_for(histories: &Histories, lookup: &mut Lookup, key: &str) -> Result<Option<RowEvent>> {
+    let (row, content) = (lookup.find(key)?, &mut lookup.content);
+    // SAFETY: a row of the table.
+    let (kind, data) = unsafe {
+        match (row, row_of(histories, key)?) {
+            (None, told) => (DELETED, told.map(|_| "{}".to_owned())),
+            (Some(row), None) => (INSERTED, content.data(Before::Nothing, &row)?),
+            (Some(row), Some(told)) => {
+                let differing = differing_columns(histories.tracked, content, &told, &row)?;
+                let told = told.into_iter().enumerate().map(|(at, json)| json.filter(|_| differing.contains(&at)));
+                (UPDATED, content.data(Before::Told(&told.collect()), &row)?)
+            }
+        }
+    };
+    Ok(data.map(|data| RowEvent::new(kind, key.to_owned(), data)))
+}

@@ -1,0 +1,61 @@
+//! Schedule for the [self-check](crate::self_check).
+
+use crate::admin::settings;
+use crate::error::Result;
+use crate::self_check::results;
+use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
+use crate::worker::chore::chore;
+use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
+use pgrx::pg_sys::Oid;
+use std::time::{Duration, Instant};
+
+/// Time after which rows that differed are compared again.
+const CONFIRM_AFTER_MS: u64 = 60_000;
+
+pub struct SelfCheck {
+    /// Beginning and length of the present pause, which a shorter `gundb.self_check_interval` cuts short.
+    since: Instant,
+    pause_ms: u64,
+    /// End of the rest after the last step.
+    rested: Instant,
+    due: Vec<Oid>,
+    walk: Option<(Oid, Walk)>,
+}
+
+impl SelfCheck {
+    pub fn new() -> SelfCheck {
+        let now = Instant::now();
+        SelfCheck { since: now, pause_ms: FIRST_LOOK_MS, rested: now, due: Vec::new(), walk: None }
+    }
+
+    /// Takes a step if it is time to. Returns the time until the next.
+    pub fn attend(&mut self) -> Result<Duration> {
+        let begun = Instant::now();
+        if self.next_at() <= begun {
+            self.pause_ms = self.step()?;
+            self.since = Instant::now();
+            self.rested = self.since + begun.elapsed() * REST;
+        }
+        Ok(self.next_at().saturating_duration_since(Instant::now()))
+    }
+
+    fn next_at(&self) -> Instant {
+        self.rested.max(self.since + Duration::from_millis(self.pause_ms.min(settings::self_check_interval_ms())))
+    }
+
+    /// Returns the pause that follows. A walk that fails stays due, and begins again after the next look.
+    fn step(&mut self) -> Result<u64> {
+        let next = || self.due.pop().map(|relation| (relation, Walk::new(relation, LISTED_MAX)));
+        if let Some((relation, mut walk)) = self.walk.take().or_else(next) {
+            let step = || if results::is_restoring()? { Ok(Progress::Gone) } else { walk.step() };
+            let progress = chore(&format!("check the table or view with OID {}", relation.to_u32()), step)?;
+            if let Some(progress @ (Progress::Going | Progress::Suspects(_))) = progress {
+                self.walk = Some((relation, walk));
+                return Ok(if matches!(progress, Progress::Going) { 0 } else { CONFIRM_AFTER_MS });
+            }
+        } else {
+            self.due = chore("look for tables and views to check", results::due)?.unwrap_or_default();
+        }
+        Ok(if self.due.is_empty() { LOOK_EVERY_MS } else { 0 })
+    }
+}
