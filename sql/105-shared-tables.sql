@@ -99,55 +99,6 @@ COMMENT ON FUNCTION gundb.table_conflicts(regclass, text) IS
     'Returns the writes to a tracked table that lost, as gundb.conflict does. key: only of this key. Reads the '
     'events of the keys that were written concurrently. Needs SELECT on the table and on its stream''s.';
 
-CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid
-    LANGUAGE sql STABLE PARALLEL SAFE ROWS 2
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT k.oid FROM pg_constraint k
-     WHERE k.contype = 'f' AND k.conparentid = 0 AND k.convalidated
-       AND (k.conrelid = $1 OR k.confrelid = $1 AND NOT EXISTS (
-                SELECT FROM pg_trigger t WHERE t.tgrelid = k.conrelid AND t.tgfoid = to_regproc('gundb.track')))
-       AND has_table_privilege(k.conrelid, 'SELECT') AND has_table_privilege(k.confrelid, 'SELECT')
-       AND NOT row_security_active(k.confrelid)
-$$;
-COMMENT ON FUNCTION gundb.table_foreign_keys(regclass) IS
-    'Part of gundb.orphans: returns the foreign keys that it checks.';
-
-CREATE FUNCTION gundb.orphans("table" regclass)
-    RETURNS TABLE (child regclass, key text, "constraint" name, columns text, parent regclass, parent_key text)
-    LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 10
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    query text;
-BEGIN
-    FOR query IN
-        SELECT format('SELECT %s::regclass, %s::text, %L::name, %L::text, %s::regclass, concat_ws('', '', %s) FROM %s c
-                        WHERE ROW(%6$s) IS NOT NULL AND NOT EXISTS (SELECT FROM %8$s p WHERE %9$s)',
-                      k.conrelid,
-                      (SELECT format(CASE count(*) WHEN 0 THEN 'c.ctid' WHEN 1 THEN '%s' ELSE 'jsonb_build_array(%s)' END,
-                                     string_agg('c.' || quote_ident(a.attname), ', ' ORDER BY array_position(p.conkey, a.attnum)))
-                         FROM pg_constraint p JOIN pg_attribute a ON a.attrelid = p.conrelid AND a.attnum = ANY (p.conkey)
-                        WHERE p.conrelid = k.conrelid AND p.contype = 'p'),
-                      k.conname, n.names, k.confrelid, n.list, k.conrelid::regclass, k.confrelid::regclass, n.condition)
-          FROM gundb.table_foreign_keys(orphans."table") f JOIN pg_constraint k ON k.oid = f,
-               LATERAL (SELECT string_agg(c.attname, ', ' ORDER BY u.place) AS names,
-                               string_agg('c.' || quote_ident(c.attname), ', ' ORDER BY u.place) AS list,
-                               string_agg(format('p.%I OPERATOR(%s.%s) c.%I', p.attname, o.oprnamespace::regnamespace, o.oprname, c.attname),
-                                          ' AND ') AS condition
-                          FROM unnest(k.conkey, k.confkey, k.conpfeqop) WITH ORDINALITY AS u (own, other, equal, place)
-                          JOIN pg_attribute c ON c.attrelid = k.conrelid AND c.attnum = u.own
-                          JOIN pg_attribute p ON p.attrelid = k.confrelid AND p.attnum = u.other
-                          JOIN pg_operator o ON o.oid = u.equal) n
-    LOOP
-        RETURN QUERY EXECUTE query;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION gundb.orphans(regclass) IS
-    'Returns the rows of a tracked table whose parent by a foreign key is missing, as after a delete at another site, '
-    'and such rows of untracked tables that refer to it. Reads all of these tables that the caller may read.';
-
 CREATE FUNCTION gundb.table_problems() RETURNS TABLE (status text, message text, what_to_do text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'gundb_table_problems';
 COMMENT ON FUNCTION gundb.table_problems() IS 'Part of gundb.health: returns what is wrong with tracked tables.';

@@ -7,8 +7,10 @@
 COMMENT ON COLUMN gundb.conflict.kind IS
     'lww: two authors wrote the same column of a row. delete: one author deleted a row, and another changed it. id: '
     'two events with different content have the same id. In tracked tables also deleted: a write to a row that '
-    'another author deleted; clash: a write gave way to a row that had its unique value first; orphan: a row has no '
-    'parent.';
+    'another author deleted; clash: a write gave way to a row that had its unique value first; same: two authors '
+    'changed a number to the same value, so one of two increments may be lost (make the column a sum); twice: two '
+    'authors inserted one key, and its sum has both amounts; orphan: a row has no parent, or refers to a value that '
+    'clashed.';
 COMMENT ON COLUMN gundb.conflict.stream IS 'Stream of the events.';
 COMMENT ON COLUMN gundb.conflict.view IS 'View or tracked table that shows the conflict; NULL for kind id.';
 COMMENT ON COLUMN gundb.conflict.key IS
@@ -17,10 +19,11 @@ COMMENT ON COLUMN gundb.conflict."column" IS 'Column with the conflict; NULL if 
 COMMENT ON COLUMN gundb.conflict.winner IS
     'For kind lww: event whose value the view shows. For kind delete: last event of the row, which stays. For kinds '
     'deleted and clash: the event to revert, to bring the write back.';
-COMMENT ON COLUMN gundb.conflict.winner_value IS 'Value that the view shows, for kinds lww and clash.';
+COMMENT ON COLUMN gundb.conflict.winner_value IS 'Value that the view shows, for kinds lww, clash, same and twice.';
 COMMENT ON COLUMN gundb.conflict.other IS
     'Event whose value lost, although its author had not seen the winner. For kind delete: the delete.';
-COMMENT ON COLUMN gundb.conflict.other_value IS 'Value that lost. For kind orphan: key of the missing parent.';
+COMMENT ON COLUMN gundb.conflict.other_value IS
+    'Value that lost. For kind twice: amount of the earlier insert. For kind orphan: value by which the row refers to its parent.';
 COMMENT ON COLUMN gundb.conflict.id IS 'Id that the events share; only for kind id.';
 COMMENT ON COLUMN gundb.conflict.dots IS 'Events with this id, of which the first one counts; only for kind id.';
 COMMENT ON COLUMN gundb.conflict.winner_id IS 'Id of the event that won.';

@@ -33,3 +33,14 @@ SELECT gundb.check_loading();
 -- include 260-self-check.sql
 
 -- replace 140-health.sql
+
+-- include 106-clashes.sql
+
+-- replace 107-orphans.sql
+
+-- include 108-setval.sql
+
+-- include 150-columns.sql
+
+-- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
+DELETE FROM gundb.contested_search WHERE view = 0;

@@ -4,10 +4,11 @@
 //! show stays.
 
 use crate::catalog::argument::texts;
-use crate::catalog::own_table;
+use crate::catalog::{own_table, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::StreamId;
+use gundb_core::tracked::{CLASH, DELETED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
@@ -59,6 +60,32 @@ pub fn contested_keys(relation: Oid, view: i32) -> Result<Option<Vec<String>>> {
     let statement = "SELECT key FROM gundb.contested WHERE relation = $1
                       UNION SELECT key COLLATE \"default\" FROM gundb.table_late WHERE relation = $1 ORDER BY 1";
     read(statement, &[arg::oid(relation)], |row| row.text(1)).map(Some)
+}
+
+/// Returns the keys of a tracked table that may have an open clash, first those that a clash has deleted. None if that
+/// means reading a history of more than `bytes_max`, since its contested keys are not known.
+pub fn clashed_keys(table: Oid, history: Oid, bytes_max: i64) -> Result<Option<Vec<String>>> {
+    let (which, args) = match contested_keys(table, 0)? {
+        Some(keys) if keys.is_empty() => return Ok(Some(keys)),
+        Some(keys) => ("key = ANY ($1)", vec![texts_of(&keys)]),
+        None if bytes_of(history)? > bytes_max => return Ok(None),
+        None => ("key IS NOT NULL", Vec::new()),
+    };
+    let statement = format!(
+        "SELECT key FROM ONLY {} WHERE {which} AND type <> '{UPDATED}' AND meta ? '{CLASH}'
+          GROUP BY key ORDER BY bool_or(type = '{DELETED}') DESC",
+        table_label(history)?
+    );
+    let keys =
+        |spi: &spi::Spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
+    as_table_owner(history, || spi::connect(keys)).map(Some)
+}
+
+fn bytes_of(table: Oid) -> Result<i64> {
+    spi::connect(|spi| {
+        let rows = spi.run("SELECT pg_relation_size($1)", &[arg::oid(table)], Mode::Read, 1)?;
+        Ok(rows.first().and_then(|row| row.int8(1)).unwrap_or(0))
+    })
 }
 
 /// Returns the next noted keys.

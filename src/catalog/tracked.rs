@@ -4,7 +4,7 @@ use crate::catalog::argument::texts;
 use crate::catalog::{extension, own_table, quote_literal, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
-use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::spi::{self, Mode, arg};
 use gundb_core::{StreamId, StreamName};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
@@ -107,16 +107,6 @@ pub fn replica_triggers(table: Oid) -> Result<Vec<String>> {
                       WHERE t.tgrelid = $1 AND t.tgenabled IN ('A', 'R') AND t.tgfoid <> $2 ORDER BY 1";
     let args = [arg::oid(table), arg::oid(extension()?.track_function)];
     spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
-}
-
-/// Returns the number of rows that `gundb.orphans` lists, or None if it would read more than 16 MB.
-pub fn count_orphans(table: Oid) -> Result<Option<u64>> {
-    let statement = "SELECT CASE WHEN count(*) = 0 THEN 0
-                                 WHEN sum(pg_relation_size(k.conrelid)) <= 16 << 20
-                                     THEN (SELECT count(*) FROM gundb.orphans($1)) END
-                       FROM gundb.table_foreign_keys($1) f JOIN pg_constraint k ON k.oid = f";
-    let count = |row: Row| Some(row.int8(1)? as u64);
-    spi::connect(|spi| Ok(spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?.first().and_then(count)))
 }
 
 /// Creates the triggers that track a table, and the one that protects its stream. A blank copy has them already.

@@ -1,7 +1,7 @@
 //! Statements that read and write single rows of a tracked table. They run as the caller.
 
-use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
+use crate::catalog::{key_index_of, table_label};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
@@ -9,7 +9,7 @@ use crate::pg::spi::{self, Arg, Mode, Spi, arg};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeMap;
 
-/// Access to the rows of a table by their primary key.
+/// Access to the rows of a table by their key.
 pub struct RowAccess {
     label: String,
     /// Columns by their positions, counted from 0.
@@ -50,7 +50,7 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
         let columns = columns.collect();
         // The operators of the caller's search path may be others.
         let rows = spi.run(
-            "SELECT p.indkey[k.i]::integer, pg_catalog.format('%I OPERATOR(%I.%s) $%s', a.attname, n.nspname, o.oprname, k.i + 1)
+            &format!("SELECT p.indkey[k.i]::integer, pg_catalog.format('%I OPERATOR(%I.%s) $%s', a.attname, n.nspname, o.oprname, k.i + 1)
                FROM pg_catalog.pg_index p
               CROSS JOIN LATERAL pg_catalog.generate_series(0, p.indnkeyatts - 1) AS k (i)
                JOIN pg_catalog.pg_attribute a ON a.attrelid = p.indrelid AND a.attnum = p.indkey[k.i]
@@ -59,7 +59,7 @@ pub fn row_access(table: Oid) -> Result<RowAccess> {
                                         AND m.amoprighttype = c.opcintype AND m.amopstrategy = 3
                JOIN pg_catalog.pg_operator o ON o.oid = m.amopopr
                JOIN pg_catalog.pg_namespace n ON n.oid = o.oprnamespace
-              WHERE p.indrelid = $1 AND p.indisprimary ORDER BY k.i",
+              WHERE p.indexrelid = {} ORDER BY k.i", key_index_of("$1")),
             &[arg::oid(table)],
             Mode::Latest,
             0,
@@ -84,6 +84,11 @@ impl RowAccess {
     /// Returns the texts of a key if the types of its columns can read them.
     pub fn readable(&self, key: Vec<String>) -> Result<Vec<String>> {
         self.key_args(&key).map(|_| key)
+    }
+
+    /// Raises an error unless the type of the column at a position can read a text.
+    pub fn read(&self, place: usize, text: &str) -> Result<()> {
+        self.arg(place, Some(text)).map(drop)
     }
 
     pub fn delete(&self, spi: &Spi, key: &[String]) -> Result<()> {

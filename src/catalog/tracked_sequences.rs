@@ -1,13 +1,15 @@
 //! The sequences from which a tracked table takes integers. The statements run as the table's owner.
 
-use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
-use crate::error::Result;
+use crate::catalog::{extension, table_label};
+use crate::error::{Result, internal};
+use crate::pg::sequence;
 use crate::pg::spi::{self, Mode, Row, arg};
-use gundb_core::tracked::key_blocks::Block;
+use gundb_core::tracked::key_blocks::{Block, STOPPED};
 use pgrx::pg_sys::Oid;
 
 /// A sequence, and a column that takes its values.
+#[derive(Clone)]
 pub struct Sequence {
     pub oid: Oid,
     table: Oid,
@@ -27,8 +29,13 @@ pub struct Sequence {
     increment: i64,
 }
 
-/// Bounds of a sequence that has no keys.
-const STOPPED: Block = Block { first: -1, last: 0 };
+/// Returns the tracked tables that take values from a sequence.
+pub fn tables_of_sequence(sequence: Oid) -> Result<Vec<Oid>> {
+    let statement = "SELECT DISTINCT t.tgrelid FROM pg_trigger t, LATERAL gundb.table_sequences(t.tgrelid) s
+                      WHERE t.tgfoid = $2 AND t.tgnargs > 0 AND s.sequence = $1";
+    let args = [arg::oid(sequence), arg::oid(extension()?.track_function)];
+    spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Latest, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
+}
 
 /// Returns the sequences of a table.
 pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
@@ -114,8 +121,23 @@ impl Sequence {
 
     /// Makes a key the last one taken, unless the sequence has passed it.
     pub fn advance_to(&self, key: i64) -> Result<()> {
-        let statement = format!("SELECT setval($1, $2) FROM {} WHERE (last_value, is_called) < ($2, true)", self.label);
-        spi::connect(|spi| spi.run(&statement, &[arg::oid(self.oid), arg::int8(key)], Mode::Latest, 1).map(drop))
+        self.advance(key, true)
+    }
+
+    /// Sets the sequence as `setval` does, unless it is further already.
+    pub fn advance(&self, key: i64, is_called: bool) -> Result<()> {
+        let statement = format!("SELECT FROM {} WHERE (last_value, is_called) < ($1, $2)", self.label);
+        let args = [arg::int8(key), arg::bool(is_called)];
+        let is_behind = spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()))?;
+        if is_behind { sequence::set(self.oid, key, is_called) } else { Ok(()) }
+    }
+
+    /// Takes the next value.
+    pub fn next(&self) -> Result<i64> {
+        spi::connect(|spi| {
+            let rows = spi.run("SELECT nextval($1)", &[arg::oid(self.oid)], Mode::Write, 1)?;
+            rows.first().and_then(|row| row.int8(1)).ok_or_else(|| internal("nextval returned nothing"))
+        })
     }
 
     fn alter(&self, options: &str) -> Result<()> {

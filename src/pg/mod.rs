@@ -6,6 +6,7 @@
 //! | `call`, `datum`, `jsonb`, `jsonb_builder` | arguments and results; values as bytes; documents read and built |
 //! | `spi`, `executor` | running SQL; the statement that is running |
 //! | `scan`, `relation`, `advisory` | scans of a stream's table; the relation cache; locks |
+//! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `guc`, `random` | temporary settings; random numbers |
@@ -21,8 +22,10 @@ pub mod generated;
 pub mod guc;
 pub mod jsonb;
 pub mod jsonb_builder;
+pub mod planner;
 pub mod random;
 pub mod relation;
 pub mod scan;
+pub mod sequence;
 pub mod spi;
 pub mod subtransaction;

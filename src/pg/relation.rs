@@ -1,4 +1,4 @@
-//! Information about an open table from the relation cache: columns, triggers, primary key.
+//! Information about an open table from the relation cache: columns, triggers, key.
 
 use crate::error::{Error, Result, state};
 use pgrx::pg_sys::{self, Oid};
@@ -28,6 +28,19 @@ pub unsafe fn find_primary_key(relation: pg_sys::Relation) -> Option<Oid> {
         #[cfg(feature = "pg18")]
         let index = pg_sys::RelationGetPrimaryKeyIndex(relation, false);
         (index != Oid::INVALID).then_some(index)
+    }
+}
+
+/// Returns the index by which a tracked table's rows are known: its primary key, or else the index of `REPLICA IDENTITY
+/// USING INDEX`. PostgreSQL keeps both unique, immediate, whole and NOT NULL.
+///
+/// # Safety
+/// `relation` is open.
+pub unsafe fn find_key(relation: pg_sys::Relation) -> Option<Oid> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let identity = || Some(pg_sys::RelationGetReplicaIndex(relation)).filter(|index| *index != Oid::INVALID);
+        find_primary_key(relation).or_else(identity)
     }
 }
 

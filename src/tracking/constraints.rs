@@ -1,8 +1,8 @@
-//! The constraints of a table other than its primary key, and the columns that each of them names.
+//! The constraints of a table other than its key, and the columns that each of them names.
 //!
 //! Unsafe: the relation cache, expression trees.
 
-use crate::pg::relation::{attribute, cells};
+use crate::pg::relation::{attribute, cells, find_key};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 use std::ffi::CStr;
@@ -28,6 +28,8 @@ pub struct UniqueIndex {
     pub oid: Oid,
     /// The columns of its key, without those that only its predicate names.
     pub key: Places,
+    /// The integer columns by whose values it is ordered: their positions in the index, and in the table.
+    pub integers: Vec<(usize, usize)>,
     pub is_exclusion: bool,
     pub nulls_clash: bool,
 }
@@ -55,20 +57,39 @@ pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
                 places,
             });
         }
+        let table_key = find_key(relation);
         for oid in cells(pg_sys::RelationGetIndexList(relation)).iter().map(|cell| cell.oid_value) {
             let index = pg_sys::index_open(oid, pg_sys::AccessShareLock as i32);
             let form = &*(*index).rd_index;
-            if (form.indisunique || form.indisexclusion) && !form.indisprimary && form.indisvalid {
+            if (form.indisunique || form.indisexclusion) && Some(oid) != table_key && form.indisvalid {
                 let mut key = with_sources(relation, form.indkey.values.as_slice(form.indnkeyatts as usize));
                 key.append(&mut named_by(relation, pg_sys::RelationGetIndexExpressions(index).cast()));
                 let places = &key | &named_by(relation, pg_sys::RelationGetIndexPredicate(index).cast());
                 let (is_exclusion, nulls_clash) = (form.indisexclusion, form.indnullsnotdistinct);
-                let kind = Kind::Unique(UniqueIndex { oid, key, is_exclusion, nulls_clash });
+                let kind = Kind::Unique(UniqueIndex { oid, key, integers: integers(index), is_exclusion, nulls_clash });
                 found.push(Constraint { name: text((*(*index).rd_rel).relname.data.as_ptr()), kind, places });
             }
             pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
         }
         found
+    }
+}
+
+/// Returns the columns that refer to other rows by a foreign key.
+pub fn references(constraints: &[Constraint]) -> Places {
+    let keys = constraints.iter().filter(|constraint| matches!(constraint.kind, Kind::ForeignKey));
+    keys.flat_map(|key| key.places.iter().copied()).collect()
+}
+
+/// Returns [`UniqueIndex::integers`].
+unsafe fn integers(index: pg_sys::Relation) -> Vec<(usize, usize)> {
+    // SAFETY: an open index, which has an operator family for each column of its key.
+    unsafe {
+        let form = &*(*index).rd_index;
+        let is_integer = |at: usize| form.indisunique && *(*index).rd_opfamily.add(at) == pg_sys::INTEGER_BTREE_FAM_OID;
+        let numbers = form.indkey.values.as_slice(form.indnkeyatts as usize).iter().enumerate();
+        let plain = numbers.filter(|(at, number)| **number > 0 && is_integer(*at));
+        plain.map(|(at, number)| (at, *number as usize - 1)).collect()
     }
 }
 

@@ -234,6 +234,7 @@ impl<'a> Content<'a> {
         }
         let before = match before {
             Before::Nothing => Some(Decimal::zero()),
+            Before::Row(before) if before.value(column).is_none() => Some(Decimal::zero()),
             Before::Row(before) => tracked::number(&value_in(before)?),
             Before::Told(_) => None,
         };

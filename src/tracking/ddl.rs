@@ -19,7 +19,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::{commit_trigger, first, migration, refusal};
+use crate::tracking::{commit_trigger, first, key_guard, migration, refusal, sums};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -85,9 +85,11 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
         return Ok(None);
     }
     write_all()?;
-    let guards_keys = (statement.cascades && catalog::tracked_without_key(function)?.is_none()).then_some(function);
+    // SAFETY: the caller's promise.
+    unsafe { key_guard::refuse_drop(node)? };
+    let guards_keys = (statement.cascades && key_guard::first_without_key(function)?.is_none()).then_some(function);
     let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys };
-    if let Some(tracked) = statement.altered.map(table::find).transpose()?.flatten() {
+    if let Some(tracked) = statement.altered.map(key_guard::find_with_key).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
         let was_fit = objection(table)?.is_none();
         // SAFETY: the relation is open.
@@ -106,7 +108,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
     if unfinished.is_some_and(|tables| transaction::with(|t| t.changes.are_only_of(&tables))) {
         are_written()?;
     }
-    if let Some(table) = guards_keys.map(catalog::tracked_without_key).transpose()?.flatten() {
+    if let Some(table) = guards_keys.map(key_guard::first_without_key).transpose()?.flatten() {
         return Err(key_is_fixed(table)?.into());
     }
     let before = altered.and_then(|table| BEFORE.with_borrow_mut(|before| before.remove(&table.to_u32())));
@@ -136,6 +138,7 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
             refusal::refuse_sum(&now, column)?;
         }
     }
+    sums::tell_of_checks(Some(&before), &now)?;
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;
     }
@@ -180,7 +183,7 @@ fn unfit(table: Oid, why: &str) -> Result<Error> {
 fn key_is_fixed(table: Oid) -> Result<Error> {
     let label = catalog::quoted_table(table)?;
     Ok(Error::new(state::IMMUTABLE, format!("cannot change the primary key of tracked table {label}"))
-        .detail("The key says which events belong to a row.")
+        .detail("The key says which events belong to a row. Without a primary key, the replica identity is the key.")
         .hint(format!("Stop tracking it first: SELECT gundb.untrack_table({});", catalog::quote_literal(&label))))
 }
 

@@ -20,7 +20,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sync, table};
+use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -67,7 +67,8 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     // Two sessions that track one table wait for each other, but those who write to it do not.
     as_table_owner(table, || catalog::lock(table, pg_sys::ShareUpdateExclusiveLock))?;
     capture::write_all()?;
-    let tracked = match table::find(table)? {
+    let before = table::find(table)?;
+    let tracked = match before.clone() {
         Some(blank) if blank::awaited_site(&blank)?.is_some() => {
             resume(table, &blank.stream, blank.stream_table()?, options)?
         }
@@ -90,6 +91,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     };
     are_written()?;
     catalog::follow_row_security(tracked.stream_table()?, table)?;
+    sums::tell_of_checks(before.as_deref(), &tracked)?;
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, false)?;
         for sequence in catalog::sequences_of(table)? {

@@ -8,7 +8,7 @@ use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, first, refusal, stage};
+use crate::tracking::{blank, clashes, first, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::quantity;
@@ -62,6 +62,7 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         let remedy = remedy.unwrap_or_else(|| format!("SELECT gundb.untrack_table({literal});"));
         report("CRITICAL", format!("Table {label} is no longer fit to be tracked: {why}."), remedy);
     }
+    clashes::problems(histories, report)?;
     let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
     let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
     for (name, _) in tracked.properties.values() {

@@ -5,7 +5,7 @@
 use crate::error::{Result, internal};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary::{check_interrupts, try_pg};
-use crate::pg::relation::find_primary_key;
+use crate::pg::relation::find_key;
 use crate::pg::scan;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::merge::Input;
@@ -39,7 +39,7 @@ pub struct Lookup<'a> {
 pub fn with_lookup<T>(tracked: &Tracked, f: impl FnOnce(&mut Lookup) -> Result<T>) -> Result<T> {
     // SAFETY: what is opened is closed; after an error, the rollback does that.
     with_relation(tracked.table, |relation| unsafe {
-        let index = find_primary_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
+        let index = find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
         let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
         let condition = |at: usize| {
             let (kind, equal) = (*(*index).rd_opcintype.add(at), pg_sys::BTEqualStrategyNumber as u16);

@@ -23,6 +23,8 @@
 //! | `upkeep` | work that follows from the declarations of other sites |
 //! | `sync` | differences between a table and its history |
 //! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
+//! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
+//! | `clashes`, `sums` | open clashes; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
@@ -35,6 +37,7 @@ mod blank;
 pub mod capture;
 mod changes;
 pub mod check;
+mod clashes;
 mod column;
 pub mod commit;
 mod commit_trigger;
@@ -54,6 +57,7 @@ pub mod histories;
 pub mod inspect;
 mod join;
 mod key;
+pub mod key_guard;
 pub mod keys;
 mod lookup;
 pub mod mend;
@@ -65,8 +69,10 @@ mod pinned;
 pub mod refusal;
 pub mod restored;
 mod rows;
+mod setval;
 mod stage;
 mod statement;
+mod sums;
 mod sync;
 pub mod table;
 mod told;

@@ -3,7 +3,7 @@
 //! Unsafe: trigger data.
 
 use crate::admin::settings;
-use crate::catalog::{self, Trackable};
+use crate::catalog::{self, AmbiguousColumn, Trackable};
 use crate::error::{Error, Result, state};
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{Constraint, Kind};
@@ -34,7 +34,8 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
     match facts.kind.as_str() {
         "r" => {}
         "p" => return unless("it is partitioned", USE_STREAM.to_owned()),
-        "v" | "m" => return because("it is a view"),
+        "v" => return because("it is a view"),
+        "m" => return because("it is a materialized view"),
         "f" => return because("it is a foreign table"),
         _ => return because("it is not a table"),
     }
@@ -46,6 +47,9 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
     }
     if catalog::view_of_table(table)?.is_some() {
         return because("it is a view of gundb, which has a history already");
+    }
+    if facts.is_partition {
+        return unless("it is a partition", USE_STREAM.to_owned());
     }
     if facts.inherits {
         return unless("it is part of an inheritance tree", USE_STREAM.to_owned());
@@ -66,17 +70,45 @@ pub fn objection(table: Oid, facts: &Trackable, label: &str) -> Result<Option<(S
         let why = "row-level security applies to its owner, who must see every row";
         return unless(why, format!("ALTER TABLE {label} NO FORCE ROW LEVEL SECURITY;"));
     }
+    Ok(objection_to_key(facts, label).map(|(why, hint)| (why, Some(hint))))
+}
+
+/// Returns the reason why a table has no key that events can name its rows by, and what to do about it.
+fn objection_to_key(facts: &Trackable, label: &str) -> Option<(String, String)> {
     if !facts.has_key {
-        return unless(
-            "it has no primary key",
-            format!("ALTER TABLE {label} ADD PRIMARY KEY ({});", facts.possible_key),
-        );
+        let (why, change) = match (&facts.deferrable_key, &facts.possible_identity) {
+            (Some((name, columns)), _) => (
+                "its primary key is deferrable, so two rows can have one key for a while",
+                format!("DROP CONSTRAINT {name}, ADD PRIMARY KEY ({columns})"),
+            ),
+            (None, Some(index)) => (
+                "it has no primary key, and no index is its replica identity",
+                format!("REPLICA IDENTITY USING INDEX {index}"),
+            ),
+            (None, None) => ("it has no primary key", format!("ADD PRIMARY KEY ({})", facts.possible_key)),
+        };
+        return Some((why.to_owned(), format!("ALTER TABLE {label} {change};")));
     }
-    if let Some((column, type_name)) = &facts.ambiguous_key {
-        let why = format!("keys that are equal may be spelt differently (column \"{column}\" is {type_name})");
-        return unless(&why, "Use a key of text, integer, uuid or date.".to_owned());
+    if facts.key_has_period {
+        let hint = "Make that constraint UNIQUE, and add a primary key of text, integer or uuid.";
+        return Some(("its primary key compares periods by WITHOUT OVERLAPS".to_owned(), hint.to_owned()));
     }
-    Ok(None)
+    if let Some(column) = &facts.generated_key {
+        let why = format!("column \"{column}\" of its key is generated, and events have no generated columns");
+        return Some((why, "Use the columns that it is computed from as the key.".to_owned()));
+    }
+    let AmbiguousColumn { name, type_name, loose_collation } = facts.ambiguous_key.as_ref()?;
+    let (cause, hint) = match loose_collation {
+        Some(collation) => (
+            format!("has the nondeterministic collation \"{collation}\""),
+            "Give the key a deterministic collation, and keep the other one for a unique index.",
+        ),
+        None if type_name == "numeric" => {
+            ("is numeric without a scale".to_owned(), "Give it a scale, as in numeric(20,0), or make it bigint.")
+        }
+        None => (format!("is {type_name}"), "Use a key of text, integer, uuid or date."),
+    };
+    Some((format!("keys that are equal may be spelt differently (column \"{name}\" {cause})"), hint.to_owned()))
 }
 
 /// Raises an error unless the caller owns a table.
@@ -90,21 +122,22 @@ pub fn refuse_stranger(table: Oid) -> Result<()> {
 /// Raises an error if a column cannot be summed.
 pub fn refuse_sum(tracked: &Tracked, column: &Column) -> Result<()> {
     let (label, name) = (catalog::quoted_table(tracked.table)?, catalog::quote_identifier(&column.name));
+    let binds = |one: &&Constraint| {
+        one.places.contains(&column.place) && (one.places.len() > 1 || !matches!(one.kind, Kind::Check))
+    };
     let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
-        ("it is part of the primary key".to_owned(), "Leave the column out of sum.".to_owned())
-    } else if let Some(constraint) = tracked.constraints.iter().find(|one| one.places.contains(&column.place)) {
-        let name = &constraint.name;
-        (
-            format!("constraint \"{name}\" cannot hold over sites, two of which may each take the last one"),
-            "Drop the constraint, and check those who write here by a trigger; or use a column of type gundb.bcounter; \
-             or leave the column out of sum."
-                .to_owned(),
-        )
+        ("it is part of the key".to_owned(), "Leave the column out of sum.".to_owned())
+    } else if let Some(Constraint { name, kind, .. }) = tracked.constraints.iter().find(binds) {
+        let why = match kind {
+            Kind::Check => "ties it to other columns, which a total of several sites need not fit",
+            Kind::ForeignKey => "makes it a reference to another row",
+            Kind::Unique(_) => "compares it with other rows, from which a total of several sites need not differ",
+        };
+        let hint = "Drop the constraint, and check those who write here by a trigger; or leave the column out of sum.";
+        (format!("constraint \"{name}\" {why}"), hint.to_owned())
     } else if column.scale.is_none() {
         let why = "it is neither an integer nor a numeric with a fixed scale".to_owned();
         (why, format!("ALTER TABLE {label} ALTER {name} TYPE numeric(12,3);"))
-    } else if !column.is_not_null {
-        ("it may be NULL".to_owned(), format!("ALTER TABLE {label} ALTER {name} SET NOT NULL;"))
     } else {
         return Ok(());
     };
@@ -118,7 +151,7 @@ pub fn refuse_exclusion(tracked: &Tracked, column: &Column) -> Result<()> {
         one.places.contains(&column.place) && (one.places.len() > 1 || matches!(one.kind, Kind::Unique(_)))
     };
     let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
-        ("it is part of the primary key".to_owned(), "Leave the column out of exclude.".to_owned())
+        ("it is part of the key".to_owned(), "Leave the column out of exclude.".to_owned())
     } else if let Some(constraint) = tracked.constraints.iter().find(binds) {
         let why = format!("constraint \"{}\" could refuse rows of other sites", constraint.name);
         (why, "Drop the constraint, or leave the column out of exclude.".to_owned())

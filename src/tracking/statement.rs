@@ -113,7 +113,10 @@ unsafe fn is_cast_of(mut node: *const pg_sys::Node, column: &CStr) -> bool {
 }
 
 /// Returns the relation of a name, if it exists. Takes no lock.
-unsafe fn relation(name: *const pg_sys::RangeVar) -> Result<Option<Oid>> {
+///
+/// # Safety
+/// `name` is a node of the parser's making, or null.
+pub unsafe fn relation(name: *const pg_sys::RangeVar) -> Result<Option<Oid>> {
     unsafe extern "C-unwind" {
         fn RangeVarGetRelidExtended(
             relation: *const pg_sys::RangeVar,

@@ -1,6 +1,16 @@
 -- Tables that cannot be tracked, each with the reason and the way out.
 CREATE TABLE orders_labels (order_id integer, label_id integer);
 SELECT gundb.track_table('orders_labels');
+ALTER TABLE orders_labels ADD UNIQUE (order_id, label_id);
+SELECT gundb.track_table('orders_labels');
+ALTER TABLE orders_labels ALTER order_id SET NOT NULL, ALTER label_id SET NOT NULL;
+SELECT gundb.track_table('orders_labels');
+ALTER TABLE orders_labels REPLICA IDENTITY USING INDEX orders_labels_order_id_label_id_key;
+SELECT gundb.track_table('orders_labels');
+CREATE TABLE seat (line integer, place integer, PRIMARY KEY (place, line) DEFERRABLE);
+SELECT gundb.track_table('seat');
+CREATE TABLE by_generated (a integer, id integer GENERATED ALWAYS AS (a + 1) STORED PRIMARY KEY);
+SELECT gundb.track_table('by_generated');
 CREATE EXTENSION citext;
 CREATE TABLE account (email citext PRIMARY KEY);
 SELECT gundb.track_table('account');
@@ -15,6 +25,8 @@ CREATE TABLE by_collation (a integer, id text COLLATE loose, PRIMARY KEY (a, id)
 SELECT gundb.track_table('by_collation');
 CREATE TABLE log (id bigint PRIMARY KEY) PARTITION BY RANGE (id);
 SELECT gundb.track_table('log');
+CREATE TABLE log_all PARTITION OF log DEFAULT;
+SELECT gundb.track_table('log_all');
 CREATE TABLE parent (id integer PRIMARY KEY);
 CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
 SELECT gundb.track_table('parent');
@@ -28,6 +40,8 @@ ALTER TABLE secret ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 SELECT gundb.track_table('secret');
 CREATE VIEW v AS SELECT 1 AS id;
 SELECT gundb.track_table('v');
+CREATE MATERIALIZED VIEW m AS SELECT 1 AS id;
+SELECT gundb.track_table('m');
 SELECT gundb.create_stream('moves');
 SELECT gundb.track_table('moves');
 SELECT gundb.create_view('stock', 'moves', '{"n": {"fold": "count"}}');
@@ -36,6 +50,13 @@ SELECT gundb.track_table('gundb.own_run');
 SELECT gundb.track_table('nothing');
 SELECT gundb.track_table(1::regclass);
 SELECT gundb.track_table(NULL);
+
+-- A sum may have a CHECK on itself alone, and no other constraint.
+CREATE TABLE shelf (id integer PRIMARY KEY, n integer CHECK (n >= 0), size integer);
+SELECT gundb.track_table_with('shelf', sum => '{n}');
+ALTER TABLE shelf ADD CONSTRAINT fits CHECK (n <= 100);
+ALTER TABLE shelf ADD CHECK (n <= size);
+ALTER TABLE shelf ADD UNIQUE (n);
 
 -- Keys of one text for each value are fine.
 CREATE TYPE size AS ENUM ('small', 'large');

@@ -9,8 +9,8 @@ fn sites_come_to_rest_with_equal_rows_that_keep_every_constraint() {
     for seed in 1..=20 {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
-    let statements = ["insert", "update", "swap", "change of key", "delete", "revert"];
-    let clashes = ["clash: undone", "clash: null", "clash: marked", "clash: removed"];
+    let statements = ["insert", "update", "swap", "change of key", "delete", "revert", "closing"];
+    let clashes = ["clash: undone", "clash: null", "clash: marked", "clash: renumbered", "clash: removed"];
     let rows = ["event for a locked row", "write to a late row", "patched from recent events"];
     for kind in statements.iter().chain(&clashes).chain(&rows) {
         assert!(counts.hits.contains_key(kind), "never happened: {kind}");

@@ -13,6 +13,7 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
+use crate::tracking::sums;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, is_unfinished};
 use gundb_core::tracked::Change;
@@ -242,6 +243,7 @@ impl<'a> Batch<'a> {
             Err(_) if self.histories.of(&job.key)?.row().is_none() => return Ok(()),
             _ => {}
         }
+        why.reason += &sums::totals(self.histories, &job.key, &why.sqlstate)?;
         if ["42883", "42P01"].contains(&why.sqlstate.as_str()) {
             why.reason += "; give the functions of the table's checks and triggers a search path: ALTER FUNCTION ... SET search_path";
         } else if !why.reason.ends_with(';') {

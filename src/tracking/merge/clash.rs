@@ -3,55 +3,55 @@
 //! Must hold: a clash is judged between rows as their events give them, never by a row that is late.
 
 use crate::catalog::{self, RowEvent};
-use crate::error::Result;
-use crate::pg::attempt::{LockTimeout, attempt};
+use crate::error::{Result, state};
+use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
 use crate::tracking::column::Column;
-use crate::tracking::constraints::Kind;
+use crate::tracking::constraints;
+use crate::tracking::content::Row;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History};
 use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::numbers::{Numbers, Offer};
 use crate::tracking::merge::row::{self, Lack};
-use crate::tracking::merge::writer::{Found, Triggers, with_writer};
+use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::place_of;
 use gundb_core::Json;
-use gundb_core::tracked::{CLASH, Concession, Patch, Settlement, UniqueColumn};
+use gundb_core::tracked::{CLASH, Claim, Concession, Patch, Settlement, UniqueColumn};
+use pgrx::pg_sys::ItemPointerData;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+
+/// Two rows with one unique value.
+struct Pair {
+    /// The claim of the row that gives way.
+    claim: Claim,
+    loser: String,
+    winner: String,
+    constraint: usize,
+    /// Key of the one that is not in the table with that value.
+    waiting: String,
+}
 
 /// Settles clashes of rows that wait for unique values, and which this transaction has locked. Returns the keys that
 /// gave way; their rows are yet to be written.
 pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTreeSet<String>> {
     let tracked = histories.tracked;
-    let clashes = attempt(LockTimeout::Short, || confirmed(tracked, blocked, find(histories, blocked)?))?;
+    let mut numbers = Numbers::of(tracked)?;
+    let clashes = attempt(LockTimeout::Short, || confirmed(tracked, blocked, find(histories, blocked, &mut numbers)?))?;
     let (mut yielded, mut events) = (BTreeSet::new(), Vec::new());
-    for (key, holder) in clashes.unwrap_or_default() {
-        if yielded.contains(&key) || yielded.contains(&holder.key) {
+    for pair in pairs(histories, clashes.unwrap_or_default())? {
+        if yielded.contains(&pair.loser) || yielded.contains(&pair.winner) {
             continue;
         }
-        let (constraint, columns) = (&tracked.constraints[holder.constraint], columns(tracked, holder.constraint)?);
-        let claim = |key: String| -> Result<_> {
-            let history = histories.of(&key)?;
-            Ok(((history.row().and_then(|row| row.claimed_at(&columns)), key), history))
-        };
-        let mut claims = [claim(key)?, claim(holder.key)?];
-        claims.sort_by(|a, b| a.0.cmp(&b.0));
-        let [((_, winner), _), ((Some(_), loser), history)] = claims else { continue };
-        let is_tied = |group: &Vec<String>| columns.iter().any(|column| group.contains(&column.name));
-        let settlements = history.settlements(&columns, &tracked.groups().find(is_tied).unwrap_or_default());
-        histories.check()?;
-        for settlement in settlements {
-            if is_allowed(tracked, &loser, &history, &settlement)? {
-                let id = Some(settlement.id);
-                let (kind, data, clash) = settlement.event(&constraint.name, &winner);
-                let event = RowEvent { id, ..RowEvent::new(kind, loser.clone(), Json::Object(data).to_string()) };
-                events.push((event, clash.to_json()));
-                yielded.insert(loser);
-                break;
-            }
-        }
+        let Some(settlement) = mildest(histories, &pair, &mut numbers)? else { continue };
+        let id = Some(settlement.id);
+        let (kind, data, clash) = settlement.event(&tracked.constraints[pair.constraint].name, &pair.winner);
+        let event = RowEvent { id, ..RowEvent::new(kind, pair.loser.clone(), Json::Object(data).to_string()) };
+        events.push((event, clash.to_json()));
+        yielded.insert(pair.loser);
     }
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
@@ -61,12 +61,56 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     Ok(yielded)
 }
 
-/// Returns pairs of rows that clash. Only the table's indexes can tell, so the blocked rows are deleted and inserted as
-/// their events give them, which is then rolled back.
-fn find(histories: &Histories, blocked: &BTreeSet<String>) -> Result<Vec<(String, Holder)>> {
+/// Decides which row of each clash gives way. The earliest comes first, so that renumbered rows keep their order, and
+/// sites with the same events choose the same numbers.
+fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pair>> {
+    let mut pairs = Vec::new();
+    for (waiting, Holder { constraint, key: holder, .. }) in clashes {
+        let columns = columns(histories.tracked, constraint, None)?;
+        let claim =
+            |key: String| -> Result<_> { Ok((histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key)) };
+        let mut claims = [claim(waiting.clone())?, claim(holder)?];
+        claims.sort();
+        let [(_, winner), (Some(claim), loser)] = claims else { continue };
+        pairs.push(Pair { claim, loser, winner, constraint, waiting });
+    }
+    pairs.sort_by_key(|pair| pair.claim);
+    Ok(pairs)
+}
+
+/// Returns the mildest settlement that the table allows. None if that cannot be told now: a row is never deleted
+/// because of a lock, or because its sequence waits for keys.
+fn mildest(histories: &Histories, pair: &Pair, numbers: &mut Numbers) -> Result<Option<Settlement>> {
+    let tracked = histories.tracked;
+    let next = match numbers.offer(tracked, pair.constraint, &pair.waiting)? {
+        Offer::Number { column, value } => Some((tracked.columns[column].place, value)),
+        Offer::Nothing => None,
+        Offer::Later => return Ok(None),
+    };
+    let (columns, history) = (columns(tracked, pair.constraint, next)?, histories.of(&pair.loser)?);
+    let is_tied = |group: &Vec<String>| columns.iter().any(|column| group.contains(&column.name));
+    let settlements = history.settlements(&columns, &tracked.groups().find(is_tied).unwrap_or_default());
+    histories.check()?;
+    for settlement in settlements {
+        match try_out(tracked, &pair.loser, &history, &settlement)? {
+            Err(why) if why.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => break,
+            Err(_) => continue,
+            Ok(()) => {}
+        }
+        if matches!(settlement.concession, Concession::Replace(_, Json::Number(_))) {
+            numbers.take(pair.constraint, &pair.waiting);
+        }
+        return Ok(Some(settlement));
+    }
+    Ok(None)
+}
+
+/// Returns pairs of rows that clash, and counts the numbers that are in use. Only the table's indexes can tell, so the
+/// blocked rows are deleted and inserted as their events give them, which is then rolled back.
+fn find(histories: &Histories, blocked: &BTreeSet<String>, numbers: &mut Numbers) -> Result<Vec<(String, Holder)>> {
     let (trial, mut clashes) = (Subtransaction::begin()?, Vec::new());
     with_writer(histories.tracked, Triggers::None, |writer| {
-        let mut places = Vec::new();
+        let (mut places, mut waiting) = (Vec::new(), Vec::new());
         for key in blocked {
             writer.for_row(|writer| {
                 let key_row = writer.key_row(key)?;
@@ -75,26 +119,40 @@ fn find(histories: &Histories, blocked: &BTreeSet<String>) -> Result<Vec<(String
                 if found == Found::Row { writer.delete() } else { Ok(()) }
             })?;
         }
-        places.into_iter().try_for_each(|(key, place)| {
+        for (key, place) in places {
             writer.for_row(|writer| {
-                let key_row = writer.key_row(key)?;
-                place.map_or(Ok(()), |place| writer.recall(place))?;
-                let Some(row) = row::wanted(writer, histories, key, &key_row, Lack::Anything)?.row else {
-                    return Ok(());
-                };
-                writer.old = None;
-                writer.stage(&row)?;
+                let Some(row) = stage_anew(writer, histories, key, place)? else { return Ok(()) };
                 let holders = writer.holders(writer.tracked.unique_constraints())?;
                 if holders.is_empty() {
                     return writer.write(&row);
                 }
+                waiting.push((key, place));
                 clashes
                     .extend(holders.into_iter().filter(|holder| !holder.is_busy).map(|holder| (key.clone(), holder)));
                 Ok(())
+            })?;
+        }
+        waiting.into_iter().try_for_each(|(key, place)| {
+            writer.for_row(|writer| {
+                stage_anew(writer, histories, key, place)?.map_or(Ok(()), |row| numbers.count(writer, key, &row))
             })
         })
     })?;
     trial.undo().map(|()| clashes)
+}
+
+/// Stages the row of a key as one to insert. `place` is that of its version that the trial has deleted.
+fn stage_anew(
+    writer: &mut Writer,
+    histories: &Histories,
+    key: &str,
+    place: Option<ItemPointerData>,
+) -> Result<Option<Row>> {
+    let key_row = writer.key_row(key)?;
+    place.map_or(Ok(()), |place| writer.recall(place))?;
+    let Some(row) = row::wanted(writer, histories, key, &key_row, Lack::Anything)?.row else { return Ok(None) };
+    writer.old = None;
+    writer.stage(&row).map(|()| Some(row))
 }
 
 /// Returns the clashes whose holders show their events, and locks these.
@@ -122,11 +180,11 @@ fn confirmed(
     })
 }
 
-/// Returns the columns of a constraint in which a row can give way. References to other rows come last.
-fn columns(tracked: &Tracked, constraint: usize) -> Result<Vec<UniqueColumn>> {
+/// Returns the columns of a constraint in which a row can give way. References to other rows come last. `next` is the
+/// position of the column that may be renumbered, and a free number.
+fn columns(tracked: &Tracked, constraint: usize, next: Option<(usize, i64)>) -> Result<Vec<UniqueColumn>> {
     let (places, index) = (&tracked.constraints[constraint].places, tracked.unique_index(constraint)?);
-    let references = tracked.constraints.iter().filter(|other| matches!(other.kind, Kind::ForeignKey));
-    let references = references.flat_map(|other| &other.places).collect::<BTreeSet<_>>();
+    let references = constraints::references(&tracked.constraints);
     let mut columns = tracked.value_columns().filter(|column| places.contains(&column.place)).collect::<Vec<_>>();
     columns.sort_by_key(|column| references.contains(&column.place));
     let described = |column: &Column| {
@@ -136,17 +194,23 @@ fn columns(tracked: &Tracked, constraint: usize) -> Result<Vec<UniqueColumn>> {
             name: column.property.clone(),
             may_be_null: is_in_key && !column.is_not_null && !index.nulls_clash,
             marked_length_max: column.characters_max.filter(|_| may_be_marked),
+            next_number: next.filter(|(place, _)| *place == column.place).map(|(_, number)| number),
         }
     };
     Ok(columns.into_iter().map(described).collect())
 }
 
-/// Returns whether the table's types and checks take a row after it has given way.
-fn is_allowed(tracked: &Tracked, key: &str, history: &History, settlement: &Settlement) -> Result<bool> {
-    let Concession::Replace(property, value) = &settlement.concession else { return Ok(true) };
+/// Returns the error with which the table's types and checks refuse a row after it has given way, if they do.
+fn try_out(
+    tracked: &Tracked,
+    key: &str,
+    history: &History,
+    settlement: &Settlement,
+) -> Result<core::result::Result<(), AttemptError>> {
+    let Concession::Replace(property, value) = &settlement.concession else { return Ok(Ok(())) };
     let mut patches = history.patches(|_| true).unwrap_or_default();
     patches.insert(property, Patch::Set(Cow::Borrowed(value)));
-    let checked = attempt(LockTimeout::Short, || {
+    attempt(LockTimeout::Short, || {
         with_writer(tracked, Triggers::None, |writer| {
             let key_row = writer.key_row(key)?;
             writer.find(&key_row)?;
@@ -154,6 +218,5 @@ fn is_allowed(tracked: &Tracked, key: &str, history: &History, settlement: &Sett
             writer.stage(&row)?;
             writer.check()
         })
-    })?;
-    Ok(checked.is_ok())
+    })
 }

@@ -29,7 +29,7 @@ pub struct Holder {
     pub is_busy: bool,
 }
 
-/// An open scan of a table's primary key, for one row after the other.
+/// An open scan of a table's key, for one row after the other.
 pub struct KeyScan {
     index: Index,
     scan: DirtyScan,
@@ -38,9 +38,9 @@ pub struct KeyScan {
 impl KeyScan {
     /// # Safety
     /// The indexes of `table` are open, and the current memory context lasts, until [`KeyScan::end`] or an error.
-    pub unsafe fn begin(table: *mut ResultRelInfo, primary_key: Oid) -> Result<KeyScan> {
+    pub unsafe fn begin(table: *mut ResultRelInfo, key: Oid) -> Result<KeyScan> {
         // SAFETY: the caller's promise.
-        unsafe { Index::of(table, primary_key).map(|index| KeyScan { scan: DirtyScan::begin(&index), index }) }
+        unsafe { Index::of(table, key).map(|index| KeyScan { scan: DirtyScan::begin(&index), index }) }
     }
 
     /// Returns the position of the row with this key, and whether it is busy.
@@ -102,6 +102,39 @@ pub unsafe fn of_row(
         })?;
         scan.end();
         Ok(())
+    }
+}
+
+/// Loads into `other` the row with the greatest value in one column of a btree, of those that agree with the row in
+/// `new` in its other columns. Returns false if there is none.
+///
+/// # Safety
+/// As for [`of_row`]. The index's key has a column at this position.
+pub unsafe fn last_in_series(
+    table: *mut ResultRelInfo,
+    estate: *mut EState,
+    (index, at): (Oid, usize),
+    new: Slot,
+    other: Slot,
+) -> Result<bool> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        let index = Index::of(table, index)?;
+        if !index.covers(estate, new)? {
+            return Ok(false);
+        }
+        let mut conditions = index.conditions(&index.values(estate, new)?);
+        (conditions[at].sk_flags, conditions[at].sk_strategy) =
+            ((pg_sys::SK_ISNULL | pg_sys::SK_SEARCHNOTNULL) as i32, 0);
+        let direction = match *(*index.relation).rd_indoption.add(at) as u32 & pg_sys::INDOPTION_DESC {
+            0 => pg_sys::ScanDirection::BackwardScanDirection,
+            _ => pg_sys::ScanDirection::ForwardScanDirection,
+        };
+        let DirtyScan { scan, .. } = DirtyScan::begin(&index);
+        pg_sys::index_rescan(scan, conditions.as_mut_ptr(), conditions.len() as i32, null_mut(), 0);
+        let is_found = try_pg(|| index_getnext_slot(scan, direction, other))?;
+        pg_sys::index_endscan(scan);
+        Ok(is_found)
     }
 }
 

@@ -9,7 +9,7 @@
 //! | `late` | further attempts at late rows |
 //! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
 //! | `row` | one row |
-//! | `clash` | events that settle clashes |
+//! | `clash`, `numbers` | events that settle clashes; free numbers for them |
 //! | `writer` | the table, open for writing as logical replication writes |
 //! | `holders` | rows that have a unique value already |
 //! | `input` | values, read from events |
@@ -20,6 +20,7 @@ mod clash;
 mod holders;
 mod input;
 mod late;
+mod numbers;
 mod row;
 mod writer;
 

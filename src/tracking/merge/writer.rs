@@ -9,7 +9,7 @@ use crate::apply::in_replica_mode;
 use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::{check_interrupts, try_pg};
-use crate::pg::relation::{attribute, find_primary_key};
+use crate::pg::relation::{attribute, find_key};
 use crate::pg::spi;
 use crate::tracking::content::{Content, Row, is_same};
 use crate::tracking::merge::holders::{self, Holder, KeyScan};
@@ -131,13 +131,13 @@ impl<'a> Writer<'a> {
             #[cfg(not(feature = "pg15"))]
             pg_sys::EvalPlanQualInit(epq, estate, null_mut(), null_mut(), -1, null_mut());
             pg_sys::AfterTriggerBeginQuery();
-            let primary_key = find_primary_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
+            let key = find_key(relation).ok_or_else(|| internal("a tracked table has no key"))?;
             Ok(Writer {
                 tracked,
                 input: Input::of(tracked, (*estate).es_query_cxt),
                 content: Content::of(tracked),
                 old: None,
-                by_key: KeyScan::begin(info, primary_key)?,
+                by_key: KeyScan::begin(info, key)?,
                 old_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
                 other_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
                 new_slot: pg_sys::ExecInitExtraTupleSlot(estate, (*relation).rd_att, &raw const pg_sys::TTSOpsVirtual),
@@ -284,7 +284,7 @@ impl<'a> Writer<'a> {
 
     /// Raises the error of a CHECK or NOT NULL that refuses the staged row.
     pub fn check(&self) -> Result<()> {
-        // SAFETY: the writer's own state. A table with a primary key has constraints.
+        // SAFETY: the writer's own state. A table with a key has constraints.
         self.execute(|| unsafe { ExecConstraints(self.info, self.new_slot, self.estate) })
     }
 
@@ -305,6 +305,17 @@ impl<'a> Writer<'a> {
             }
         }
         Ok(found)
+    }
+
+    /// Returns the row with the greatest value at this position of a constraint's index, of those that agree with the
+    /// staged row in the index's other columns.
+    pub fn last_in_series(&mut self, constraint: usize, at: usize) -> Result<Option<Row>> {
+        let column = (self.tracked.unique_index(constraint)?.oid, at);
+        // SAFETY: the writer's own state.
+        unsafe {
+            let is_found = holders::last_in_series(self.info, self.estate, column, self.new_slot, self.other_slot)?;
+            Ok(is_found.then(|| Row::of_slot(self.other_slot)))
+        }
     }
 
     /// Writes the staged row, which is `row`, over the one that was found, if any.

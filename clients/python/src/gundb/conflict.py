@@ -100,8 +100,9 @@ class IdConflict:
 class RowConflict:
     """A conflict that only tracked tables have, with the columns of ``gundb.conflict``."""
 
-    kind: Literal["deleted", "clash", "orphan"]
-    """A write to a deleted row, a unique value that another row had first, or a row whose parent was deleted."""
+    kind: Literal["deleted", "clash", "same", "twice", "orphan"]
+    """A write to a deleted row; a unique value that another row had first; a number that two sites changed to the same
+    value; a sum that two inserts of one key began; or a row whose parent was deleted, or may be the wrong one."""
     stream: str
     table: str
     key: str
@@ -235,7 +236,7 @@ def _conflict(row: Any, view: type[View] | None) -> ValueConflict | DeleteConfli
         return IdConflict(row.stream, row.id, tuple(Dot(dot) for dot in row.dots))
     if row.kind == "delete":
         return DeleteConflict(row.stream, row.view, row.key, Dot(row.winner), Dot(row.other))
-    if row.kind in ("deleted", "clash", "orphan"):
+    if row.kind in ("deleted", "clash", "same", "twice", "orphan"):
         writes = (row.winner, row.winner_value, row.other, row.other_value)
         return RowConflict(row.kind, row.stream, row.view, row.key, row.column, *writes)
     read = _reader(view, row.column)

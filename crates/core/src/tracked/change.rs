@@ -5,7 +5,7 @@
 use uuid::Uuid;
 
 use super::row::number;
-use super::{ADD, CLASH, DELETED, INSERTED, LATE, SEEN, UPDATED, YIELDED};
+use super::{ADD, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, YIELDED};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
@@ -24,6 +24,8 @@ pub struct Change {
     pub action: Action,
     /// The clash that the event settles.
     pub clash: Option<Box<Clash>>,
+    /// True if the event closes the conflicts that its author had seen.
+    pub(super) closes: bool,
     /// Positions of later events with the same id.
     pub(super) others: Vec<EventPosition>,
     late_since: Option<Hlc>,
@@ -92,7 +94,9 @@ impl Change {
         };
         let late_since = member(LATE).and_then(|json| text(&json)?.parse().ok());
         let seen = member(SEEN).and_then(|json| text(&json)?.parse().ok());
-        Change { id, mark, action, clash, others: Vec::new(), late_since, seen }
+        let closes =
+            member(CLOSES).is_some_and(|json| *json == Json::Bool(true)) && matches!(action, Action::Update(_));
+        Change { id, mark, action, clash, closes, others: Vec::new(), late_since, seen }
     }
 
     /// Returns the values of an insert or update.
@@ -105,12 +109,15 @@ impl Change {
 
     /// Returns true if the author's site held the other event.
     pub(super) fn has_seen(&self, other: &Change, causality: &impl Causality) -> bool {
-        let came_with_it = |mark: &EventPosition| {
-            let mut heads = self.seen.iter().flat_map(Clock::iter);
-            heads.any(|head| (head.site, head.lane) == (mark.site, mark.lane) && head.seq >= mark.seq)
-        };
-        let mut marks = std::iter::once(&other.mark).chain(&other.others);
-        marks.any(|mark| *mark < self.mark && (came_with_it(mark) || causality.happened_before(mark, &self.mark)))
+        std::iter::once(&other.mark).chain(&other.others).any(|mark| self.has_seen_at(mark, causality))
+    }
+
+    /// Returns true if the author's site held the event at this position.
+    pub(super) fn has_seen_at(&self, mark: &EventPosition, causality: &impl Causality) -> bool {
+        let mut heads = self.seen.iter().flat_map(Clock::iter);
+        *mark < self.mark
+            && (heads.any(|head| (head.site, head.lane) == (mark.site, mark.lane) && head.seq >= mark.seq)
+                || causality.happened_before(mark, &self.mark))
     }
 
     /// Returns true if the change can only be in conflict with a concurrent one.
@@ -152,6 +159,11 @@ impl Write {
             Some(_) => return Err(NO_NUMBERS),
         };
         Ok(Write { values, amounts })
+    }
+
+    /// Returns the value that is written to a column.
+    pub(super) fn value(&self, column: &str) -> Option<&Json> {
+        self.values.iter().find(|(name, _)| name == column).map(|(_, value)| value)
     }
 
     /// Returns the columns that are set or added to.

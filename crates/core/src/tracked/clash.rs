@@ -1,7 +1,8 @@
 //! Two rows with one unique value: the row that had it first keeps it, and an event makes the other give way.
 //!
 //! Only a table's own index can tell that two values clash, so the site that notices writes the event. Its id follows
-//! from the write that gives way, so all sites that notice write the same event.
+//! from the write that gives way, so all sites that notice write the same event. They may choose different numbers for
+//! it: the earliest event of an id counts, and a number that clashes in turn is replaced again.
 
 use std::collections::BTreeSet;
 
@@ -9,15 +10,15 @@ use uuid::Uuid;
 
 use super::change::{Action, Clash, text};
 use super::history::History;
-use super::row::{Cell, Row};
+use super::row::{Cell, Row, number};
 use super::{DELETED, YIELDED};
 use crate::fold::{Causality, EventPosition};
-use crate::json::{Json, Object};
+use crate::json::{Json, Limits, Object};
 
 /// Maximum times that a text is marked. An index on a part of the text may never tell the marks apart.
 const MARKS_MAX: usize = 3;
 
-/// A column that a unique or exclusion constraint names, other than one of the primary key.
+/// A column that a unique or exclusion constraint names, other than one of the table's key.
 #[derive(Debug, Clone)]
 pub struct UniqueColumn {
     /// Name in events.
@@ -26,6 +27,17 @@ pub struct UniqueColumn {
     pub may_be_null: bool,
     /// Maximum characters, if the column has a text that may be marked.
     pub marked_length_max: Option<usize>,
+    /// A free number, if the column has an integer that may be renumbered.
+    pub next_number: Option<i64>,
+}
+
+/// The right of a row to its unique values. In a clash, the row with the greater claim gives way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Claim {
+    /// True if a value comes from an earlier clash. It gives way to any value that an application has chosen.
+    pub is_replaced: bool,
+    /// Position since which the row has had the values.
+    pub since: EventPosition,
 }
 
 /// Way in which a row gives up a unique value.
@@ -64,12 +76,13 @@ impl Settlement {
 }
 
 impl Row<'_> {
-    /// Returns the position since which the row has had its values in these columns. In a clash, the row with the
-    /// greater one gives way. None if the values come from no event, but from defaults of this site.
-    pub fn claimed_at(&self, columns: &[UniqueColumn]) -> Option<EventPosition> {
-        let cells = columns.iter().filter_map(|column| self.cells.get(column.name.as_str()));
+    /// Returns the row's claim to its values in these columns. None if the values come from no event, but from
+    /// defaults of this site.
+    pub fn claim(&self, columns: &[UniqueColumn]) -> Option<Claim> {
+        let cells = || columns.iter().filter_map(|column| self.cells.get(column.name.as_str()));
         let inserted = self.cells.values().map(|cell| cell.since).min().filter(|_| columns.is_empty());
-        cells.map(|cell| cell.since).max().or(inserted)
+        let since = cells().map(|cell| cell.since).max().or(inserted)?;
+        Some(Claim { is_replaced: cells().any(|cell| cell.replacements > 0), since })
     }
 }
 
@@ -92,8 +105,10 @@ impl<C: Causality> History<'_, C> {
         let nulls = cells().filter(|(column, cell)| column.may_be_null && *cell.value() != Json::Null);
         let nulls = nulls.filter(|(_, cell)| !cell.is_sum()).map(|(column, cell)| (column, cell, Json::Null));
         let marks = cells().filter_map(|(column, cell)| Some((column, cell, marked(cell, column.marked_length_max?)?)));
+        let numbers = cells().filter_map(|(column, cell)| Some((column, cell, renumbered(cell, column.next_number?)?)));
         let replacements = nulls
             .chain(marks)
+            .chain(numbers)
             .map(|(column, cell, value)| self.settlement(cell.source, Concession::Replace(column.name.clone(), value)));
         replacements.chain([self.settlement(write.id, Concession::Remove)]).collect()
     }
@@ -118,6 +133,23 @@ fn marked(cell: &Cell<'_>, length_max: usize) -> Option<Json> {
     let mark = format!("~{:04x}", Uuid::new_v5(&cell.source, b"mark").as_u128() as u16);
     let room = length_max.checked_sub(mark.len()).filter(|room| *room > 0 && cell.replacements < MARKS_MAX)?;
     Some(Json::String(text(&cell.value())?.trim_end().chars().take(room).chain(mark.chars()).collect()))
+}
+
+/// Returns the number that takes the place of a cell's number.
+fn renumbered(cell: &Cell<'_>, next: i64) -> Option<Json> {
+    number(&cell.value()).filter(|_| !cell.is_sum())?;
+    Json::parse(&next.to_string(), Limits::default()).ok()
+}
+
+/// Returns true if a column is named like a reference to something, as `label_id` and `labelId` are. Many applications
+/// declare no foreign keys, and another number in such a column would refer to another thing.
+pub fn is_named_like_reference(column: &str) -> bool {
+    let lower = column.to_ascii_lowercase();
+    lower == "id"
+        || lower.starts_with("id_")
+        || lower.ends_with("_id")
+        || column.ends_with("Id")
+        || column.strip_suffix("ID").is_some_and(|rest| rest.ends_with(char::is_lowercase))
 }
 
 /// Returns the groups of columns that are written and undone together, given the columns of each constraint: those

@@ -1,10 +1,13 @@
-//! Writes that a row does not show, although no author who knew of them has overwritten them.
+//! Writes that a row does not show, or may show twice, although no author who knew of them has overwritten them or
+//! closed the conflict.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::change::{Action, Change};
 use super::history::History;
-use super::row::{Cell, Fold};
+use super::row::{Cell, Fold, number};
+use crate::decimal::Decimal;
 use crate::fold::Causality;
 use crate::json::{Json, Object};
 
@@ -34,6 +37,23 @@ pub enum ConflictKind {
     Deleted,
     /// Another row had the unique value first.
     Clash,
+    /// A concurrent write has changed a number to the same value. If both were increments, one of them is lost.
+    Same,
+    /// A concurrent insert of the key has an amount for the same sum. If both meant one thing, it counts twice.
+    Twice,
+}
+
+impl ConflictKind {
+    /// Returns the name that `gundb.conflict` has for the kind.
+    pub fn name(self) -> &'static str {
+        match self {
+            ConflictKind::Overwritten => "lww",
+            ConflictKind::Deleted => "deleted",
+            ConflictKind::Clash => "clash",
+            ConflictKind::Same => "same",
+            ConflictKind::Twice => "twice",
+        }
+    }
 }
 
 impl<'c, C: Causality> History<'c, C> {
@@ -49,6 +69,12 @@ impl<'c, C: Causality> History<'c, C> {
         let mut conflicts: Vec<_> = overwritten.iter().filter(is_listed).cloned().collect();
         conflicts.extend(self.deleted(&fold));
         conflicts.extend(self.clashes(&fold));
+        conflicts.extend(self.doubled(&fold));
+        for closing in self.changes.iter().filter(|change| change.closes && !fold.is_reverted(change)) {
+            // A repetition of a settlement may have had another number, so the event that counts must have been seen.
+            let has_seen = |change: &Change| closing.has_seen_at(&change.mark, self.causality);
+            conflicts.retain(|one| !(has_seen(one.winner) && has_seen(one.other)));
+        }
         conflicts
     }
 
@@ -72,13 +98,69 @@ impl<'c, C: Causality> History<'c, C> {
         let mut conflicts = Vec::new();
         for (column, cells) in unseen {
             let Some((winner, others)) = cells.split_last() else { continue };
-            conflicts.extend(others.iter().filter(|other| other.value() != winner.value()).map(|other| RowConflict {
-                kind: ConflictKind::Overwritten,
+            for other in others {
+                let kind = if other.value() != winner.value() {
+                    ConflictKind::Overwritten
+                } else if [winner, other].into_iter().all(|cell| self.changes_number(fold, column, cell)) {
+                    ConflictKind::Same
+                } else {
+                    continue;
+                };
+                conflicts.push(RowConflict {
+                    kind,
+                    column: Some(column),
+                    winner: winner.change,
+                    winner_value: winner.value().into_owned(),
+                    other: other.change,
+                    other_value: other.value().into_owned(),
+                });
+            }
+        }
+        conflicts
+    }
+
+    /// Returns true if a cell comes from an update that has replaced a number by another one, as an increment does.
+    fn changes_number<'a>(&'a self, fold: &Fold<'a, 'c, C>, column: &'a str, cell: &Cell<'a>) -> bool {
+        let update = cell.change;
+        let (Action::Update(_), Some(after)) = (&update.action, number(&cell.value())) else { return false };
+        let known = self.changes.iter().rev().filter(|change| change.mark < update.mark && fold.counts(change));
+        let before = known
+            .filter_map(|change| fold.cell(change, column, change.write()?.value(column)?))
+            .find(|earlier| update.knew_of(earlier.change, self.causality));
+        let before = before.map(|earlier| earlier.value()).or(self.first.get(column).map(Cow::Borrowed));
+        before.and_then(|before| number(&before)).is_some_and(|before| before != after)
+    }
+
+    /// Returns the amounts with which earlier living inserts have begun a sum that the last one has begun too.
+    fn doubled<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
+        if fold.lives.len() < 2 {
+            return Vec::new();
+        }
+        let mut begun: BTreeMap<&str, Vec<(&Change, &Decimal)>> = BTreeMap::new();
+        for &insert in &fold.lives {
+            for (column, amount) in insert.write().iter().flat_map(|write| &write.amounts) {
+                let replaces_it = |change: &Change| {
+                    change.write().is_some_and(|write| write.value(column).is_some())
+                        && fold.counts(change)
+                        && change.has_seen(insert, self.causality)
+                };
+                if *amount != Decimal::zero() && !self.changes.iter().any(replaces_it) {
+                    begun.entry(column).or_default().push((insert, amount));
+                }
+            }
+        }
+        let mut conflicts = Vec::new();
+        for (column, amounts) in begun {
+            let Some((((winner, _), others), sum)) = amounts.split_last().zip(fold.row.cells.get(column)) else {
+                continue;
+            };
+            conflicts.extend(others.iter().map(|(other, amount)| RowConflict {
+                kind: ConflictKind::Twice,
                 column: Some(column),
-                winner: winner.change,
-                winner_value: winner.value().into_owned(),
-                other: other.change,
-                other_value: other.value().into_owned(),
+                winner,
+                winner_value: sum.value().into_owned(),
+                other,
+                other_value: Json::String(amount.to_string()),
             }));
         }
         conflicts
@@ -88,7 +170,7 @@ impl<'c, C: Causality> History<'c, C> {
         let standing = || self.changes.iter().filter(|change| !fold.is_reverted(change));
         let deletes: Vec<_> = standing().filter(|change| change.action == Action::Delete).collect();
         let inserts: Vec<_> = standing().filter(|change| matches!(change.action, Action::Insert(_))).collect();
-        let lost = standing().filter(|change| change.write().is_some() && !fold.counts(change));
+        let lost = standing().filter(|change| change.write().is_some() && !change.closes && !fold.counts(change));
         let lost = lost.filter(|write| !deletes.iter().rev().any(|delete| delete.knew_of(write, self.causality)));
         let conflict = |write: &'a Change| {
             let is_its_life = |insert: &&Change| match write.action {

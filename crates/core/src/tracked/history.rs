@@ -18,7 +18,7 @@ pub struct History<'c, C> {
     pub(super) changes: Vec<Change>,
     /// Columns of later events with a repeated id. A table that got such an event first has its values.
     repeated_columns: BTreeSet<String>,
-    first: &'c FirstValues,
+    pub(super) first: &'c FirstValues,
     pub(super) crdts: &'c [String],
     pub(super) causality: &'c C,
 }

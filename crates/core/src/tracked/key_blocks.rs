@@ -28,6 +28,9 @@ pub struct Block {
     pub last: i64,
 }
 
+/// Bounds of a sequence that has no keys.
+pub const STOPPED: Block = Block { first: -1, last: 0 };
+
 impl Block {
     fn keys(self) -> i64 {
         self.last - self.first + 1
@@ -40,6 +43,12 @@ impl Block {
     /// Returns true if the block has this key.
     pub fn contains(self, key: i64) -> bool {
         (self.first..=self.last).contains(&key)
+    }
+
+    /// Returns false if a sequence with these bounds is certainly not kept in a block, nor stopped.
+    pub fn may_confine(self) -> bool {
+        let is_unbounded = self.first == 1 && [i16::MAX.into(), i32::MAX.into(), i64::MAX].contains(&self.last);
+        self == STOPPED || self.first > 0 && !is_unbounded
     }
 }
 

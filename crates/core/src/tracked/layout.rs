@@ -43,7 +43,8 @@ impl Layout {
 
     /// Returns true if two layouts describe the same columns, whatever first values they propose.
     pub fn is_like(&self, other: &Layout) -> bool {
-        (&self.columns, &self.types, &self.places) == (&other.columns, &other.types, &other.places)
+        (&self.key, &self.columns, &self.types, &self.places)
+            == (&other.key, &other.columns, &other.types, &other.places)
     }
 }
 

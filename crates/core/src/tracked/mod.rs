@@ -26,7 +26,7 @@ mod row;
 mod stage;
 
 pub use change::{Action, Change, Clash, Write};
-pub use clash::{Concession, Settlement, UniqueColumn, tied_groups};
+pub use clash::{Claim, Concession, Settlement, UniqueColumn, is_named_like_reference, tied_groups};
 pub use conflict::{ConflictKind, RowConflict};
 pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
@@ -54,6 +54,8 @@ pub const TABLE_TRACKED: &str = "TableTracked";
 pub const ADD: &str = "gundb.add";
 /// Member of the meta of an event that settles a [`Clash`].
 pub const CLASH: &str = "gundb.clash";
+/// Member of the meta of an update without values: its author accepts the conflicts of the row that it has seen.
+pub const CLOSES: &str = "gundb.closes";
 /// Member of an event's meta: the stamp from which on its author's row lacked events that the site held.
 pub const LATE: &str = "gundb.late";
 /// Member of an event's meta: the clock of events that arrived in its own transaction, which its epoch does not cover.

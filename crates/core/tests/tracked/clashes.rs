@@ -3,14 +3,21 @@
 use std::collections::BTreeSet;
 
 use gundb_core::Json;
-use gundb_core::tracked::{Concession, INSERTED, Settlement, UPDATED, UniqueColumn, tied_groups};
+use gundb_core::tracked::{
+    Concession, INSERTED, Settlement, UPDATED, UniqueColumn, is_named_like_reference, tied_groups,
+};
 use serde_json::json;
 
 use crate::network::{Network, PARIS, TOKYO};
 
 /// Returns a constraint on the column `code`.
 pub fn code(may_be_null: bool, marked_length_max: Option<usize>) -> [UniqueColumn; 1] {
-    [UniqueColumn { name: "code".to_owned(), may_be_null, marked_length_max }]
+    [UniqueColumn { name: "code".to_owned(), may_be_null, marked_length_max, next_number: None }]
+}
+
+/// Returns a constraint on the column `code`, which has integers of which this one is free.
+pub fn numbered(next: i64) -> [UniqueColumn; 1] {
+    code(false, None).map(|column| UniqueColumn { next_number: Some(next), ..column })
 }
 
 /// Returns the mildest settlement. The column `kind` is tied to the constraint's.
@@ -42,6 +49,48 @@ fn row_is_removed_if_three_marks_do_not_help() {
         network.settle(PARIS, mildest(&network, &code(false, Some(99))));
     }
     assert!(network.row().is_null());
+}
+
+#[test]
+fn number_is_replaced_as_often_as_it_clashes() {
+    let mut network = Network::default();
+    network.write(PARIS, INSERTED, json!({"code": 7}));
+    for next in 8..20 {
+        network.settle(PARIS, mildest(&network, &numbered(next)));
+        assert_eq!(network.row(), json!({"code": next}));
+    }
+}
+
+#[test]
+fn earliest_number_counts_if_sites_choose_different_ones() {
+    let mut network = Network::default();
+    network.write(PARIS, INSERTED, json!({"code": 7}));
+    network.meet();
+    let [eight, nine] = [8, 9].map(|next| mildest(&network, &numbered(next)));
+    network.skew[PARIS] = 100;
+    assert_eq!(network.settle(PARIS, eight), network.settle(TOKYO, nine));
+    assert_eq!(network.row(), json!({"code": 9}));
+}
+
+#[test]
+fn new_number_gives_way_to_a_later_one_that_an_application_has_chosen() {
+    let (mut renumbered, mut later) = (Network::default(), Network::default());
+    renumbered.write(PARIS, INSERTED, json!({"code": 7}));
+    renumbered.settle(PARIS, mildest(&renumbered, &numbered(8)));
+    later.skew[TOKYO] = 100;
+    later.write(TOKYO, INSERTED, json!({"code": 8}));
+    let [renumbered, later] = [renumbered, later].map(|row| row.history().row().unwrap().claim(&numbered(9)));
+    assert!(renumbered > later);
+}
+
+#[test]
+fn references_are_known_by_their_names() {
+    for name in ["id", "label_id", "LABEL_ID", "labelId", "LabelID", "id_label"] {
+        assert!(is_named_like_reference(name), "{name}");
+    }
+    for name in ["no", "position", "bid", "PAID", "idx"] {
+        assert!(!is_named_like_reference(name), "{name}");
+    }
 }
 
 #[test]
@@ -78,7 +127,10 @@ fn writing_the_same_value_again_keeps_the_claim() {
     let mut network = Network::default();
     for (kind, value, claim) in [(INSERTED, "a", 0), (UPDATED, "a", 0), (UPDATED, "b", 2), (UPDATED, "a", 3)] {
         network.write(PARIS, kind, json!({"code": value}));
-        assert_eq!(network.history().row().unwrap().claimed_at(&code(true, None)), Some(network.events[claim].mark));
+        assert_eq!(
+            network.history().row().unwrap().claim(&code(true, None)).unwrap().since,
+            network.events[claim].mark
+        );
     }
 }
 

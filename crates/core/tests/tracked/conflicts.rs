@@ -1,11 +1,11 @@
 //! Writes that lost, and events that no table can have written.
 
-use gundb_core::tracked::ConflictKind::{self, Clash, Deleted, Overwritten};
-use gundb_core::tracked::{ADD, DELETED, INSERTED, LATE, RowConflict, UPDATED, YIELDED};
+use gundb_core::tracked::ConflictKind::{self, Clash, Deleted, Overwritten, Same, Twice};
+use gundb_core::tracked::{ADD, CLOSES, DELETED, INSERTED, LATE, RowConflict, UPDATED, YIELDED};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::clashes::{code, mildest};
+use crate::clashes::{code, mildest, numbered};
 use crate::network::{LIMA, Network, PARIS, TAGS, TOKYO};
 use crate::specification::tags;
 
@@ -24,6 +24,10 @@ fn conflicts(network: &Network) -> Vec<(ConflictKind, Uuid, Uuid, Value)> {
         (one.kind, one.winner.id, one.other.id, one.column.map_or(lost.clone(), |column| json!({column: lost})))
     };
     network.history().conflicts(|column| column == "at").iter().map(summary).collect()
+}
+
+fn close(network: &mut Network, site: usize) -> Uuid {
+    network.append(site, network.new_id(), UPDATED, json!({}), json!({CLOSES: true}))
 }
 
 #[test]
@@ -47,6 +51,81 @@ fn equal_values_sums_crdts_and_accompanying_times_do_not_conflict() {
         network.write(site, UPDATED, json!({"price": 1, TAGS: tags, "at": site, ADD: {"stock": site}}));
     }
     assert_eq!(conflicts(&network), []);
+}
+
+#[test]
+fn equal_numbers_are_listed_if_both_updates_have_changed_a_number() {
+    let mut network = Network::default();
+    network.write(PARIS, INSERTED, json!({"count": 0, "tied": 5, "filled": null, "name": "a"}));
+    network.meet();
+    network.write(TOKYO, UPDATED, json!({"count": 1}));
+    let data = json!({"count": 2, "tied": 5, "filled": 3, "added": 4, "name": "b"});
+    let [loser, winner] = [PARIS, TOKYO].map(|site| network.write(site, UPDATED, data.clone()));
+    assert_eq!(conflicts(&network), [(Same, winner, loser, json!({"count": 2}))]);
+    network.meet();
+    network.write(LIMA, UPDATED, json!({"count": 4}));
+    assert_eq!(conflicts(&network), []);
+}
+
+#[test]
+fn sum_that_two_inserts_begin_is_listed_until_one_amount_is_gone() {
+    for is_reverted in [true, false] {
+        let mut network = Network::default();
+        let data = json!({ADD: {"stock": 10, "reserved": 0}});
+        let [first, last] = [PARIS, TOKYO].map(|site| network.write(site, INSERTED, data.clone()));
+        network.meet();
+        network.write(LIMA, UPDATED, json!({ADD: {"stock": 1}}));
+        assert_eq!(conflicts(&network), [(Twice, last, first, json!({"stock": "10"}))]);
+        assert_eq!(network.history().conflicts(|_| false)[0].winner_value.to_string(), "21");
+        if is_reverted {
+            network.revert(LIMA, first);
+        } else {
+            network.write(LIMA, UPDATED, json!({"stock": null}));
+        }
+        assert_eq!(conflicts(&network), []);
+    }
+}
+
+#[test]
+fn closing_ends_the_conflicts_that_its_author_had_seen_and_changes_no_row() {
+    let mut network = shared_row();
+    network.write(PARIS, UPDATED, json!({"price": 35}));
+    network.write(TOKYO, UPDATED, json!({"price": 30}));
+    network.settle(PARIS, mildest(&network, &code(true, None)));
+    let row = network.row();
+    close(&mut network, PARIS);
+    assert!(matches!(conflicts(&network)[..], [(Overwritten, ..)]));
+    network.meet();
+    let closing = close(&mut network, LIMA);
+    assert_eq!((network.row(), conflicts(&network), network.history().is_contested()), (row, vec![], false));
+    network.revert(LIMA, closing);
+    assert!(matches!(conflicts(&network)[..], [(Overwritten, ..)]));
+}
+
+#[test]
+fn closing_does_not_cover_a_number_that_its_author_had_not_seen() {
+    let mut network = Network::default();
+    network.write(PARIS, INSERTED, json!({"code": 7}));
+    network.meet();
+    let [eight, nine] = [8, 9].map(|next| mildest(&network, &numbered(next)));
+    network.settle(TOKYO, eight);
+    network.settle(PARIS, nine);
+    close(&mut network, PARIS);
+    assert!(matches!(conflicts(&network)[..], [(Clash, ..)]));
+}
+
+#[test]
+fn removal_by_an_older_site_beats_a_new_number_until_it_is_reverted() {
+    let mut network = Network::default();
+    let insert = network.write(PARIS, INSERTED, json!({"code": 7}));
+    network.meet();
+    let [renumbering, removal] = [numbered(8), code(false, None)].map(|columns| mildest(&network, &columns));
+    let (renumbering, removal) = (network.settle(PARIS, renumbering), network.settle(TOKYO, removal));
+    close(&mut network, LIMA);
+    assert_eq!(conflicts(&network), [(Clash, removal, insert, json!({"code": 7}))]);
+    network.revert(PARIS, removal);
+    assert_eq!(network.row(), json!({"code": 8}));
+    assert_eq!(conflicts(&network), [(Clash, renumbering, insert, json!({"code": 7}))]);
 }
 
 #[test]

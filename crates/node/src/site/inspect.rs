@@ -128,7 +128,7 @@ pub struct Step {
 /// Two writes whose authors had not seen each other's, as in `gundb.conflict`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conflict {
-    /// `lww`, `delete`, `deleted` or `clash`.
+    /// `lww`, `delete`, `deleted`, `clash`, `same` or `twice`.
     pub kind: String,
     pub key: String,
     /// None if it concerns the whole row.

@@ -11,7 +11,7 @@
 //! | `schema.rs` | columns and constraints |
 //! | `log.rs` | a site's events, and their exchange |
 //! | `site.rs` | maintaining the table, settling clashes |
-//! | `users.rs` | transactions and reverts |
+//! | `users.rs` | transactions, reverts, closing conflicts |
 
 mod log;
 mod schema;
@@ -27,6 +27,8 @@ const STEPS_PER_SITE: usize = 50;
 const ROUNDS_MAX: usize = 50;
 /// Maximum by which a wall clock is ahead. A step takes a millisecond.
 const SKEW_MS_MAX: u64 = 40;
+/// Share of the sites that run version 0.3.4.
+const OLD_SITES_PERCENT: u64 = 10;
 const RESTS: &str = "the sites come to rest";
 
 /// A fault that is planted to see whether the checks catch it.
@@ -43,6 +45,7 @@ pub fn run(seed: u64, mutation: Option<Mutation>, trace: bool) -> Result<Counts,
     let mut random = Random::new(seed);
     let mut sites: Vec<_> = (0..random.between(3, 7)).map(|number| Site::new(number, mutation, trace)).collect();
     sites.iter_mut().for_each(|site| site.log.now_ms = random.between(1, SKEW_MS_MAX));
+    sites.iter_mut().for_each(|site| site.renumbers = !random.percent(OLD_SITES_PERCENT));
     let mut counts = Counts { nodes: sites.len() as u64, ..Counts::default() };
     let exchange_percent = random.between(10, 50);
     let mut in_flight = Vec::new();
@@ -62,6 +65,7 @@ pub fn run(seed: u64, mutation: Option<Mutation>, trace: bool) -> Result<Counts,
                 0 | 1 => sites[at].revert(&mut random)?,
                 2 | 3 => sites[at].lock_or_unlock(&mut random)?,
                 4..=8 => sites[at].settle()?,
+                9 => sites[at].close_conflicts(&mut random)?,
                 _ => sites[at].transact(&mut random)?,
             }
         }

@@ -24,13 +24,18 @@ pub const SUM: &str = "stock";
 pub const COLUMNS: [&str; 7] = ["email", "code", "slot", "low", "high", "note", SUM];
 pub const UNIQUE: [&str; 3] = ["email", "code", "slot"];
 const NULLABLE: &str = "email";
+const NUMBERED: &str = "slot";
 const CODE_LENGTH_MAX: usize = 12;
 /// Pairs of columns of which the first must not exceed the second.
 const CHECKS: [[&str; 2]; 2] = [["low", "high"], ["slot", "high"]];
 
-pub fn unique_column(name: &str) -> UniqueColumn {
+/// Describes a unique column. Its next number follows those of `rows`; without them it is not renumbered.
+pub fn unique_column(name: &str, rows: Option<&Table>) -> UniqueColumn {
+    let greatest =
+        rows.filter(|_| name == NUMBERED).and_then(|rows| rows.values().map(|row| integer(&row[name])).max());
+    let next_number = greatest.map(|greatest| greatest + 1);
     let marked_length_max = (name == "code").then_some(CODE_LENGTH_MAX);
-    UniqueColumn { name: name.to_owned(), may_be_null: name == NULLABLE, marked_length_max }
+    UniqueColumn { name: name.to_owned(), may_be_null: name == NULLABLE, marked_length_max, next_number }
 }
 
 /// Returns a column and those that are tied to it.

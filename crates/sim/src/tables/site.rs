@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::Json;
 use gundb_core::fold::EventPosition;
-use gundb_core::tracked::{Action, CLASH, Change, Concession, Patch, merge_crdts};
+use gundb_core::tracked::{Action, CLASH, Change, Concession, Patch, Settlement, merge_crdts};
 use uuid::Uuid;
 
 use super::log::{Draft, Log, Stored};
@@ -23,13 +23,15 @@ pub struct Site {
     pub late: BTreeMap<Key, BTreeSet<EventPosition>>,
     /// Keys that a user holds. The user can write their rows, while arriving events must wait.
     pub locked: BTreeSet<Key>,
+    /// False for a site of version 0.3.4, which removes a row whose number clashes.
+    pub renumbers: bool,
     mutation: Option<Mutation>,
 }
 
 impl Site {
     pub fn new(number: u64, mutation: Option<Mutation>, trace: bool) -> Site {
         let (table, late, locked) = Default::default();
-        Site { log: Log::new(number, trace), table, late, locked, mutation }
+        Site { log: Log::new(number, trace), table, late, locked, renumbers: true, mutation }
     }
 
     /// Returns a column and those tied to it, or the column alone if this fault is planted.
@@ -97,22 +99,29 @@ impl Site {
             let Some((key, (column, other))) = refused.find_map(|&key| Some((key, schema::clash(&rows, key)?))) else {
                 return Ok(());
             };
-            self.settle_clash(column, [key, other])?;
+            self.settle_clash(&rows, column, [key, other])?;
         }
         Err(Failure::new(RESTS, format!("rows still clash after {SETTLEMENTS_MAX} settlements")))
     }
 
-    fn settle_clash(&mut self, column: &str, mut keys: [Key; 2]) -> Result<(), Failure> {
-        let unique = [schema::unique_column(column)];
-        keys.sort_by_key(|key| self.log.history(*key).row().and_then(|row| row.claimed_at(&unique)));
+    fn settle_clash(&mut self, rows: &Table, column: &str, mut keys: [Key; 2]) -> Result<(), Failure> {
+        let unique = [schema::unique_column(column, self.renumbers.then_some(rows))];
+        keys.sort_by_key(|key| self.log.history(*key).row().and_then(|row| row.claim(&unique)));
         let [holder, key] = keys;
         let settlements = self.log.history(key).settlements(&unique, &self.group_of(column, Mutation::UndoneApart));
-        let Some(settlement) = settlements.into_iter().next() else {
+        let is_allowed = |settlement: &Settlement| {
+            let Concession::Replace(column, value) = &settlement.concession else { return true };
+            let mut row = rows[&key].clone();
+            row.insert(column.clone(), value.clone());
+            schema::is_valid(&row)
+        };
+        let Some(settlement) = settlements.into_iter().find(is_allowed) else {
             return Err(Failure::new(RESTS, format!("key {key} cannot give up its {column}")));
         };
         self.log.counts.hit(match settlement.concession {
             Concession::Undo(_) => "clash: undone",
             Concession::Replace(_, Json::Null) => "clash: null",
+            Concession::Replace(_, Json::Number(_)) => "clash: renumbered",
             Concession::Replace(..) => "clash: marked",
             Concession::Remove => "clash: removed",
         });
@@ -160,7 +169,7 @@ impl Site {
     }
 
     /// Returns the winner and the loser of each conflict.
-    fn conflicts(&self, key: Key) -> Vec<(Uuid, Uuid)> {
+    pub fn conflicts(&self, key: Key) -> Vec<(Uuid, Uuid)> {
         self.log.history(key).conflicts(|_| false).iter().map(|one| (one.winner.id, one.other.id)).collect()
     }
 }

@@ -3,7 +3,7 @@
 use gundb_core::Json;
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::json::Object;
-use gundb_core::tracked::{ADD, Change, DELETED, INSERTED, LATE, UPDATED};
+use gundb_core::tracked::{ADD, CLOSES, Change, DELETED, INSERTED, LATE, UPDATED};
 
 use super::Mutation;
 use super::log::{Draft, Stored};
@@ -77,6 +77,21 @@ impl Site {
         let data = Json::Object(Object::default());
         let stored = self.log.append(vec![Draft { id, key, kind: REVERTED, data, meta: None }]);
         self.apply(stored)
+    }
+
+    /// Closes the conflicts of a key, which must leave none.
+    pub fn close_conflicts(&mut self, random: &mut Random) -> Result<(), Failure> {
+        let key = random.below(KEYS);
+        if self.conflicts(key).is_empty() {
+            return Ok(());
+        }
+        self.log.counts.hit("closing");
+        let (data, meta) = (Json::Object(Object::default()), Some((CLOSES, Json::Bool(true))));
+        self.log.append(vec![Draft { id: random.uuid(), key, kind: UPDATED, data, meta }]);
+        match self.conflicts(key)[..] {
+            [] => Ok(()),
+            ref left => Err(Failure::new("closing leaves no conflict", format!("key {key}: {left:?}"))),
+        }
     }
 
     pub fn lock_or_unlock(&mut self, random: &mut Random) -> Result<(), Failure> {

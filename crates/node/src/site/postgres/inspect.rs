@@ -124,10 +124,12 @@ impl Inspect for Database {
         let statement = "SELECT v.relation::text COLLATE \"C\", v.stream, NULL FROM gundb.view_definitions() v
                           UNION ALL
                          SELECT t.\"table\"::text, t.stream,
-                                (SELECT pg_catalog.json_agg(a.attname ORDER BY pg_catalog.array_position(p.conkey, a.attnum))
-                                   FROM pg_catalog.pg_constraint p
-                                   JOIN pg_catalog.pg_attribute a ON a.attrelid = p.conrelid AND a.attnum = ANY (p.conkey)
-                                  WHERE p.conrelid = t.\"table\" AND p.contype = 'p')::text
+                                (SELECT pg_catalog.json_agg(a.attname ORDER BY place)
+                                   FROM (SELECT i.indkey, i.indnkeyatts FROM pg_catalog.pg_index i
+                                          WHERE i.indrelid = t.\"table\" AND (i.indisprimary OR i.indisreplident)
+                                          ORDER BY i.indimmediate DESC, i.indisprimary DESC LIMIT 1) i,
+                                        pg_catalog.generate_series(0, i.indnkeyatts - 1) place, pg_catalog.pg_attribute a
+                                  WHERE a.attrelid = t.\"table\" AND a.attnum = i.indkey[place])::text
                            FROM gundb.tracked_tables() t
                           ORDER BY 1";
         self.all(statement, &[], |row| {

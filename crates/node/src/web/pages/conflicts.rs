@@ -100,7 +100,7 @@ impl Listed {
     }
 
     pub fn shown(&self, viewer: &Viewer) -> Markup {
-        let Conflict { kind, key, column, winner, other } = &self.conflict;
+        let Conflict { key, column, winner, other, .. } = &self.conflict;
         let side = |title: &str, this: &Side, event: &Option<ReadEvent>, label: Option<&str>, that: &Side| {
             let (table, key, column) = (self.table.clone(), key.clone(), column.clone());
             let has_value = column.is_some() || this.value.is_some();
@@ -115,15 +115,18 @@ impl Listed {
                 }
             }
         };
-        // The value that lost a clash belongs to another row, so only the application can choose a new one.
-        let [keep, take] = ["Keep this", "Take this"].map(|label| (kind != "clash").then_some(label));
+        let advice = advice(&self.conflict);
+        let [keep, take] = ["Keep this", "Take this"].map(|label| advice.is_none().then_some(label));
+        let [table, row] = [&self.table, key].map(|text| text.replace('\'', "''"));
         html! {
             section.trouble.warning {
                 h2 {
                     a href=(row_address(&self.table, key)) { (name(&self.table)) " / " (name(key)) }
                     @if let Some(column) = column { " / " (name(column)) }
                 }
-                @if kind == "clash" { p { "Another row had this unique value first. Give this row another one." } }
+                @if let Some(advice) = advice {
+                    p { (advice) " To accept the row as it is: " code { "SELECT gundb.close_conflicts('" (table) "', '" (row) "');" } }
+                }
                 div.sides {
                     (side("Stands", winner, &self.winner, keep, other))
                     (side("Also written, unseen by the other", other, &self.other, take, winner))
@@ -131,4 +134,20 @@ impl Listed {
             }
         }
     }
+}
+
+/// Explains a conflict that is not settled by choosing one of its two values.
+fn advice(conflict: &Conflict) -> Option<&'static str> {
+    Some(match conflict.kind.as_str() {
+        "clash" if conflict.column.is_none() => {
+            "Another row had this unique value first, so this row was deleted. Insert it again with another value."
+        }
+        "clash" => "Another row had this unique value first. Give this row another one.",
+        "same" => {
+            "Both changed this number to the same value. If each added to it, one addition is lost: correct the \
+             number, and make the column a sum."
+        }
+        "twice" => "Both inserted this row, and its sum has both amounts. If they mean one thing, revert one insert.",
+        _ => return None,
+    })
 }

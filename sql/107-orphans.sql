@@ -1,0 +1,32 @@
+-- ====================================================================================================================
+-- gundb: rows of tracked tables that have no parent, or perhaps the wrong one
+--
+-- Functions only: an upgrade script replaces this file whole.
+-- ====================================================================================================================
+
+CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid
+    LANGUAGE sql STABLE PARALLEL SAFE ROWS 2
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT k.oid FROM pg_constraint k
+     WHERE k.contype = 'f' AND k.conparentid = 0 AND k.convalidated
+       AND (k.conrelid = $1 OR k.confrelid = $1 AND NOT EXISTS (
+                SELECT FROM pg_trigger t WHERE t.tgrelid = k.conrelid AND t.tgfoid = to_regproc('gundb.track')))
+       AND has_table_privilege(k.conrelid, 'SELECT') AND has_table_privilege(k.confrelid, 'SELECT')
+       AND NOT row_security_active(k.confrelid)
+$$;
+COMMENT ON FUNCTION gundb.table_foreign_keys(regclass) IS
+    'Part of gundb.orphans: returns the foreign keys that it checks.';
+
+CREATE FUNCTION gundb.orphans("table" regclass)
+    RETURNS TABLE (child regclass, key text, "constraint" name, columns text, parent regclass, parent_key text)
+    LANGUAGE sql STABLE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT o.* FROM gundb.table_foreign_keys($1) f, unnest('{false, true}'::boolean[]) of_clashes, gundb.orphans_by(f, of_clashes) o
+$$;
+COMMENT ON FUNCTION gundb.orphans(regclass) IS
+    'Returns the rows of a tracked table whose parent by a foreign key is missing, as after a delete at another site, '
+    'and such rows of untracked tables that refer to it. While a clash is open, it also returns all rows that refer to '
+    'the value that clashed, since some may belong to the row that gave way. Reads all of these tables that the caller '
+    'may read.';

@@ -1,0 +1,110 @@
+//! Planner hook that makes statements call `gundb.setval` in place of PostgreSQL's `setval`.
+//!
+//! PostgreSQL has no hook for sequences. The planner gets a copy of the query, so nothing that is stored or dumped
+//! names the substitute, and a plan that calls it is made again when it is dropped.
+//!
+//! The hook calls the next one without a Rust guard in between, so that errors keep all their fields.
+//!
+//! Unsafe: the hook, query trees, catalog caches.
+
+use crate::pg::boundary;
+use core::ffi::{c_char, c_int, c_void};
+use core::ptr::null_mut;
+use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
+
+/// Oid of the language C, for which pgrx has no constant.
+const LANGUAGE_C: u32 = 13;
+
+type Visitor = unsafe extern "C-unwind" fn(*mut Node, *mut c_void) -> bool;
+
+// Unguarded bindings: pgrx's guard would strip fields from the errors that pass.
+unsafe extern "C-unwind" {
+    fn standard_planner(
+        query: *mut Query,
+        text: *const c_char,
+        options: c_int,
+        args: ParamListInfo,
+    ) -> *mut PlannedStmt;
+    #[cfg_attr(not(feature = "pg15"), link_name = "query_tree_walker_impl")]
+    fn query_tree_walker(query: *mut Query, visit: Visitor, context: *mut c_void, flags: c_int) -> bool;
+    #[cfg_attr(not(feature = "pg15"), link_name = "expression_tree_walker_impl")]
+    fn expression_tree_walker(node: *mut Node, visit: Visitor, context: *mut c_void) -> bool;
+}
+
+static mut PREVIOUS: pg_sys::planner_hook_type = None;
+
+/// Installs the hook.
+pub fn register() {
+    // SAFETY: called from _PG_init.
+    unsafe {
+        PREVIOUS = pg_sys::planner_hook;
+        pg_sys::planner_hook = Some(plan);
+    }
+}
+
+unsafe extern "C-unwind" fn plan(
+    query: *mut Query,
+    text: *const c_char,
+    options: c_int,
+    args: ParamListInfo,
+) -> *mut PlannedStmt {
+    // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
+    unsafe {
+        visit(query.cast(), null_mut());
+        match PREVIOUS {
+            Some(previous) => previous(query, text, options, args),
+            None => standard_planner(query, text, options, args),
+        }
+    }
+}
+
+unsafe extern "C-unwind" fn visit(node: *mut Node, context: *mut c_void) -> bool {
+    const SETVAL: [u32; 2] = [pg_sys::F_SETVAL_REGCLASS_INT8, pg_sys::F_SETVAL_REGCLASS_INT8_BOOL];
+    // SAFETY: each node is read as what its tag says.
+    unsafe {
+        match node.as_ref().map(|node| node.type_) {
+            None => return false,
+            Some(NodeTag::T_Query) => return query_tree_walker(node.cast(), visit, context, 0),
+            Some(NodeTag::T_FuncExpr) if SETVAL.contains(&(*node.cast::<pg_sys::FuncExpr>()).funcid.to_u32()) => {
+                boundary::entry(|| {
+                    redirect(&mut *node.cast());
+                    Ok(())
+                });
+            }
+            Some(_) => {}
+        }
+        expression_tree_walker(node, visit, context)
+    }
+}
+
+/// Makes a call of `setval` one of `gundb.setval`, if this database has that function.
+unsafe fn redirect(call: &mut pg_sys::FuncExpr) {
+    let Some(substitute) = substitute() else { return };
+    if call.funcid.to_u32() == pg_sys::F_SETVAL_REGCLASS_INT8 {
+        // SAFETY: the call's own list of arguments.
+        call.args = unsafe { pg_sys::lappend(call.args, pg_sys::makeBoolConst(true, false).cast()) };
+    }
+    call.funcid = substitute;
+}
+
+/// Returns `gundb.setval`. Without the extension anybody could have taken that name, but only a superuser for a
+/// function in C.
+fn substitute() -> Option<Oid> {
+    let types = [pg_sys::REGCLASSOID, pg_sys::INT8OID, pg_sys::BOOLOID];
+    // SAFETY: catalog cache lookups; the tuple is released once it has been read.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache3(
+            pg_sys::SysCacheIdentifier::PROCNAMEARGSNSP as c_int,
+            Datum::from(c"setval".as_ptr()),
+            Datum::from(pg_sys::buildoidvector(types.as_ptr(), types.len() as c_int)),
+            pg_sys::get_namespace_oid(c"gundb".as_ptr(), true).into(),
+        );
+        if tuple.is_null() {
+            return None;
+        }
+        let function = &*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_proc>();
+        let substitute = (function.prolang.to_u32() == LANGUAGE_C).then_some(function.oid);
+        pg_sys::ReleaseSysCache(tuple);
+        substitute
+    }
+}

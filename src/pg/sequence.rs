@@ -1,0 +1,48 @@
+//! Sequences, by PostgreSQL's own functions and caches.
+//!
+//! Unsafe: direct calls, catalog caches.
+
+use crate::error::Result;
+use crate::pg::boundary::try_pg;
+use pgrx::pg_sys::{self, Datum, FunctionCallInfo, Oid};
+
+// Unguarded bindings, so that `try_pg` receives the complete error.
+unsafe extern "C-unwind" {
+    fn setval3_oid(call: FunctionCallInfo) -> Datum;
+    fn DirectFunctionCall3Coll(function: pg_sys::PGFunction, collation: Oid, a: Datum, b: Datum, c: Datum) -> Datum;
+}
+
+/// Runs PostgreSQL's own `setval`, with its checks and errors.
+pub fn set(sequence: Oid, value: i64, is_called: bool) -> Result<()> {
+    let (sequence, value, is_called) = (sequence.into(), value.into(), is_called.into());
+    // SAFETY: the arguments have the function's types.
+    try_pg(|| unsafe { DirectFunctionCall3Coll(Some(setval3_oid), Oid::INVALID, sequence, value, is_called) }).map(drop)
+}
+
+/// Returns whether the caller may set a sequence in this transaction.
+pub fn may_set(sequence: Oid) -> bool {
+    // SAFETY: a catalog cache lookup, and a variable of this backend.
+    unsafe {
+        let answer = pg_sys::pg_class_aclcheck(sequence, pg_sys::GetUserId(), pg_sys::ACL_UPDATE as pg_sys::AclMode);
+        answer == pg_sys::AclResult::ACLCHECK_OK && !pg_sys::XactReadOnly
+    }
+}
+
+/// Returns MINVALUE and MAXVALUE of a sequence; None for any other relation.
+pub fn bounds(sequence: Oid) -> Option<(i64, i64)> {
+    /// Numbers of the columns of pg_sequence, for which pgrx has no type.
+    const SEQMAX: i16 = 5;
+    const SEQMIN: i16 = 6;
+    let cache = pg_sys::SysCacheIdentifier::SEQRELID as i32;
+    // SAFETY: both columns are bigint; the tuple is released once it has been read.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache1(cache, sequence.into());
+        if tuple.is_null() {
+            return None;
+        }
+        let [min, max] =
+            [SEQMIN, SEQMAX].map(|at| pg_sys::SysCacheGetAttr(cache, tuple, at, &mut false).value() as i64);
+        pg_sys::ReleaseSysCache(tuple);
+        Some((min, max))
+    }
+}

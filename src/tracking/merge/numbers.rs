@@ -1,0 +1,109 @@
+//! Free numbers for rows whose integers clash.
+//!
+//! A *series* is the rows that agree in all columns of a unique index but its numbered one, such as the items of one
+//! list. It is known by the key of its row with the greatest number.
+
+use crate::catalog::{self, Sequence};
+use crate::error::Result;
+use crate::pg::attempt::{LockTimeout, attempt};
+use crate::pg::spi;
+use crate::tracking::constraints;
+use crate::tracking::content::Row;
+use crate::tracking::merge::writer::Writer;
+use crate::tracking::table::Tracked;
+use gundb_core::tracked::{self, is_named_like_reference};
+use std::collections::BTreeMap;
+
+/// The numbers of one round of settlements.
+pub struct Numbers {
+    /// Numbered columns by their constraints.
+    columns: BTreeMap<usize, Numbered>,
+    /// The series of each waiting row, by constraint and key.
+    series: BTreeMap<(usize, String), String>,
+    /// The greatest number that is in use, by constraint and series.
+    greatest: BTreeMap<(usize, String), i64>,
+}
+
+/// The column of a unique index that gets a new number in a clash.
+struct Numbered {
+    /// Number of the column in the tracked table.
+    column: usize,
+    /// Position in the index.
+    at: usize,
+    sequence: Option<Sequence>,
+}
+
+/// The number that a row can get.
+pub enum Offer {
+    Number {
+        column: usize,
+        value: i64,
+    },
+    Nothing,
+    /// The column's sequence has no value now.
+    Later,
+}
+
+impl Numbers {
+    /// Chooses the numbered column of each index: an integer that a sequence feeds, else the last that is no reference.
+    pub fn of(tracked: &Tracked) -> Result<Numbers> {
+        let (sequences, references) =
+            (catalog::sequences_of(tracked.table)?, constraints::references(&tracked.constraints));
+        let mut columns = BTreeMap::new();
+        for constraint in tracked.unique_constraints() {
+            let candidate = |&(at, place): &(usize, usize)| {
+                let column = tracked.columns.iter().position(|column| column.place == place)?;
+                let name = &tracked.columns[column].name;
+                let sequence = sequences.iter().find(|sequence| sequence.column == *name).cloned();
+                let is_reference = references.contains(&place) || sequence.is_none() && is_named_like_reference(name);
+                (!is_reference && !tracked.key.contains(&column)).then_some(Numbered { column, at, sequence })
+            };
+            let candidates = tracked.unique_index(constraint)?.integers.iter().filter_map(candidate);
+            let chosen = candidates.max_by_key(|numbered| (numbered.sequence.is_some(), numbered.at));
+            columns.extend(chosen.map(|numbered| (constraint, numbered)));
+        }
+        Ok(Numbers { columns, series: BTreeMap::new(), greatest: BTreeMap::new() })
+    }
+
+    /// Counts the numbers of a row that waits, which the writer has staged, and those of the other rows of its series.
+    pub fn count(&mut self, writer: &mut Writer, key: &str, row: &Row) -> Result<()> {
+        for (&constraint, numbered) in self.columns.iter().filter(|(_, numbered)| numbered.sequence.is_none()) {
+            let Some(last) = writer.last_in_series(constraint, numbered.at)? else { continue };
+            // SAFETY: a row of the table.
+            let series = unsafe { writer.content.key(&last)? };
+            let greatest = self.greatest.entry((constraint, series.clone())).or_insert(i64::MIN);
+            for row in [&last, row] {
+                let value = row.value(&writer.tracked.columns[numbered.column]);
+                // SAFETY: a value of the column.
+                let value = unsafe { writer.content.parsed(numbered.column, value)? };
+                *greatest = tracked::number(&value).and_then(|value| value.to_i64()).unwrap_or(i64::MIN).max(*greatest);
+            }
+            self.series.insert((constraint, key.to_owned()), series);
+        }
+        Ok(())
+    }
+
+    /// Returns a number for either row of a clash, given the key of the one that waits.
+    pub fn offer(&mut self, tracked: &Tracked, constraint: usize, key: &str) -> Result<Offer> {
+        let Some(Numbered { column, sequence, .. }) = self.columns.get(&constraint) else { return Ok(Offer::Nothing) };
+        let column = *column;
+        if let Some(sequence) = sequence {
+            let next = attempt(LockTimeout::Short, || spi::as_table_owner(tracked.table, || sequence.next()))?;
+            return Ok(next.map_or(Offer::Later, |value| Offer::Number { column, value }));
+        }
+        let next = self.greatest_mut(constraint, key).and_then(|greatest| greatest.checked_add(1));
+        Ok(next.map_or(Offer::Nothing, |value| Offer::Number { column, value }))
+    }
+
+    /// Records that a row has got the number that was offered.
+    pub fn take(&mut self, constraint: usize, key: &str) {
+        if let Some(greatest) = self.greatest_mut(constraint, key) {
+            *greatest += 1;
+        }
+    }
+
+    fn greatest_mut(&mut self, constraint: usize, key: &str) -> Option<&mut i64> {
+        let series = self.series.get(&(constraint, key.to_owned()))?;
+        self.greatest.get_mut(&(constraint, series.clone()))
+    }
+}
