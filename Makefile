@@ -137,6 +137,12 @@ test-python: extension-15 ## The Python package on real sites, mypy, ruff (argum
 test-applications: extension-15 ## Test suites of Django and SQLAlchemy projects, plain and with all tables tracked (TESTS=… for some)
 	@tests/applications.sh $(TESTS)
 
+test-schema: extension-15 ## A real schema with its rows, shared among three sites (FILES='schema.sql data.sql')
+	@tests/applications/schema.sh $(FILES)
+
+test-upgrade: extension-15 ## A Django shop from PyPI, upgraded at two sites at different times; then a third site
+	@tests/applications/upgrade.sh
+
 test-console: $(VERSIONS:%=extension-%) ## The console in Chromium, also without script and mouse (arguments: tests/console.sh -k NAME)
 	@$(PROGRAM)
 	@tests/console.sh
@@ -279,7 +285,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-schema test-upgrade test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
     binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

@@ -83,7 +83,7 @@ pg_ctlcluster $GUNDB_MAJOR main restart
 sql -c 'CREATE EXTENSION gundb' -c "SELECT gundb.set_site_name('shore')" -c "SELECT gundb.create_stream('orders')" \
     -c "INSERT INTO orders (type, data) VALUES ('Ordered', '{}')" -c 'SELECT count(*) FROM orders' | tail -n 1 | grep -qx 1
 as_postgres createdb shop
-[[ $(sql -d shop -f readme.sql | tail -n 1) == 'Sold|apples|{"qty": 3}' ]]
+[[ $(sql -d shop -f readme.sql | tail -n 1) == '1|Lamp' ]]
 sql -c 'DROP DATABASE branch' -c 'DROP DATABASE shop WITH (FORCE)'
 echo "the extension works, and so do the README's two sites"
 

@@ -42,7 +42,7 @@ mod reports;
 mod restamp;
 pub mod session;
 pub mod settings;
-mod status;
+pub mod status;
 pub mod store;
 mod stream_tables;
 pub mod url;

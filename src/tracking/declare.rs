@@ -57,7 +57,9 @@ sql_function! {
 
 fn call_track(call: Call, options: &Options) -> Result<Datum> {
     let table = Oid::from(call.required(call.arg(0), "table")?.value() as u32);
-    track(table, options)?.stream_table().map(Datum::from)
+    let tracked = track(table, options)?;
+    crate::tracking::schema::surprises::warn(&tracked)?;
+    tracked.stream_table().map(Datum::from)
 }
 
 /// Tracks a table, as its owner: begins its history, joins an existing one, or completes its own.

@@ -32,6 +32,7 @@ sql_function! {
                 })?;
             }
         }
+        crate::tracking::schema::drift::problems(&mut report)?;
         Ok(rows.done())
     }
 }

@@ -17,6 +17,7 @@
 //! | `events`, `histories` | events on their way into the stream; events read by key |
 //! | `merge` | events, written into the table |
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
+//! | `schema` | all tables of a schema, by one call |
 //! | `begin`, `join` | events for the rows of the first site, and of later ones |
 //! | `blank`, `stage` | tables that have yet to join; the properties of their columns |
 //! | `first`, `defaults` | the values of columns that no event speaks of; those that PostgreSQL gives |
@@ -71,6 +72,7 @@ pub mod restored;
 mod rows;
 mod setval;
 mod stage;
+pub mod schema;
 mod statement;
 mod sums;
 mod sync;

@@ -12,6 +12,7 @@
 //! | `notices` | NOTIFY |
 //! | `deferred` | deferred work and its retries |
 //! | `tables` | late rows and blocks of keys of tracked tables |
+//! | `waiting_tables` | tables that wait to be tracked |
 //! | `upcasts` | rebuilds of views for upcasts of other sites |
 //! | `orders` | orders to forget, and acknowledgements |
 //! | `revocations` | revocations, and the reverts that follow from them |
@@ -48,6 +49,7 @@ mod tables;
 mod transaction;
 mod upcasts;
 mod violations;
+mod waiting_tables;
 
 use crate::error::{Error, Result, state};
 use crate::log::run;
@@ -165,6 +167,7 @@ fn work(mine: &Database) -> Result<bool> {
     let mut orders = orders::Orders::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
+    let mut waiting_tables = waiting_tables::WaitingTables::default();
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
     let (mut pace, mut has_waited) = (TELL_EVERY, false);
@@ -194,11 +197,13 @@ fn work(mine: &Database) -> Result<bool> {
                 peers.news_here(Some(&streams))?;
             }
             key_blocks.news(now, &streams);
+            waiting_tables.news(now, &streams);
             orders.news(&streams);
             revocations.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
         deferred.attend(mine)?;
+        let tables_in = waiting_tables.attend(mine.peers_generation())?;
         let keys_in = key_blocks.attend(mine.peers_generation())?;
         let (orders_in, tidy_in) =
             (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?).min(self_check.attend()?));
@@ -211,7 +216,7 @@ fn work(mine: &Database) -> Result<bool> {
         let figures = event_loop::report_figures()?;
         let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
         let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(tidy_in)]);
-        if !event_loop::wait(wakes.flatten().min(), peers.descriptor())? {
+        if !event_loop::wait(wakes.chain([tables_in]).flatten().min(), peers.descriptor())? {
             return Ok(false);
         }
     }

@@ -141,7 +141,7 @@ def test_operations_track_and_untrack_in_both_directions(project: Project, site:
     project.migration(1, CREATE + 'TrackTable("Product", sum=["stock"])')
     project.migration(2, 'UntrackTable("Product", sum=["stock"])')
     script = project.manage(site, "sqlmigrate", "store", "0001")
-    assert script.rindex("ADD CONSTRAINT") < script.index("gundb.track_table")
+    assert script.rindex("ADD CONSTRAINT") < script.index("gundb.track_schema")
     for target in ("0001", "0002", "0001", "zero"):
         project.manage(site, "migrate", "store", target)
         assert tracked_tables(site) == (PRODUCT if target == "0001" else {})
@@ -152,6 +152,15 @@ def test_contexts_nest_and_end_with_their_blocks(project: Project, site: Engine)
     project.run(site, CONTEXT)
     found = sql(site, "SELECT meta FROM tracked.store_product ORDER BY key")
     assert found == [({"user": "alice", "reason": "sale"},), ({"user": "alice"},), ({},)]
+
+
+def test_migrate_names_all_refused_tables_and_tracks_the_others(project: Project, site: Engine) -> None:
+    unlogged = "ALTER TABLE store_product_labels SET UNLOGGED; ALTER TABLE store_label SET UNLOGGED"
+    project.migration(2, f'migrations.RunSQL("{unlogged}")')
+    project.track = '{"store": True}'
+    printed = project.manage(site, "migrate", "store", fails=True)
+    assert "store_label SET LOGGED" in printed and "store_product_labels SET LOGGED" in printed
+    assert tracked_tables(site).keys() == {"store_product"}
 
 
 def test_second_site_joins_by_migrate_and_skips_data_migrations(project: Project, site: Engine) -> None:

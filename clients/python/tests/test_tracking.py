@@ -14,7 +14,19 @@ from alembic.config import Config
 from alembic.migration import MigrationContext
 from alembic.operations import MigrateOperation, Operations
 from alembic.script import Script
-from sqlalchemy import Column, Connection, Engine, ForeignKey, Identity, Integer, MetaData, Table, create_engine, text
+from sqlalchemy import (
+    Column,
+    Connection,
+    Engine,
+    ForeignKey,
+    Identity,
+    Integer,
+    MetaData,
+    Sequence,
+    Table,
+    create_engine,
+    text,
+)
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
@@ -301,6 +313,28 @@ def test_two_sites_migrate_and_write_apart(site: Engine, config: Config) -> None
         for engine, views in ((site, 3), (peer, 1)):
             assert sql(engine, "SELECT price, on_hand, views FROM product WHERE id = 1") == [(8000, 6, views)]
         sql(peer, "SELECT gundb.pause_peer('tracking')")
+
+
+def test_table_waits_for_the_first_site_and_sites_divide_its_sequence(
+    site: Engine, caplog: pytest.LogCaptureFixture
+) -> None:
+    metadata = table(MetaData(), "counter").metadata
+    gundb.track(metadata)
+    metadata.create_all(site)
+    with new_site("tracking_peer") as peer:
+        add_peer(peer, site)
+        sync(peer, site, until="SELECT to_regclass('tracked.counter') IS NOT NULL")
+        patient = Table("patient", metadata, Column("id", Integer, Sequence("patient_seq"), primary_key=True))
+        metadata.create_all(peer)
+        assert "Table patient waits: tracking begins tables" in caplog.text
+        metadata.create_all(site)
+        sync(peer, site, until="SELECT count(*) = 2 FROM gundb.key_block WHERE keys_left > 0 AND first_key > 1")
+        for engine in (site, peer):
+            with engine.begin() as connection:
+                connection.execute(patient.insert())
+        sync(peer, site, until="SELECT count(*) = 2 FROM patient")
+        sql(peer, "SELECT gundb.pause_peer('tracking')")
+    metadata.drop_all(site)
 
 
 def test_theirs_takes_the_rows_of_the_peer(site: Engine) -> None:

@@ -36,7 +36,7 @@ from gundb.errors import GundbError
 from gundb.fold import INFO
 from gundb.tables import IS_SITE, SCHEMA, TABLES
 from gundb.tracked import Tracked, once_statement, track_statement, untrack_statement
-from gundb.tracking import declared_tables, table_states, verbatim
+from gundb.tracking import declared_tables, table_states, track_now, verbatim
 
 Tables = set[tuple[str | None, str | None]]
 IncludeName = Callable[[str | None, Any, MutableMapping[Any, Any]], bool]
@@ -74,6 +74,7 @@ class TrackTable(MigrateOperation):
         op.invoke(TrackTable("product", sum=["on_hand"]))
 
     The options are those of ``gundb.Tracked``. ``theirs=True`` takes a peer's rows where they differ from those here.
+    At a site that does not begin tables, the table waits until it has come from there, and then joins by itself.
     """
 
     def __init__(
@@ -84,10 +85,11 @@ class TrackTable(MigrateOperation):
         sum: Sequence[str] | None = None,
         exclude: Sequence[str] | None = None,
         stream: str | None = None,
+        sequence: str | None = None,
         theirs: bool = False,
     ) -> None:
         self.name, self.schema, self.theirs = name, schema, theirs
-        self.options = Tracked(sum=sum, exclude=exclude, stream=stream)
+        self.options = Tracked(sum=sum, exclude=exclude, stream=stream, sequence=sequence)
         self.previous: Tracked | None = None
 
     def reverse(self) -> MigrateOperation:
@@ -127,7 +129,10 @@ def _track_table(operations: Operations, operation: TrackTable) -> None:
     if _is_postgresql(operations):
         table = quoted(operation.schema, operation.name)
         LOG.info("Track table %s", table)
-        operations.execute(verbatim(track_statement(table, operation.options, operation.theirs)))
+        if operations.get_context().as_sql:
+            operations.execute(verbatim(track_statement({table: operation.options}, operation.theirs)))
+        else:
+            track_now(operations.get_bind(), {table: operation.options}, operation.theirs, LOG)
 
 
 @Operations.implementation_for(UntrackTable)
@@ -167,7 +172,7 @@ def _propose_tracking(context: AutogenContext, upgrade: UpgradeOps, schemas: Any
     wanted = {
         quoted(table.schema, table.name): (table, options)
         for metadata in util.to_list(context.metadata, [])
-        for table, options in declared_tables(metadata).items()
+        for table, options in declared_tables(metadata, context.connection).items()
         if context.run_object_filters(table, table.name, "table", False, None)
     }
     states = table_states(context.connection, wanted) if wanted else {}

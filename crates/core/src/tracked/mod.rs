@@ -14,6 +14,7 @@
 //! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
+//! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
 mod change;
 mod clash;
@@ -24,6 +25,7 @@ mod layout;
 mod lineage;
 mod row;
 mod stage;
+pub mod schema;
 
 pub use change::{Action, Change, Clash, Write};
 pub use clash::{Claim, Concession, Settlement, UniqueColumn, is_named_like_reference, tied_groups};

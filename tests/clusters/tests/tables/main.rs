@@ -7,6 +7,7 @@ mod nodes;
 mod random;
 mod restores;
 mod reviews;
+mod schemas;
 mod script;
 #[path = "../scripted/mod.rs"]
 mod scripted;

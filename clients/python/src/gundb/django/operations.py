@@ -84,8 +84,8 @@ class TrackTable(Operation):
         # Django defers the constraints of new tables to the end of the migration, but tracking needs to see them.
         while tables and schema_editor.deferred_sql:
             schema_editor.execute(schema_editor.deferred_sql.pop(0), None)
-        for table, options in tables.items():
-            schema_editor.execute(track_statement(table, options, self.theirs), None)
+        if tables:
+            schema_editor.execute(track_statement(tables, self.theirs), None)
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
         for table in self._tables(app_label, schema_editor, to_state):

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
@@ -17,7 +17,7 @@ from django.db import DEFAULT_DB_ALIAS, connections, router, transaction
 from gundb import tracked
 from gundb.errors import DeclarationError
 from gundb.json import from_json, to_json
-from gundb.tracked import Tracked
+from gundb.tracked import Outcome, Tracked
 
 ALL = "*"
 SET_CONTEXT = "SELECT set_config('gundb.context', %s, true)"
@@ -45,43 +45,79 @@ def context(using: str = DEFAULT_DB_ALIAS, /, **values: Any) -> Iterator[None]:
                 cursor.execute(SET_CONTEXT, [outer])
 
 
-def track_tables(using: str = DEFAULT_DB_ALIAS, *, theirs: bool = False) -> Iterator[str]:
+def track_tables(
+    using: str = DEFAULT_DB_ALIAS, *, theirs: bool = False, say: Callable[[str], object] = lambda _: None
+) -> Iterator[str]:
     """Tracks the existing tables that are not tracked as declared, and yields their names.
 
-    Outside ``atomic`` each table has a transaction of its own, so its writers do not wait for the other tables.
+    Outside ``atomic`` each table has a transaction of its own, so its writers do not wait for the other tables. ``say``
+    gets a line for each table that waits or has warnings. At the end, one error names all tables that are refused.
     """
     connection = connections[using]
-    wanted = {
-        connection.ops.quote_name(model._meta.db_table): options
-        for model, options in declared_models().items()
-        if router.allow_migrate_model(using, model._meta.auto_created or model)
-    }
-    if not wanted or connection.vendor != "postgresql":
+    if connection.vendor != "postgresql" or not _wanted(using, frozenset()):
         return
     with connection.cursor() as cursor:
-        cursor.execute(tracked.CAN_TRACK)
-        if not cursor.fetchone()[0]:
+
+        def rows(statement: str) -> list[Any]:
+            cursor.execute(statement)
+            return list(cursor.fetchall())
+
+        if rows(tracked.CAN_TRACK) != [(True,)]:
             raise tracked.missing_extension(connection.settings_dict["NAME"])
-        cursor.execute(tracked.states_query(wanted))
-        for name in tracked.outstanding(wanted, tracked.read_states(cursor.fetchall())):
-            cursor.execute(tracked.track_statement(name, wanted[name], theirs))
-            yield name
+        metas = [model._meta for model in apps.get_models()]
+        columns = {meta.db_table: [str(field.column) for field in meta.concrete_fields] for meta in metas}
+        wanted = _wanted(using, {name for (name,) in rows(tracked.local_query(columns))})
+        states = tracked.read_states(rows(tracked.states_query(wanted)))
+        settled, refused = {}, {}
+        for name, options in tracked.migrated(wanted, states).items():
+            if not theirs and states[name].satisfies(options):
+                settled[name] = options
+                continue
+            outcome = Outcome(*rows(tracked.track_statement({name: options}, theirs, strict=False))[0])
+            if outcome.result == "refused":
+                refused[name] = options
+                continue
+            if outcome.result in ("tracked", "joined"):
+                yield name
+            if outcome.result != "already" and (note := outcome.note()):
+                say(note)
+        # The call also tells other sites which tables the migration has dropped.
+        if settled and rows(tracked.MAY_TRACK) == [(True,)]:
+            rows(tracked.track_statement(settled, strict=False))
+        if refused:
+            rows(tracked.track_statement(refused, theirs))
 
 
 def track_after_migrate(sender: AppConfig, using: str, verbosity: int, **signal: Any) -> None:
     """Receives ``post_migrate``, which Django sends once for each app with models, and acts on the first."""
+
+    def say(line: str) -> None:
+        if verbosity:
+            (signal.get("stdout") or sys.stdout).write(f"  {line}\n")
+
     first = next(app for app in apps.get_app_configs() if app.models_module is not None)
     if sender is first and using in getattr(settings, "GUNDB_DATABASES", [DEFAULT_DB_ALIAS]):
-        for name in track_tables(using):
-            if verbosity:
-                (signal.get("stdout") or sys.stdout).write(f"  Tracked table {name}\n")
+        for name in track_tables(using, say=say):
+            say(f"Tracked table {name}")
 
 
-def declared_models() -> dict[Any, Tracked]:
-    """Returns the models that are declared as tracked, including those of many-to-many tables, with their options."""
+def _wanted(using: str, local: Container[str]) -> dict[str, Tracked]:
+    """Returns the options of the declared tables of a database, by their quoted names."""
+    return {
+        connections[using].ops.quote_name(model._meta.db_table): options
+        for model, options in declared_models(local).items()
+        if router.allow_migrate_model(using, model._meta.auto_created or model)
+    }
+
+
+def declared_models(local: Container[str] = frozenset()) -> dict[Any, Tracked]:
+    """Returns the models that are declared as tracked, including those of many-to-many tables, with their options.
+
+    ``local`` has the tables that ``"*"`` leaves out.
+    """
     setting = _setting()
     models = [model for model in apps.get_models(include_auto_created=True) if not model._meta.proxy]
-    return {model: options for model in models if (options := _options(model, setting)) is not None}
+    return {model: options for model in models if (options := _options(model, setting, local)) is not None}
 
 
 def check_labels() -> None:
@@ -112,7 +148,7 @@ def _setting() -> dict[str, Tracked | None]:
     return {label.lower(): tracked.parse(value, f"GUNDB_TRACK[{label!r}]") for label, value in setting.items()}
 
 
-def _options(model: Any, setting: Mapping[str, Tracked | None]) -> Tracked | None:
+def _options(model: Any, setting: Mapping[str, Tracked | None], local: Container[str]) -> Tracked | None:
     """Returns the options of the most specific declaration, or None if the model is not tracked."""
     meta = model._meta
     if meta.label_lower in setting:
@@ -122,10 +158,10 @@ def _options(model: Any, setting: Mapping[str, Tracked | None]) -> Tracked | Non
     elif not meta.managed:
         options = None
     elif meta.auto_created:
-        options = _options(meta.auto_created, setting) and Tracked()
+        options = _options(meta.auto_created, setting, local) and Tracked()
     elif meta.app_label.lower() in setting:
         options = setting[meta.app_label.lower()]
     else:
         is_session = any(base.__name__ == "AbstractBaseSession" for base in model.__mro__)
-        options = None if is_session or tracked.matches(meta.db_table, tracked.LOCAL_TABLES) else setting.get(ALL)
+        options = None if is_session or meta.db_table in local else setting.get(ALL)
     return options and with_columns(options, model)

@@ -19,7 +19,7 @@ class Command(BaseCommand):
 
     def handle(self, *_: Any, **options: Any) -> None:
         name = None
-        for name in track_tables(options["database"], theirs=options["theirs"]):
+        for name in track_tables(options["database"], theirs=options["theirs"], say=self.stdout.write):
             self.stdout.write(f"Tracked table {name}")
         if name is None:
-            self.stdout.write("No tables to track.")
+            self.stdout.write("No table was tracked.")

@@ -1,0 +1,92 @@
+//! Queries that compare this site's tables with those that other sites have declared. None locks a user's table.
+
+use crate::catalog::tracked_schemas::{IS_PLAIN_TABLE, select};
+use crate::catalog::{clock_arg, epoch_clock, system_table, table_label};
+use crate::error::Result;
+use crate::pg::spi::{Arg, Row, arg, as_owner};
+use gundb_core::tracked::schema::SCHEMA_TRACKED;
+use gundb_core::tracked::{ADD, TABLE_TRACKED};
+use gundb_core::{Clock, SiteId};
+use pgrx::pg_sys::Oid;
+use uuid::Uuid;
+
+/// Returns the existing schemas for which `track_schema` was called here.
+pub fn tracked_schemas() -> Result<Vec<String>> {
+    let statement = "SELECT DISTINCT d.key FROM gundb.definition d
+                      WHERE d.type = $1 AND d.site IN (SELECT site FROM gundb.own_run)
+                        AND d.key::name IN (SELECT nspname FROM pg_namespace) ORDER BY 1";
+    definitions(statement, &[arg::text(SCHEMA_TRACKED)], |row| row.text(1))
+}
+
+/// The stream of a table that some site tracks, or has tracked.
+pub struct DeclaredHistory {
+    pub stream: String,
+    /// True if this site has ever tracked the table.
+    pub was_own: bool,
+}
+
+/// Returns the histories of all sites, also those whose events this site does not take.
+pub fn declared_histories() -> Result<Vec<DeclaredHistory>> {
+    let statement = "SELECT d.key, bool_or(d.site IN (SELECT site FROM gundb.own_run)) FROM gundb.definition d
+                      WHERE d.type = $1 GROUP BY 1 ORDER BY 1";
+    definitions(statement, &[arg::text(TABLE_TRACKED)], |row| {
+        Some(DeclaredHistory { stream: row.text(1)?, was_own: row.bool(2)? })
+    })
+}
+
+/// A table without the trigger that tracks.
+pub struct UntrackedTable {
+    pub oid: Oid,
+    pub schema: String,
+    pub name: String,
+}
+
+/// Returns the untracked tables that may have the name of a history: a definition has it, or it is too long to tell.
+pub fn namesakes_of_histories() -> Result<Vec<UntrackedTable>> {
+    let statement = format!(
+        "SELECT c.oid, n.nspname::text, c.relname::text
+           FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace,
+                LATERAL (SELECT concat(nullif(n.nspname, 'public') || '.', c.relname) COLLATE \"default\" AS name) s
+          WHERE (s.name IN (SELECT d.key FROM gundb.definition d WHERE d.type LIKE 'Table%') OR octet_length(s.name) > 63)
+            AND {IS_PLAIN_TABLE}
+            AND NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc)
+          ORDER BY 2, 3"
+    );
+    definitions(&statement, &[], |row| {
+        Some(UntrackedTable { oid: row.oid(1)?, schema: row.text(2)?, name: row.text(3)? })
+    })
+}
+
+/// Returns the events of other sites that this site held when it dropped a column. None if it never had the column.
+pub fn seen_when_dropped(stream: &str, property: &str) -> Result<Option<Clock>> {
+    let statement = "
+        WITH own AS (SELECT d.site, d.lane, d.epoch, d.hlc,
+                            EXISTS (SELECT FROM jsonb_each_text(d.data->'columns') c WHERE c.value = $3) AS has_column
+                       FROM gundb.definition d
+                      WHERE d.key = $1 AND d.type = $2 AND d.site IN (SELECT site FROM gundb.own_run))
+        SELECT site, lane, epoch FROM own WHERE hlc > (SELECT hlc FROM own WHERE has_column ORDER BY hlc DESC LIMIT 1)
+         ORDER BY hlc LIMIT 1";
+    let args = [arg::text(stream), arg::text(TABLE_TRACKED), arg::text(property)];
+    let epoch = |row: Row| Some((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.lane(2)?.run(), row.int8(3)? as u64));
+    let Some((site, run, number)) = definitions(statement, &args, epoch)?.pop() else { return Ok(None) };
+    Ok(Some(epoch_clock(&site, run, number)?.unwrap_or_default()))
+}
+
+/// Returns whether a site has given a column a value in an event that `held` covers and `seen` does not. Looks at the
+/// last thousand events of each lane.
+pub fn has_written(stream_table: Oid, site: &SiteId, property: &str, held: &Clock, seen: &Clock) -> Result<bool> {
+    let statement = format!(
+        "SELECT true FROM gundb.clock_entries($1) h LEFT JOIN gundb.clock_entries($2) s USING (site, stream, lane),
+                LATERAL (SELECT e.data FROM ONLY {} e
+                          WHERE e.site = h.site AND e.lane = h.lane AND e.seq > coalesce(s.seq, 0)
+                          ORDER BY e.seq DESC LIMIT 1000) e
+          WHERE h.site = $3 AND (e.data->>$4 IS NOT NULL OR e.data->'{ADD}' ? $4) LIMIT 1",
+        table_label(stream_table)?
+    );
+    let args = [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property)];
+    Ok(!as_owner(|| select(&statement, &args, |row| row.bool(1)))?.is_empty())
+}
+
+fn definitions<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    if system_table()?.is_none() { Ok(Vec::new()) } else { as_owner(|| select(statement, args, of_row)) }
+}

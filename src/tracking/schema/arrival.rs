@@ -1,0 +1,35 @@
+//! Histories of other sites that have been received, and that the worker is about to store.
+//!
+//! A transaction that begins tables waits here until the worker has created their streams, sixteen at a time. A call
+//! right after `sync_now` or an import would otherwise find no history, and leave all tables to the worker.
+
+use crate::catalog::{self, SchemaTable};
+use crate::error::Result;
+use crate::pg::spi;
+use crate::replication::status::wait_until;
+use crate::tracking::declarations::{Declarations, stream_for};
+
+/// Maximum time without a new stream. The worker may be busy, or need a lock that this transaction holds.
+const PATIENCE_MS: i64 = 3_000;
+
+/// Waits until the histories of these tables are stored, for as long as the worker makes progress.
+pub fn await_histories<'a>(tables: impl Iterator<Item = &'a SchemaTable>) -> Result<()> {
+    for table in tables {
+        if catalog::staged_count()? == 0 {
+            break;
+        }
+        let stream = stream_for(catalog::stream_name_of_table(table.oid)?)?;
+        let is_stored = || Ok(Declarations::read(&stream)?.origins().next().is_some());
+        while !is_stored()? && catalog::tracked_at(&stream)?.is_some() {
+            let before = stream_count()?;
+            if !wait_until(PATIENCE_MS, is_stored)? && stream_count()? == before {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}
+
+fn stream_count() -> Result<usize> {
+    Ok(spi::with_latest_snapshot(catalog::streams)?.len())
+}

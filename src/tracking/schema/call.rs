@@ -1,0 +1,198 @@
+//! The SQL function `track_schema`.
+
+use crate::catalog::{self, SchemaTable, WaitingTable};
+use crate::error::{Error, Result, sentence, state};
+use crate::pg::call::{Call, ret};
+use crate::pg::guc::GucGuard;
+use crate::pg::spi;
+use crate::sql_function;
+use crate::state::transaction;
+use crate::tracking::schema::arrival::await_histories;
+use crate::tracking::schema::lock_budget::LockBudget;
+use crate::tracking::schema::outcome::{Outcome, Plan, Refusal};
+use crate::tracking::schema::request::{Request, TableOptions, parse_options};
+use crate::tracking::schema::rules::{self, Rules};
+use crate::tracking::schema::surprises;
+use crate::tracking::table;
+use gundb_core::quantity;
+use gundb_core::sync::filter::Filter;
+use pgrx::pg_sys::Oid;
+use std::collections::BTreeMap;
+
+struct Arguments<'a> {
+    schema: &'a str,
+    skip: Option<Vec<String>>,
+    dry_run: bool,
+    strict: bool,
+    begins: Option<bool>,
+    theirs: bool,
+    tables: Option<Vec<String>>,
+    options: BTreeMap<String, TableOptions>,
+}
+
+/// A table, with what was asked for it and what came of that.
+struct Attempt {
+    table: Oid,
+    request: Request,
+    outcome: Outcome,
+}
+
+sql_function! {
+    /// `track_schema(schema, skip, dry_run, strict, begins, theirs, tables, options)`
+    fn gundb_track_schema(call) {
+        let arguments = Arguments::of(call)?;
+        let attempts = track_schema(&arguments)?;
+        if arguments.strict {
+            refuse_all(&attempts)?;
+        }
+        let rows = call.rows();
+        for attempt in &attempts {
+            let (result, why, fix) = attempt.describe(arguments.dry_run)?;
+            let text = |parts: Vec<String>, between| (!parts.is_empty()).then(|| ret::text(&parts.join(between)));
+            rows.push(&[Some(attempt.table.into()), Some(ret::text(result)), text(why, "; "), text(fix, " ")]);
+        }
+        Ok(rows.done())
+    }
+}
+
+fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
+    let Arguments { schema, dry_run, .. } = *arguments;
+    let tables = catalog::tables_of_schema(schema)?;
+    arguments.refuse_unknown_tables(&tables)?;
+    await_histories(tables.iter().filter(|table| arguments.request_for(table).is_some()))?;
+    if !dry_run {
+        rules::lock(schema)?;
+    }
+    let mut rules = Rules::read(schema)?;
+    rules.choose(arguments.skip.clone(), arguments.tables.is_none(), arguments.begins, &tables)?;
+    if !dry_run {
+        rules.declare()?;
+    }
+    // The result says what the notices of each table would.
+    let _quiet = GucGuard::new(c"client_min_messages", c"warning");
+    let (mut budget, mut attempts) = (LockBudget::default(), Vec::new());
+    for table in &tables {
+        let Some(request) = arguments.request_for(table) else { continue };
+        let plan = Plan::of(table, &request, &rules)?;
+        let outcome = match plan.predict()? {
+            predicted if dry_run => predicted,
+            Outcome::Tracked | Outcome::Joined if !budget.take()? => Outcome::Waits(
+                "this transaction has no room for more locks; the worker tracks it after the commit".to_owned(),
+            ),
+            predicted => plan.carry_out(predicted)?,
+        };
+        attempts.push(Attempt { table: table.oid, request, outcome });
+    }
+    if !dry_run {
+        hand_to_worker(&attempts)?;
+    }
+    Ok(attempts)
+}
+
+/// Records the tables that wait, in place of what earlier calls have recorded of them.
+fn hand_to_worker(attempts: &[Attempt]) -> Result<()> {
+    let waiting = attempts.iter().filter(|one| matches!(one.outcome, Outcome::Waits(_) | Outcome::Locked(_)));
+    let waiting =
+        waiting.map(|one| Ok(WaitingTable { table: one.table, request: one.request.to_json()?, is_refused: false }));
+    let waiting = waiting.collect::<Result<Vec<_>>>()?;
+    // This wakes the worker, which could not see these rows if a stream has come during this transaction.
+    transaction::with(|t| t.peers_changed |= !waiting.is_empty());
+    catalog::replace_waiting_tables(&attempts.iter().map(|one| one.table).collect::<Vec<_>>(), &waiting)
+}
+
+/// Raises one error for all refusals, with the SQLSTATE of the first.
+fn refuse_all(attempts: &[Attempt]) -> Result<()> {
+    let (mut sqlstate, mut reasons, mut fixes) = (None, Vec::new(), Vec::new());
+    for attempt in attempts {
+        if let Outcome::Refused(refusal) = &attempt.outcome {
+            sqlstate.get_or_insert(refusal.sqlstate);
+            reasons.push(sentence(format!("table {}: {}", catalog::quoted_table(attempt.table)?, refusal.why)));
+            fixes.extend(refusal.fix.iter().cloned());
+        }
+    }
+    let Some(sqlstate) = sqlstate else { return Ok(()) };
+    let message = format!("cannot track {}", quantity(reasons.len() as u64, "table"));
+    let error = Error::new(&sqlstate, message).detail(reasons.join("\n"));
+    Err(if fixes.is_empty() { error } else { error.hint(fixes.join("\n")) }.into())
+}
+
+impl<'a> Arguments<'a> {
+    fn of(call: Call) -> Result<Arguments<'a>> {
+        let (schema, skip) = (call.required(call.text(0), "schema")?, call.text_array(1)?);
+        refuse_schema(schema)?;
+        if let Some(Err(why)) = skip.as_deref().map(Filter::parse) {
+            return Err(Error::new(state::INVALID_PARAMETER, "invalid pattern in argument \"skip\"")
+                .because(why)
+                .into());
+        }
+        let options = call.arg(7).map(|options| parse_options(&catalog::jsonb_text(options)?)).transpose()?;
+        Ok(Arguments {
+            schema,
+            skip,
+            dry_run: call.required(call.bool(2), "dry_run")?,
+            strict: call.required(call.bool(3), "strict")?,
+            begins: call.bool(4),
+            theirs: call.required(call.bool(5), "theirs")?,
+            tables: call.text_array(6)?,
+            options: options.unwrap_or_default(),
+        })
+    }
+
+    fn refuse_unknown_tables(&self, tables: &[SchemaTable]) -> Result<()> {
+        let mut named = self.tables.iter().flatten().chain(self.options.keys());
+        let Some(name) = named.find(|name| tables.iter().all(|table| table.name != **name)) else { return Ok(()) };
+        let message = format!("schema \"{}\" has no table \"{name}\" that could be tracked", self.schema);
+        Err(Error::new(state::UNDEFINED_TABLE, message).into())
+    }
+
+    /// Returns None for a table that the call does not concern.
+    fn request_for(&self, table: &SchemaTable) -> Option<Request> {
+        self.tables.as_ref().is_none_or(|names| names.contains(&table.name)).then(|| Request {
+            options: self.options.get(&table.name).cloned().unwrap_or_default(),
+            theirs: self.theirs,
+            is_named: self.tables.is_some(),
+        })
+    }
+}
+
+fn refuse_schema(schema: &str) -> Result<()> {
+    if ["gundb", "information_schema"].contains(&schema) || schema.starts_with("pg_") {
+        return Err(Error::new(state::WRONG_OBJECT, format!("cannot track system schema \"{schema}\"")).into());
+    }
+    match catalog::may_manage_schema(schema)? {
+        Some(true) => Ok(()),
+        Some(false) => Err(Error::new(state::PRIVILEGE, format!("permission denied for schema {schema}")).into()),
+        None => Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into()),
+    }
+}
+
+impl Attempt {
+    /// Returns the columns `result`, `why` and `fix`.
+    fn describe(&self, is_dry_run: bool) -> Result<(&'static str, Vec<String>, Vec<String>)> {
+        let (result, mut why, mut fix) = match &self.outcome {
+            Outcome::Local(why) => return Ok(("local", vec![why.clone()], Vec::new())),
+            Outcome::Refused(Refusal { why, fix, .. }) => return Ok(("refused", vec![why.clone()], fix.clone())),
+            Outcome::Waits(why) | Outcome::Locked(why) => ("waits", vec![why.clone()], Vec::new()),
+            Outcome::Tracked => ("tracked", Vec::new(), Vec::new()),
+            Outcome::Joined => ("joined", Vec::new(), Vec::new()),
+            Outcome::Already => ("already", Vec::new(), Vec::new()),
+        };
+        if matches!(self.outcome, Outcome::Joined) && !is_dry_run && self.lacks_keys()? {
+            why.push("it has no keys until another site has answered".to_owned());
+        }
+        let tracked = table::find(self.table)?;
+        let [sum, exclude] = self.request.choices(tracked.as_deref());
+        let has_sequence = self.request.options.sequence.is_some();
+        for surprise in surprises::all(self.table, tracked.is_some(), &sum, &exclude, has_sequence)? {
+            why.push(surprise.warning);
+            fix.extend(surprise.fix);
+        }
+        Ok((result, why, fix))
+    }
+
+    fn lacks_keys(&self) -> Result<bool> {
+        spi::as_table_owner(self.table, || {
+            catalog::sequences_of(self.table)?.iter().try_fold(false, |lacks, one| Ok(lacks || one.is_used_up()?))
+        })
+    }
+}

@@ -1,0 +1,200 @@
+//! Checks of `gundb.health` that see the tables and columns of sites drift apart.
+//!
+//! Must hold: no check waits for a lock on a user's table, and a table is named by one check only.
+//!
+//! Unsafe: locks.
+
+use crate::admin::name_of_site;
+use crate::catalog::{self, quote_literal};
+use crate::error::{Result, sentence};
+use crate::pg::scan::Visibility;
+use crate::replication::link_configuration;
+use crate::state::stream;
+use crate::tracking::declarations::{Declarations, own_sites, stream_for};
+use crate::tracking::schema::rules::Rules;
+use crate::tracking::table::{self, Tracked};
+use crate::view::build::clock_of;
+use crate::view::online_build::with_stream;
+use gundb_core::tracked::schema::table_of_stream;
+use pgrx::pg_sys::{self, Oid};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+/// Receives the status, message and remedy of a problem.
+type Report<'a> = &'a mut dyn FnMut(&str, String, String);
+
+/// Maximum names in one message.
+const NAMES_MAX: usize = 5;
+
+/// Reports all differences between the tables here and those that should be here.
+pub fn problems(report: Report) -> Result<()> {
+    if !catalog::shares_tables()? {
+        return Ok(());
+    }
+    let tracked = catalog::tracked_tables()?;
+    let mut known = Known {
+        tables: tracked.iter().map(|(table, _)| *table).collect(),
+        streams: tracked.iter().map(|(_, stream)| stream.clone()).collect(),
+    };
+    waiting_tables(&mut known, report)?;
+    namesakes(&mut known, report)?;
+    for schema in catalog::tracked_schemas()? {
+        let rules = Rules::read(&schema)?;
+        untracked_tables(&schema, &rules, &known, report)?;
+        missing_tables(&schema, &rules, &known, report)?;
+    }
+    for (table, _) in tracked {
+        // SAFETY: conditional, so it never waits. The caller reports a table that is locked.
+        if unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) }
+            && let Some(tracked) = table::find(table)?
+        {
+            missing_columns(&tracked, report)?;
+            writes_to_dropped_columns(&tracked, report)?;
+        }
+    }
+    Ok(())
+}
+
+/// Tables and streams that are tracked, or that a check has named.
+struct Known {
+    tables: HashSet<Oid>,
+    streams: BTreeSet<String>,
+}
+
+/// Reports the tables that the worker has yet to track.
+fn waiting_tables(known: &mut Known, report: Report) -> Result<()> {
+    let mut labels = Vec::new();
+    for waiting in catalog::waiting_tables()? {
+        let Some(table) = catalog::schema_table(waiting.table)?.filter(|table| known.tables.insert(table.oid)) else {
+            continue;
+        };
+        known.streams.insert(stream_for(catalog::stream_name_of_table(table.oid)?)?);
+        let label = catalog::quoted_table(table.oid)?;
+        if waiting.is_refused {
+            let remedy = format!("This shows why: SELECT * FROM gundb.track_schema({});", quote_literal(&table.schema));
+            report("CRITICAL", format!("Table {label} could not join the other sites, so it is not shared."), remedy);
+        } else {
+            labels.push(label);
+        }
+    }
+    if !labels.is_empty() {
+        let remedy = "Run the same migration and gundb.track_schema at the site that begins tables, and exchange events \
+                      with it. gundb.track_schema here names that site.";
+        report("WARNING", format!("Not shared yet, but waiting to join: {}.", list(&labels)), remedy.to_owned());
+    }
+    Ok(())
+}
+
+/// Reports untracked tables that have the name of a history that other sites share, as after a rebuild and swap.
+fn namesakes(known: &mut Known, report: Report) -> Result<()> {
+    let own = own_sites()?;
+    let mut by_schema = BTreeMap::<String, Vec<String>>::new();
+    for table in catalog::namesakes_of_histories()? {
+        let stream = stream_for(catalog::stream_name_of_table(table.oid)?)?;
+        let declarations = Declarations::read(&stream)?;
+        let is_of_others = |origin| declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
+        let is_shared = declarations.origins().any(is_of_others) || declarations.is_shared()?;
+        if is_shared && is_wanted(&stream)? && known.tables.insert(table.oid) {
+            known.streams.insert(stream);
+            if !Rules::read(&table.schema)?.skips(&table.name) {
+                by_schema.entry(table.schema).or_default().push(catalog::quoted_table(table.oid)?);
+            }
+        }
+    }
+    for (schema, labels) in by_schema {
+        let message = format!("Shared by other sites, but not tracked here: {}.", list(&labels));
+        let remedy = format!(
+            "Join by gundb.track_table, or by SELECT * FROM gundb.track_schema({}); its argument skip keeps a table local.",
+            quote_literal(&schema)
+        );
+        report("WARNING", message, remedy);
+    }
+    Ok(())
+}
+
+/// Reports the tables of a schema that are neither tracked nor left out.
+fn untracked_tables(schema: &str, rules: &Rules, known: &Known, report: Report) -> Result<()> {
+    let mut tables = if rules.is_whole() { catalog::tables_of_schema(schema)? } else { Vec::new() };
+    tables.retain(|table| !known.tables.contains(&table.oid) && table.why_local.is_none() && !rules.skips(&table.name));
+    if !tables.is_empty() {
+        let labels = tables.iter().map(|table| catalog::quoted_table(table.oid)).collect::<Result<Vec<_>>>()?;
+        let remedy = format!("Run SELECT * FROM gundb.track_schema({}); after each migration.", quote_literal(schema));
+        report("WARNING", format!("Neither tracked nor skipped: {}.", list(&labels)), remedy);
+    }
+    Ok(())
+}
+
+/// Reports the tables that other sites track and this site has never had.
+fn missing_tables(schema: &str, rules: &Rules, known: &Known, report: Report) -> Result<()> {
+    let mut labels = Vec::new();
+    for history in catalog::declared_histories()? {
+        if let Some(name) = table_of_stream(schema, &history.stream)
+            && !(history.was_own || known.streams.contains(&history.stream))
+            && !(rules.skips(name) || rules.is_dropped(&history.stream))
+            && is_wanted(&history.stream)?
+        {
+            labels.push(catalog::quote_table(schema, name)?);
+        }
+    }
+    if !labels.is_empty() {
+        let remedy =
+            "Run the missing migration here, and then gundb.track_schema. Its argument skip leaves a table out.";
+        report("WARNING", format!("Tracked at other sites, but missing here: {}.", list(&labels)), remedy.to_owned());
+    }
+    Ok(())
+}
+
+/// Reports the columns that other sites have and this site has never had.
+fn missing_columns(tracked: &Tracked, report: Report) -> Result<()> {
+    let Tracked { declarations, properties, .. } = tracked;
+    let excluded = declarations.choices().exclude;
+    // A column of the same name was replaced at the other site, which has a warning of its own.
+    let is_known = |name: &String, property: &String| {
+        properties.values().any(|own| own.0 == *name || own.1 == *property)
+            || tracked.dropped_properties().chain(&excluded).any(|own| own == property)
+    };
+    for (site, layout) in declarations.layouts_of_others(declarations.origin)? {
+        let missing = layout.columns.iter().filter(|(name, property)| !is_known(name, property));
+        let names = missing.map(|(name, _)| catalog::quote_identifier(name)).collect::<Vec<_>>();
+        if !names.is_empty() {
+            let (label, site) = (catalog::quoted_table(tracked.table)?, name_of_site(&site)?);
+            let message = format!("Table {label} lacks {}, which {site} has.", list(&names));
+            report("WARNING", message, "Run the missing migration here; the values then appear.".to_owned());
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Reports values that arrived for a column after it was dropped here, from sites that still have it.
+fn writes_to_dropped_columns(tracked: &Tracked, report: Report) -> Result<()> {
+    for property in tracked.dropped_properties() {
+        for (site, layout) in tracked.declarations.layouts_of_others(tracked.declarations.origin)? {
+            let Some((name, _)) = layout.columns.iter().find(|(_, other)| *other == property) else { continue };
+            let Some(seen) = catalog::seen_when_dropped(&tracked.stream, property)? else { break };
+            let stream_table = tracked.stream_table()?;
+            let held = with_stream(stream_table, |_, stream| clock_of(stream, Visibility::Snapshot))?;
+            if catalog::has_written(stream_table, &site, property, &held, &seen)? {
+                let (label, site) = (catalog::quoted_table(tracked.table)?, name_of_site(&site)?);
+                let message =
+                    format!("Column \"{name}\" of {label} was dropped here, but {site} has written to it since.");
+                let remedy = format!("at {site}, carry these values over if they matter, and drop the column too");
+                report("WARNING", message, sentence(remedy));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns false if this site has dropped a stream, or takes it from none of its peers.
+fn is_wanted(stream: &str) -> Result<bool> {
+    Ok(stream::table_by_name(stream)?.is_some()
+        || !catalog::left_streams()?.iter().any(|left| left == stream)
+            && (!catalog::has_peered()? || link_configuration::is_taken(stream)?))
+}
+
+fn list(names: &[String]) -> String {
+    match names.split_at_checked(NAMES_MAX) {
+        Some((shown, more)) if !more.is_empty() => format!("{} and {} more", shown.join(", "), more.len()),
+        _ => names.join(", "),
+    }
+}

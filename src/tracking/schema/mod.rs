@@ -1,0 +1,26 @@
+//! All tables of a schema, tracked by one call at each site.
+//!
+//! Must hold: only one site begins the tables of a schema, so a migration at sites that are cut off begins none apart.
+//! [`gundb_core::tracked::schema`] decides.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `call` | the SQL function |
+//! | `arrival` | histories that the worker is about to store |
+//! | `rules` | the site that begins tables, and the tables that stay local |
+//! | `request` | the options for one table |
+//! | `outcome` | the attempt to track one table, and its result |
+//! | `lock_budget` | the number of tables that fit into a transaction |
+//! | `waiting` | tables that the worker tracks later |
+//! | `surprises` | warnings of columns that behave otherwise at several sites |
+//! | `drift` | checks of health that compare the tables and columns of sites |
+
+mod arrival;
+mod call;
+pub mod drift;
+mod lock_budget;
+mod outcome;
+mod request;
+mod rules;
+pub mod surprises;
+pub mod waiting;

@@ -1,0 +1,212 @@
+//! The attempt to track one table of a schema, and its result.
+//!
+//! Must hold: a table that is refused leaves no trace, and stops no other.
+
+use crate::catalog::{self, SchemaTable, Trackable};
+use crate::error::{Error, ErrorClass, Failure, Result, sentence, state};
+use crate::pg::subtransaction;
+use crate::state::stream;
+use crate::tracking::declarations::{Declarations, own_sites, stream_for};
+use crate::tracking::schema::request::{Request, chosen_columns};
+use crate::tracking::schema::rules::Rules;
+use crate::tracking::table::{self, Tracked};
+use crate::tracking::{declare, keys, refusal};
+use gundb_core::tracked::schema::{Step, TableFacts, Tracking};
+use std::rc::Rc;
+
+/// The result for a table, with its reason.
+pub enum Outcome {
+    Tracked,
+    Joined,
+    Already,
+    Local(String),
+    Waits(String),
+    /// The table waits only because it, or something that it needs, is locked.
+    Locked(String),
+    Refused(Refusal),
+}
+
+pub struct Refusal {
+    pub sqlstate: [u8; 5],
+    pub why: String,
+    /// Statements that remove the reason.
+    pub fix: Vec<String>,
+}
+
+/// A table, with the step that is next for it.
+pub struct Plan<'a> {
+    table: &'a SchemaTable,
+    request: &'a Request,
+    rules: &'a Rules,
+    pub stream: String,
+    /// The table as it is tracked, if it has a part in a history.
+    tracked: Option<Rc<Tracked>>,
+    facts: TableFacts,
+}
+
+impl<'a> Plan<'a> {
+    pub fn of(table: &'a SchemaTable, request: &'a Request, rules: &'a Rules) -> Result<Plan<'a>> {
+        let tracked = table::find(table.oid)?;
+        let stream = match (&tracked, &request.options.stream) {
+            (Some(tracked), _) => tracked.stream.clone(),
+            (None, Some(stream)) => stream.clone(),
+            (None, None) => stream_for(catalog::stream_name_of_table(table.oid)?)?,
+        };
+        let tracked = tracked.filter(|tracked| tracked.declarations.origin.is_some());
+        let tracking = tracking_of(tracked.as_deref(), &stream)?;
+        let facts = TableFacts {
+            tracking,
+            is_skipped: !request.is_named && rules.skips(&table.name),
+            is_local: !request.is_named && table.why_local.is_some(),
+            // The declaration of another site may have arrived, and still wait for its stream's table.
+            may_begin: tracking == Tracking::New && rules.may_begin() && catalog::tracked_at(&stream)?.is_none(),
+        };
+        Ok(Plan { table, request, rules, stream, tracked, facts })
+    }
+
+    /// Returns the outcome as far as it is known without reading rows.
+    pub fn predict(&self) -> Result<Outcome> {
+        let step = self.facts.step();
+        if matches!(step, Step::Join | Step::Begin | Step::Wait)
+            && let Some(refusal) = self.objections()?
+        {
+            return Ok(Outcome::Refused(refusal));
+        }
+        Ok(match step {
+            Step::Keep if !self.changes_choices() => Outcome::Already,
+            Step::StayLocal => {
+                let why = self.table.why_local.clone().filter(|_| !self.facts.is_skipped);
+                Outcome::Local(why.unwrap_or_else(|| "it is skipped".to_owned()))
+            }
+            Step::Wait => Outcome::Waits(self.rules.why_waiting()?),
+            Step::Join if self.facts.tracking != Tracking::Lapsed => Outcome::Joined,
+            Step::Keep | Step::Join | Step::Begin => Outcome::Tracked,
+        })
+    }
+
+    /// Takes the step, for which [`Plan::predict`] has returned `predicted`.
+    pub fn carry_out(&self, predicted: Outcome) -> Result<Outcome> {
+        let tracks = matches!(predicted, Outcome::Tracked | Outcome::Joined);
+        if matches!(predicted, Outcome::Local(_) | Outcome::Refused(_))
+            || !tracks && self.request.options.sequence.is_none()
+        {
+            return Ok(predicted);
+        }
+        let attempt = subtransaction::attempt(|| {
+            self.feed_key()?;
+            if !tracks {
+                return Ok(predicted);
+            }
+            let mut options = self.request.for_tracking(self.facts.step() != Step::Begin);
+            // At the site that began first, `theirs` would give way to a site that is giving way itself.
+            options.theirs &= self.facts.step() == Step::Join;
+            Ok(match declare::track(self.table.oid, &options)?.declarations.origin {
+                Some(_) => predicted,
+                None => Outcome::Waits("no other site has its columns yet; migrate one of them first".to_owned()),
+            })
+        })?;
+        attempt.or_else(|failure| self.outcome_of(failure))
+    }
+
+    fn changes_choices(&self) -> bool {
+        self.tracked.as_deref().is_some_and(|tracked| self.request.choices(Some(tracked)) != chosen_columns(tracked))
+    }
+
+    /// Makes the sequence of the request the default of the table's key, unless something feeds that already.
+    fn feed_key(&self) -> Result<()> {
+        let Some(sequence) = &self.request.options.sequence else { return Ok(()) };
+        let Some(key) = catalog::column_facts(self.table.oid)?.into_iter().find(|column| column.is_bare_key) else {
+            return Ok(());
+        };
+        catalog::set_sequence_default(self.table.oid, &key.name, &catalog::resolve_relation(sequence)?)?;
+        match table::find(self.table.oid)? {
+            Some(tracked) => keys::maintain(&tracked, false).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns all that makes the table unfit, and not only the first.
+    fn objections(&self) -> Result<Option<Refusal>> {
+        const MENDS: [fn(&mut Trackable); 4] = [
+            |_| {},
+            |facts| "p".clone_into(&mut facts.persistence),
+            |facts| "heap".clone_into(&mut facts.access_method),
+            |facts| facts.forces_row_security = false,
+        ];
+        let (table, label) = (self.table.oid, catalog::quoted_table(self.table.oid)?);
+        if !catalog::may_own(table)? {
+            let why = "it has another owner, who must track it".to_owned();
+            return Ok(Some(Refusal { sqlstate: *state::PRIVILEGE, why, fix: Vec::new() }));
+        }
+        let (mut facts, mut objections) = (catalog::trackable(table)?, Vec::new());
+        for mend in MENDS {
+            mend(&mut facts);
+            let Some(objection) = refusal::objection(table, &facts, &label)? else { break };
+            objections.push(objection);
+        }
+        objections.dedup();
+        let (mut reasons, mut fix) = (Vec::new(), Vec::new());
+        for (why, hint) in objections {
+            let (statement, advice) = hint.as_deref().map(split_hint).unwrap_or_default();
+            reasons.push(with_advice(why, advice));
+            fix.extend(statement.map(str::to_owned));
+        }
+        Ok((!reasons.is_empty()).then(|| Refusal { sqlstate: *state::WRONG_OBJECT, why: reasons.join("; "), fix }))
+    }
+
+    /// Returns the outcome for an error, unless it concerns the whole transaction.
+    fn outcome_of(&self, failure: Failure) -> Result<Outcome> {
+        let sqlstate = <[u8; 5]>::try_from(failure.sqlstate().as_bytes()).unwrap_or(*state::INTERNAL);
+        let why = match (&failure, failure.class()) {
+            (Failure::Postgres(_), ErrorClass::Fatal) => return Err(failure),
+            (Failure::Postgres(_), _) => failure.message(),
+            (Failure::Own(_), _) if [state::INTERNAL, state::SERIALIZATION].contains(&&sqlstate) => {
+                return Err(failure);
+            }
+            (Failure::Own(Error { message, detail, hint, .. }), _) => {
+                let more = detail.iter().chain(hint).map(|text| text.replace('\n', " ")).collect::<Vec<_>>().join(" ");
+                with_advice(message.clone(), Some(more.as_str()).filter(|more| !more.is_empty()))
+            }
+        };
+        failure.free();
+        Ok(if [state::LOCK_NOT_AVAILABLE, state::DEADLOCK].contains(&&sqlstate) {
+            Outcome::Locked(format!("it is locked ({why})"))
+        } else if self.facts.tracking == Tracking::Shared && stream::table_by_name(&self.stream)?.is_none() {
+            Outcome::Waits("another site tracks it, but no peer has sent its stream".to_owned())
+        } else {
+            Outcome::Refused(Refusal { sqlstate, why, fix: Vec::new() })
+        })
+    }
+}
+
+fn tracking_of(tracked: Option<&Tracked>, stream: &str) -> Result<Tracking> {
+    if let Some(Tracked { declarations, .. }) = tracked {
+        let is_apart = declarations.origins().next().is_some_and(|first| Some(first) != declarations.origin);
+        return Ok(if is_apart { Tracking::Apart } else { Tracking::Member });
+    }
+    let (declarations, own) = (Declarations::read(stream)?, own_sites()?);
+    let is_of_others = |origin| declarations.layouts(Some(origin)).any(|(site, _)| !own.contains(site));
+    Ok(if declarations.origins().any(is_of_others) {
+        Tracking::Shared
+    } else if declarations.origin.is_some() && stream::table_by_name(stream)?.is_some() {
+        Tracking::Lapsed
+    } else {
+        Tracking::New
+    })
+}
+
+/// Returns a hint as a statement if it can run as it is, and else as advice.
+fn split_hint(hint: &str) -> (Option<&str>, Option<&str>) {
+    if hint.starts_with("ALTER ") && hint.ends_with(';') && !hint.contains("...") {
+        (Some(hint), None)
+    } else {
+        (None, Some(hint))
+    }
+}
+
+fn with_advice(why: String, advice: Option<&str>) -> String {
+    match advice {
+        Some(advice) => format!("{why}. {}", sentence(advice)),
+        None => why,
+    }
+}

@@ -1,0 +1,70 @@
+//! Schedule for the tables that wait to be tracked.
+//!
+//! Must hold: each table has its own transaction, and the worker turns to its other duties between rounds.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::tracking::schema::waiting::{Refusals, try_to_track};
+use crate::worker::chore::chore;
+use gundb_core::sync::filter::SYSTEM_STREAM;
+use pgrx::pg_sys::Oid;
+use std::time::{Duration, Instant};
+
+/// Time after which a round begins no further table.
+const ROUND: Duration = Duration::from_secs(2);
+/// Pause before tables that were locked are tried again.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub struct WaitingTables {
+    /// Time at which all waiting tables are looked at again.
+    due: Option<Instant>,
+    /// Tables whose turn has not come since then.
+    queue: Vec<Oid>,
+    peers_generation: u32,
+    refusals: Refusals,
+}
+
+impl WaitingTables {
+    /// Schedules a look after definitions, since they announce the tables of other sites.
+    pub fn news(&mut self, now: Instant, streams: &[String]) {
+        if streams.iter().any(|name| name == SYSTEM_STREAM) {
+            self.due = Some(now);
+        }
+    }
+
+    /// Tracks the tables whose time has come. Returns the time until the next round.
+    pub fn attend(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
+        let started = Instant::now();
+        if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
+            self.due = Some(started);
+        }
+        if self.queue.is_empty() && self.due.take_if(|due| *due <= started).is_some() {
+            match chore("list the tables that wait to be tracked", list)?.flatten() {
+                Some(tables) => self.queue = tables,
+                None => self.retry_later(),
+            }
+        }
+        while started.elapsed() < ROUND
+            && let Some(table) = self.queue.pop()
+        {
+            let what = format!("track the table with OID {}", table.to_u32());
+            if chore(&what, || try_to_track(table, &mut self.refusals))? != Some(false) {
+                self.retry_later();
+            }
+        }
+        let next = if self.queue.is_empty() { self.due } else { Some(started) };
+        Ok(next.map(|next| next.saturating_duration_since(Instant::now())))
+    }
+
+    fn retry_later(&mut self) {
+        self.due.get_or_insert(Instant::now() + RETRY_AFTER);
+    }
+}
+
+/// Returns the waiting tables, or None while a restore has yet to give them their rows and keys.
+fn list() -> Result<Option<Vec<Oid>>> {
+    let tables = catalog::waiting_tables()?.into_iter().map(|waiting| waiting.table).collect::<Vec<_>>();
+    let is_restoring = !tables.is_empty() && (crate::log::restore::is_open() || catalog::is_being_restored()?);
+    Ok((!is_restoring).then_some(tables))
+}

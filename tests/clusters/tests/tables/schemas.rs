@@ -1,0 +1,70 @@
+//! Whole schemas. In their cases, `RESULTS` opens a call of `track_schema`, and `HEALTH` is the check of tables.
+
+use crate::scripted::Script;
+use crate::{carry, until};
+use gundb_clusters::{Cluster, Postgres};
+
+const SCRIPT: Script = Script {
+    directory: "tables",
+    words: &[
+        ("RESULTS", r#"SELECT "table", result FROM gundb.track_schema('$case'"#),
+        ("HEALTH", r#"SELECT status, message FROM gundb.health WHERE "check" = 'tables'"#),
+    ],
+    begin: "",
+    end: r#"meet
+same SELECT stream, gundb.view_digest("table") FROM gundb.tracked_table ORDER BY 1
+PT: SELECT c.* FROM gundb.tracked_table t, gundb.check_view(t."table") c =>
+PT: DROP SCHEMA $case CASCADE"#,
+};
+
+#[tokio::test]
+async fn one_site_begins_a_schema_and_health_sees_it_drift() {
+    SCRIPT.run("schemas", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn site_that_has_not_heard_from_its_peer_waits_and_joins_after_a_restart() {
+    const TABLE: &str = "CREATE TABLE t (id serial PRIMARY KEY)";
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
+    paris.run(&format!("{TABLE}; INSERT INTO t DEFAULT VALUES; SELECT FROM gundb.track_schema()")).await;
+    let url = format!("postgres://postgres@127.0.0.1:{}/paris", server.port());
+    tokyo.run(&format!("{TABLE}; SELECT gundb.add_peer('paris', '{url}'), gundb.pause_peer('paris')")).await;
+    let why = tokyo.value("SELECT why FROM gundb.track_schema() WHERE result = 'waits'").await;
+    assert!(why.starts_with("peer paris has not answered yet"), "{why}");
+
+    server.restart();
+    let (paris, tokyo) = (server.connect("paris").await, server.connect("tokyo").await);
+    carry(&paris, &tokyo).await;
+    until(&tokyo, "SELECT count(*) = 1 FROM t").await;
+    assert_eq!(tokyo.value("SELECT result FROM gundb.track_schema()").await, "already");
+}
+
+#[tokio::test]
+async fn call_right_after_an_import_begins_no_table() {
+    const TABLES: &str = "CREATE TABLE t (id serial PRIMARY KEY); CREATE TABLE u (id serial PRIMARY KEY)";
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, tokyo) = (server.database("paris").await, server.database("tokyo").await);
+    paris.run(&format!("{TABLES}; INSERT INTO t DEFAULT VALUES; SELECT FROM gundb.track_schema()")).await;
+    tokyo.run(TABLES).await;
+    // The worker cannot create the streams before this transaction ends.
+    let bundle = paris.value("SELECT gundb.export_bundle()").await;
+    tokyo.run(&format!("BEGIN; SELECT FROM gundb.import_bundle('{bundle}')")).await;
+    assert_eq!(tokyo.value("SELECT count(*) FROM gundb.track_schema() WHERE result = 'tracked'").await, "0");
+    tokyo.run("COMMIT").await;
+    until(&tokyo, "SELECT count(*) = 1 AND (SELECT count(*) = 2 FROM gundb.tracked_table) FROM t").await;
+}
+
+#[tokio::test]
+async fn worker_tracks_the_tables_for_which_a_transaction_has_no_locks() {
+    const TABLES: i64 = 30;
+    let settings = [("max_locks_per_transaction", "20"), ("max_connections", "12")];
+    let server = Cluster::start(&Postgres::fifteen(), &settings);
+    let site = server.database("paris").await;
+    for number in 0..TABLES {
+        site.run(&format!("CREATE TABLE t{number} (id serial PRIMARY KEY)")).await;
+    }
+    let tracked = site.number("SELECT count(*) FROM gundb.track_schema() WHERE result = 'tracked'").await;
+    assert!((1..TABLES).contains(&tracked), "{tracked} tables were tracked at once");
+    until(&site, &format!("SELECT count(*) = {TABLES} FROM gundb.tracked_table")).await;
+}
