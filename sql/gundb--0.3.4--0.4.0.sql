@@ -64,9 +64,6 @@ BEGIN
 END
 $$;
 
--- Makes the worker look at everything again.
-SELECT gundb.check_loading();
-
 -- include 260-self-check.sql
 
 -- replace 140-health.sql
@@ -81,3 +78,6 @@ SELECT gundb.check_loading();
 
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
 DELETE FROM gundb.contested_search WHERE view = 0;
+
+-- Makes the worker look at everything again.
+SELECT gundb.check_loading();

@@ -60,7 +60,13 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
                     }
                 }
             }
-            history.invalid().into_iter().for_each(|(change, reason)| useless(Some(key), change, reason));
+            // A table updates only rows that it has, so the insert of such an update was forgotten.
+            let is_of_table = |change: &Change| {
+                change.write().is_some() && tracked.declarations.lineage.origin_of(&change.mark.site).is_some()
+            };
+            for (change, reason) in history.invalid().into_iter().filter(|(change, _)| !is_of_table(change)) {
+                useless(Some(key), change, reason);
+            }
             let is_by_hand = |change: &&Change| {
                 !own.contains(&change.mark.site) && tracked.declarations.lineage.origin_of(&change.mark.site).is_none()
             };

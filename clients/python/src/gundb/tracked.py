@@ -14,6 +14,19 @@ from typing import Any, NamedTuple
 
 from gundb.errors import DeclarationError, GundbError
 
+LOCAL_TABLES = (
+    # Migrations run at every site.
+    *("alembic_*", "*_alembic_version", "migrate_version", "django_migrations"),
+    # Login sessions. A table named just "session" or "sessions" may be a conference's: see is_local.
+    *("django_session", "user_sessions_session", "flask_sessions", "beaker_cache"),
+    # A shared job queue would run each job at every site.
+    *("apscheduler_*", "django_apscheduler_*", "background_task", "background_task_completedtask"),
+    *("celery_*", "django_celery_*", "kombu_*", "django_dramatiq_*", "django_q_*", "django_tasks_*"),
+    *("huey_*", "pgqueuer*", "procrastinate_*"),
+)
+"""Patterns for the tables that tracking all tables leaves out, where no database can be asked (``gundb.why_local``)."""
+FLASK_SESSION_COLUMNS = frozenset(("id", "session_id", "data", "expiry"))
+
 CAN_TRACK = "SELECT to_regproc('gundb.track_schema') IS NOT NULL"
 MAY_TRACK = "SELECT has_function_privilege(to_regproc('gundb.track_schema'), 'EXECUTE')"
 
@@ -45,6 +58,11 @@ def list_of_names(names: Iterable[str], option: str) -> list[str]:
     if isinstance(names, str):
         raise DeclarationError(f"{option} is a list of names: {option}=[{names!r}]")
     return list(names)
+
+
+def is_local(table: str, columns: Iterable[str]) -> bool:
+    """Returns whether a table holds the state of migrations, login sessions or a job queue."""
+    return matches(table, LOCAL_TABLES) or set(columns) == FLASK_SESSION_COLUMNS
 
 
 def matches(name: str, patterns: Iterable[str]) -> bool:

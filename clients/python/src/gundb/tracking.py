@@ -39,9 +39,8 @@ def track(
 ) -> list[Table]:
     """Declares all tables of the metadata as tracked, including those defined later. Returns the present ones.
 
-    Leaves out the tables that ``skip`` names, with ``*`` as a wildcard. The database leaves out those of migrations,
-    login sessions and job queues (``gundb.why_local``), so without ``bind`` the result still has them. A class's own
-    ``__tracked__`` takes precedence.
+    Leaves out the tables of migrations, login sessions and job queues (``gundb.why_local``), and those that ``skip``
+    names, with ``*`` as a wildcard. A class's own ``__tracked__`` takes precedence.
 
     With ``bind``, existing tables are tracked at once; otherwise by ``metadata.create_all`` or an Alembic revision.
     ``theirs=True`` takes a peer's rows where they differ from the rows here.
@@ -83,11 +82,11 @@ def set_context(session: Any, /, **context: Any) -> Any:
 
 
 def declared_tables(metadata: MetaData, connection: Connection | None = None) -> dict[Table, Tracked]:
-    """Returns the tables that are declared as tracked, with their options. Only a database knows the local ones."""
-    local: set[str] = set()
+    """Returns the tables that are declared as tracked, with their options."""
+    columns = {table.name: [column.name for column in table.columns] for table in metadata.tables.values()}
+    local = {name for name in columns if tracked.is_local(name, columns[name])}
     if connection is not None and SKIP in metadata.info:
         _require_extension(connection)
-        columns = {table.name: [column.name for column in table.columns] for table in metadata.tables.values()}
         local = set(connection.scalars(verbatim(tracked.local_query(columns))))
     # SQLAlchemy has no public list of mappers, and an event would miss classes defined before gundb is imported.
     mappers: dict[object, list[Mapper[Any]]] = {}
