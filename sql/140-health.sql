@@ -191,11 +191,11 @@ BEGIN
           FROM gundb.standing() s;
 
     WHEN 'tables' THEN
-        SELECT coalesce((array_agg(p.status))[1], 'OK'), coalesce(string_agg(p.message, ' '), 'No tracked table has a problem.'),
+        SELECT coalesce((array_agg(p.status ORDER BY rank))[1], 'OK'),
+               coalesce(string_agg(p.message, ' ' ORDER BY rank, p.message), 'No tracked table has a problem.'),
                string_agg(DISTINCT p.what_to_do, ' ')
           INTO status, message, what_to_do
-          FROM (SELECT * FROM gundb.table_problems() t
-                 ORDER BY array_position('{CRITICAL, WARNING, UNKNOWN, OK}', t.status), t.message) p;
+          FROM gundb.table_problems() p, array_position('{CRITICAL, WARNING, UNKNOWN, OK}', p.status) rank;
 
     WHEN 'self_check' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_self_check();

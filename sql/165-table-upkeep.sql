@@ -36,7 +36,8 @@ CREATE INDEX table_column_stream ON gundb.table_column (stream);
 ALTER TABLE gundb.table_column REPLICA IDENTITY FULL;
 COMMENT ON TABLE gundb.table_column IS
     'The columns that tracked tables have or had here, each with the first value and the number of exclusions under '
-    'which its rows were written. If the definitions give others by now, the worker writes the column again.';
+    'which its rows were written. If the definitions give others by now, the worker writes the column again. '
+    'An empty property says that the table was dropped.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.table_column', '');
 
 CREATE UNLOGGED TABLE gundb.table_failure (

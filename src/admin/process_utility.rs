@@ -83,7 +83,8 @@ unsafe extern "C-unwind" fn process_utility(
         if commits_prepared(node) {
             boundary::entry(transaction::commit_prepared);
         }
-        let tracked = boundary::entry(|| ddl::before(node));
+        let tracked =
+            boundary::entry(|| ddl::before(node, context == pg_sys::ProcessUtilityContext::PROCESS_UTILITY_SUBCOMMAND));
         match PREVIOUS {
             Some(previous) => {
                 previous(statement, text, read_only_tree, context, params, environment, destination, completion)

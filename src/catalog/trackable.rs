@@ -17,7 +17,7 @@ pub struct Trackable {
     pub inherits: bool,
     pub is_partition: bool,
     pub is_of_system: bool,
-    /// The columns that could be a primary key, or `...`.
+    /// The columns that could be a primary key: one with a sequence, or all of a table of links. Else `...`.
     pub possible_key: String,
     /// Quoted name of the narrowest index that could be the replica identity.
     pub possible_identity: Option<String>,
@@ -60,9 +60,15 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
                c.relrowsecurity AND c.relforcerowsecurity,
                EXISTS (SELECT FROM pg_catalog.pg_inherits i WHERE c.oid IN (i.inhrelid, i.inhparent)),
                n.nspname IN ('gundb', 'pg_catalog', 'pg_toast', 'information_schema'),
-               (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(k.attname), ', ' ORDER BY k.attnum)
-                  FROM pg_catalog.pg_attribute k
-                 WHERE k.attrelid = c.oid AND k.attnum > 0 AND NOT k.attisdropped HAVING count(*) <= 3),
+               coalesce(
+                   (SELECT pg_catalog.min(pg_catalog.quote_ident(k.attname)) FROM pg_catalog.pg_attribute k, pg_catalog.pg_depend o
+                     WHERE k.attrelid = c.oid AND k.attnotnull AND o.refobjid = c.oid AND o.refobjsubid = k.attnum
+                       AND o.classid = c.tableoid AND o.objid IN (SELECT seqrelid FROM pg_catalog.pg_sequence)),
+                   (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(k.attname), ', ' ORDER BY k.attnum)
+                      FROM pg_catalog.pg_attribute k
+                     WHERE k.attrelid = c.oid AND k.attnum > 0 AND NOT k.attisdropped
+                    HAVING count(*) <= 3 AND pg_catalog.bool_and(k.atttypid = ANY ('{{int2, int4, int8, uuid}}'::pg_catalog.regtype[])
+                                                                 OR k.attnotnull AND k.attcollation <> 0))),
                p.indexrelid IS NOT NULL, u.attname, u.type, u.collation, c.relispartition, p.indisexclusion IS TRUE,
                (SELECT pg_catalog.min(k.attname::text) FROM pg_catalog.pg_attribute k
                  WHERE k.attrelid = c.oid AND k.attnum = ANY (p.indkey[0:p.indnkeyatts - 1]) AND k.attgenerated <> ''),

@@ -42,6 +42,16 @@ pub fn set_column_bases(stream: &str, bases: &[(&str, Basis)]) -> Result<()> {
     run(statement, &args, |_| Some(())).map(drop)
 }
 
+/// Records that a stream's table is dropped, by a row without a property.
+pub fn mark_table_dropped(stream: &str) -> Result<()> {
+    set_column_bases(stream, &[("", Basis::default())])
+}
+
+/// Returns true if a stream's table was dropped, and no other has joined since.
+pub fn is_table_dropped(stream: &str) -> Result<bool> {
+    Ok(column_bases(stream)?.iter().any(|(property, _)| property.is_empty()))
+}
+
 pub fn clear_column_bases(stream: &str) -> Result<()> {
     run("DELETE FROM gundb.table_column WHERE stream = $1", &[arg::text(stream)], |_| Some(())).map(drop)
 }

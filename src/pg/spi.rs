@@ -10,7 +10,7 @@ use crate::pg::guc::{GucGuard, ReplicaRole};
 use core::ffi::{c_char, c_int, c_long};
 use gundb_core::{Chain, Clock, Hlc, Lane};
 use pgrx::pg_sys::{self, Datum, Oid};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ffi::CStr;
 
@@ -153,6 +153,24 @@ thread_local! {
     static PLANS: RefCell<HashMap<String, pg_sys::SPIPlanPtr>> = RefCell::new(HashMap::new());
 }
 
+thread_local! {
+    static IS_OWN_DDL: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns true while a DDL statement of gundb's own is running.
+pub fn is_own_ddl() -> bool {
+    IS_OWN_DDL.get()
+}
+
+/// Restores the answer of [`is_own_ddl`] when it drops.
+struct OwnDdl(bool);
+
+impl Drop for OwnDdl {
+    fn drop(&mut self) {
+        IS_OWN_DDL.set(self.0);
+    }
+}
+
 /// Maximum plans kept per backend. Further ones last only as long as the connection to SPI.
 const PLANS_MAX: usize = 4096;
 
@@ -224,7 +242,7 @@ impl Spi {
     pub fn run_once(&self, sql: &str, mode: Mode) -> Result<Rows> {
         let is_ddl =
             ["CREATE ", "ALTER ", "DROP ", "COMMENT ", "GRANT ", "REVOKE "].iter().any(|it| sql.starts_with(it));
-        let _replica = (self.is_pinned && is_ddl).then(ReplicaRole::assume);
+        let _replica = (self.is_pinned && is_ddl).then(|| (ReplicaRole::assume(), OwnDdl(IS_OWN_DDL.replace(true))));
         let text = c_string(sql)?;
         let source = text.as_ptr();
         // SAFETY: a NUL-terminated string that outlives the call.

@@ -1,8 +1,8 @@
 //! Blank copies: tables that have the trigger, while this site has declared no layout for them. `pg_dump --schema-only`
 //! makes such tables. They are no members of a shared table, and own no keys.
 //!
-//! Must hold: a site writes no event of a row without having declared an origin. Other sites would take it for the event
-//! of an edge node, and let it replace their row of that key.
+//! Must hold: a site writes no event of a row without having declared an origin. Other sites would take it for the
+//! event of an edge node, and let it replace their row of that key.
 
 use crate::admin::name_of_site;
 use crate::catalog;

@@ -41,6 +41,8 @@ pub struct Column {
     pub first: Option<Json>,
     /// True if the rows have yet to follow a new first value, or the end of an exclusion.
     pub is_stale: bool,
+    /// True if each site would make up another value for a row whose events do not speak of the column.
+    pub needs_event: bool,
     pub is_time: bool,
     pub is_crdt: bool,
     /// True if the type is `money`, or is made of it.
@@ -92,6 +94,7 @@ impl Column {
             other_types: Vec::new(),
             first: None,
             is_stale: false,
+            needs_event: false,
         }
     }
 
@@ -106,7 +109,9 @@ impl Column {
     /// Returns whether every value stays what it is when it is cast to the type of another column.
     pub fn fits_into(&self, other: &Column) -> bool {
         let is_long_enough = |max: usize| max >= self.characters_max.unwrap_or(usize::MAX);
-        self.prints_like(other) && other.characters_max.is_none_or(is_long_enough)
+        // A negative scale rounds to tens or hundreds.
+        let rounds = other.base != self.base && other.base.0 == pg_sys::NUMERICOID && (other.base.1 - 4) & 0x400 != 0;
+        self.prints_like(other) && !rounds && other.characters_max.is_none_or(is_long_enough)
     }
 }
 

@@ -198,8 +198,8 @@ impl<'a> Content<'a> {
         Ok(Some(canonical_text(printer.as_str(), UNLIMITED).map_err(|_| events::too_large())?))
     }
 
-    /// Returns whether a column of a row has the value of an event, given as JSON. The event may be from before a change
-    /// of the column's type, and spell the value differently.
+    /// Returns whether a column of a row has the value of an event, given as JSON. The event may be from before a
+    /// change of the column's type, and spell the value differently.
     ///
     /// # Safety
     /// The row is one of the table's.
@@ -211,7 +211,9 @@ impl<'a> Content<'a> {
                 return Ok(true);
             }
             let Some((text, value)) = own_text(json).zip(row.value(column)) else { return Ok(false) };
-            Ok(conversion::shown(column, &text)? == Some(conversion::print(column, value)?))
+            let shown = conversion::print(column, value)?;
+            Ok(conversion::shown(column, &text)?.as_ref() == Some(&shown)
+                && !(conversion::may_lose(column, &text) && conversion::loses(column, &text, &shown, None)?))
         }
     }
 

@@ -1,7 +1,8 @@
 //! The text of an event, read by a column's present type, which may not be the type that printed it.
 //!
-//! A type may read a text without an error and yet lose some of it: `date` drops the time, `numeric(8,1)` rounds. No list
-//! of such types is complete. So the value is printed, and the types that other sites have judge whether it is the same.
+//! A type may read a text without an error and yet lose some of it: `date` drops the time, `numeric(8,1)` rounds. No
+//! list of such types is complete. So the value is printed, and the types that other sites have judge whether it is the
+//! same.
 //!
 //! Unsafe: input and output functions.
 
@@ -15,6 +16,7 @@ use crate::tracking::told::own_text;
 use core::ffi::c_char;
 use gundb_core::Decimal;
 use pgrx::pg_sys::{self, Datum, Oid};
+use std::borrow::Cow;
 use std::ffi::CStr;
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
@@ -29,15 +31,26 @@ pub fn session_text(column: &Column, json: &str) -> Result<Option<String>> {
     match own_text(json) {
         // SAFETY: a value of the column.
         Some(text) if column.has_money => unsafe { output(column, read(column, &text)?).map(Some) },
-        text => Ok(text.map(|text| readable(column, &text).to_owned())),
+        text => Ok(text.map(|text| readable(column, &text).into_owned())),
     }
 }
 
-/// Returns a text as the column's type can read it: integers take no decimal places, not even zeros.
-pub fn readable<'a>(column: &Column, text: &'a str) -> &'a str {
-    let is_integer = matches!(column.form, Form::Smallint | Form::Integer | Form::Bigint);
-    let whole = || text.split_once('.').filter(|(_, fraction)| fraction.bytes().all(|digit| digit == b'0'));
-    is_integer.then(whole).flatten().map_or(text, |(whole, _)| whole)
+/// Returns a text as the column's type can read it: numbers take no sign of money, and integers no decimal places, not
+/// even zeros.
+pub fn readable<'a>(column: &Column, text: &'a str) -> Cow<'a, str> {
+    match column.form {
+        Form::Number if text.contains('$') => amount(text).into(),
+        Form::Smallint | Form::Integer | Form::Bigint => {
+            let zeros = text.split_once('.').filter(|(_, fraction)| fraction.bytes().all(|digit| digit == b'0'));
+            zeros.map_or(text, |(whole, _)| whole).into()
+        }
+        _ => text.into(),
+    }
+}
+
+/// Returns the number in a text of `money`.
+fn amount(text: &str) -> String {
+    text.replace(['$', ','], "")
 }
 
 /// Returns the text that a column shows for the text of an event, or None if its type cannot read that.
@@ -68,12 +81,14 @@ pub fn may_lose(column: &Column, text: &str) -> bool {
 /// Returns true if a column, which shows the text of an event as `shown`, has lost some of its value. `peer` is the
 /// column before or after a change of its type.
 pub fn loses(column: &Column, text: &str, shown: &str, peer: Option<&Column>) -> Result<bool> {
-    if text == shown
-        || text.parse::<Decimal>().is_ok_and(|number| column.characters_max.is_none() && shown.parse() == Ok(number))
-    {
+    if text == shown {
         return Ok(false);
     }
-    if column.characters_max.is_some() {
+    let is_number = column.form == Form::Number || column.scale.is_some() || column.base.0 == pg_sys::MONEYOID;
+    if let (true, Ok(number), Ok(kept)) = (is_number, text.parse::<Decimal>(), amount(shown).parse::<Decimal>()) {
+        return Ok(number != kept);
+    }
+    if column.characters_max.is_some() || column.base.0 == pg_sys::CHAROID {
         return Ok(column.base.0 != pg_sys::BPCHAROID || text.trim_end() != shown.trim_end());
     }
     let mut judges = Vec::from_iter([Some(column), peer].into_iter().flatten().map(|column| column.base.0));
@@ -100,7 +115,11 @@ fn tells_apart(kind: Oid, a: &str, b: &str) -> Result<bool> {
         if equal == Oid::INVALID || category as u8 == pg_sys::TYPCATEGORY_STRING {
             return Ok(false);
         }
-        let (function, a, b) = (pg_sys::get_opcode(equal), input(kind, -1, a)?, input(kind, -1, b)?);
+        let (function, a) = (pg_sys::get_opcode(equal), input(kind, -1, a)?);
+        let Some(b) = unless_refused(|| input(kind, -1, b))? else {
+            // A time without its date, for instance.
+            return Ok(category as u8 == pg_sys::TYPCATEGORY_DATETIME);
+        };
         Ok(try_pg(|| OidFunctionCall2Coll(function, pg_sys::DEFAULT_COLLATION_OID, a, b))?.value() == 0)
     }
 }
@@ -118,7 +137,7 @@ pub fn unless_refused<T>(f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
 
 fn read(column: &Column, text: &str) -> Result<Datum> {
     let _money = column.has_money.then(|| pinned::money_for(text));
-    input(column.kind, column.modifier, readable(column, text))
+    input(column.kind, column.modifier, &readable(column, text))
 }
 
 fn input(kind: Oid, modifier: i32, text: &str) -> Result<Datum> {

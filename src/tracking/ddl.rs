@@ -8,13 +8,15 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
+use crate::log::restore;
 use crate::pg::advisory;
-use crate::pg::spi::as_table_owner;
+use crate::pg::spi::{self, as_table_owner};
 use crate::state::{stream, transaction};
 use crate::tracking::capture::write_all;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::declare_name;
 use crate::tracking::key::key_places;
+use crate::tracking::keys::{self, Turn};
 use crate::tracking::rows::with_relation;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
@@ -33,6 +35,8 @@ pub struct Afterwards {
     rewrites: bool,
     /// The trigger function of tracked tables, if the statement may drop the key of one.
     guards_keys: Option<Oid>,
+    /// The sequence that it alters.
+    sequence: Option<Oid>,
 }
 
 /// A tracked table as it was before a statement that alters it.
@@ -55,7 +59,7 @@ thread_local! {
 ///
 /// # Safety
 /// `node` is a node of the parser's making, or null.
-pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
+pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<Option<Afterwards>> {
     // SAFETY: reads a flag.
     if node.is_null() || !unsafe { pg_sys::IsTransactionState() } {
         return Ok(None);
@@ -64,11 +68,19 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
     let Some(statement) = (unsafe { statement::read(node)? }) else { return Ok(None) };
     let function = catalog::find_extension()?.map(|extension| extension.track_function);
     let Some(function) = function.filter(|function| *function != Oid::INVALID) else { return Ok(None) };
+    if let Some(stream) = statement.tracks.as_ref().filter(|_| !spi::is_own_ddl()) {
+        refuse_old_copy(stream)?;
+    }
     if statement.adds_code {
         return commit_trigger::queue().map(|()| None);
     }
     if let Some((table, name)) = &statement.policy {
         catalog::make_room_for_policy(*table, name)?;
+    }
+    if let Some(sequence) = statement.sequence {
+        // Within ALTER TABLE, the table's own turn comes when the whole statement is done.
+        let afterwards = Afterwards { altered: None, rewrites: false, guards_keys: None, sequence: Some(sequence) };
+        return Ok((!is_subcommand && !spi::is_own_ddl()).then_some(afterwards));
     }
     for relative in &statement.relatives {
         if catalog::is_tracked(*relative)? {
@@ -85,10 +97,14 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
         return Ok(None);
     }
     write_all()?;
+    if let Some(dropped) = statement.tables.as_ref().filter(|_| statement.drops_tables) {
+        let mut tracked = catalog::tracked_tables()?.into_iter().filter(|(table, _)| dropped.contains(table));
+        tracked.try_for_each(|(_, stream)| catalog::mark_table_dropped(&stream))?;
+    }
     // SAFETY: the caller's promise.
     unsafe { key_guard::refuse_drop(node)? };
     let guards_keys = (statement.cascades && key_guard::first_without_key(function)?.is_none()).then_some(function);
-    let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys };
+    let mut afterwards = Afterwards { altered: None, rewrites: statement.rewrites, guards_keys, sequence: None };
     if let Some(tracked) = statement.altered.map(key_guard::find_with_key).transpose()?.flatten() {
         let (table, name) = (tracked.table, catalog::stream_name_of_table(tracked.table)?);
         let was_fit = objection(table)?.is_none();
@@ -103,7 +119,10 @@ pub unsafe fn before(node: *const pg_sys::Node) -> Result<Option<Afterwards>> {
 }
 
 /// Runs after a utility statement.
-pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Result<()> {
+pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards) -> Result<()> {
+    for table in sequence.map(catalog::tables_of_sequence).transpose()?.unwrap_or_default() {
+        confine_sequences(table)?;
+    }
     let unfinished = rewrites.then(unfinished_tables).transpose()?;
     if unfinished.is_some_and(|tables| transaction::with(|t| t.changes.are_only_of(&tables))) {
         are_written()?;
@@ -157,16 +176,38 @@ pub fn after(Afterwards { altered, rewrites, guards_keys }: Afterwards) -> Resul
     }
     let Some(origin) = now.declarations.origin else {
         // The worker looks whether a blank copy can join now.
-        transaction::with(|t| t.peers_changed = true);
+        transaction::with(|t| t.peers_changed |= !spi::is_own_ddl());
         return Ok(());
     };
     if now.layout(origin) != before.layout(origin) {
         migration::share_columns(&before, &now, origin, places)?;
     }
-    if migration::follow_types(&before, &*first::reread(&now)?, &statement.computed)? {
+    if !migration::follow_types(&before, &*first::reread(&now)?, &statement.computed)? {
+        return Err(key_is_fixed(now.table)?.into());
+    }
+    if statement.changes_sequences { confine_sequences(now.table) } else { Ok(()) }
+}
+
+/// Puts the sequences of a shared table back into this site's blocks, before anybody can draw a key of another site's.
+fn confine_sequences(table: Oid) -> Result<()> {
+    match table::find(table)? {
+        Some(tracked) if tracked.declarations.is_shared()? && !restore::is_open() && !catalog::is_being_restored()? => {
+            keys::maintain(&tracked, Turn::Migration).map(drop)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Raises an error if the trigger of a dropped table comes back, as from `pg_dump -t`. The rows and sequences would be
+/// those of the dump, and the next insert would replace a newer row at all sites.
+fn refuse_old_copy(stream: &str) -> Result<()> {
+    if !catalog::is_table_dropped(stream)? || stream::table_by_name(stream)?.is_none() {
         return Ok(());
     }
-    Err(key_is_fixed(now.table)?.into())
+    Err(Error::new(state::WRONG_STATE, format!("cannot track a restored table by the history \"{stream}\" as it is"))
+        .detail("The history may have newer rows than the table.")
+        .hint("Call gundb.track_table() for the table, which compares the two.")
+        .into())
 }
 
 /// Returns the reason why a table cannot be tracked.

@@ -13,7 +13,7 @@ use crate::sql_function;
 use crate::state::{stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
-use crate::tracking::declarations::{Choices, Declarations, declare_choices, own_sites, stream_for};
+use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
 use crate::tracking::first::{self, Proposals};
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
@@ -95,7 +95,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     catalog::follow_row_security(tracked.stream_table()?, table)?;
     sums::tell_of_checks(before.as_deref(), &tracked)?;
     if tracked.declarations.origin.is_some() {
-        keys::maintain(&tracked, false)?;
+        keys::maintain(&tracked, keys::Turn::Tracking)?;
         for sequence in catalog::sequences_of(table)? {
             if as_table_owner(table, || sequence.is_used_up())? {
                 boundary::notice_with_hint(
@@ -117,6 +117,11 @@ fn not_arrived(stream: &str) -> Error {
 fn begin(table: Oid, name: &str, options: &Options) -> Result<Tracked> {
     let stream_table = create_stream(table, name)?;
     let arguments = stage::arguments_among(table, name, &Layouts::default(), None)?.values;
+    // Sites that join by the table's name must not get the stream of a table that has had that name before.
+    let usual = catalog::stream_name_of_table(table)?;
+    if usual != name && catalog::table_tracked_by(&usual)?.is_some() {
+        declare_name(name, &usual)?;
+    }
     let origin = Declarations::read(name)?.origin.map_or_else(run::site, Ok)?;
     let tracked = declare(table, arguments, origin, Choices::default(), options)?;
     let mut snapshot = Snapshot::latest()?;

@@ -13,6 +13,7 @@ use crate::tracking::column::Column;
 use crate::tracking::declarations::{declare_layout, own_sites};
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
+use crate::tracking::told::ANYTHING_ELSE;
 use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
 use gundb_core::tracked::Layout;
@@ -106,7 +107,7 @@ pub fn decide(tracked: &Tracked, origin: SiteId) -> Result<u64> {
     let decided = Vec::from_iter(proposals.keys().cloned());
     publish(tracked, origin, proposals)?;
     let tracked = reread(tracked)?;
-    let written = sync::write_unspoken(&tracked, &decided, sync::ANYTHING_ELSE)?;
+    let written = sync::write_unspoken(&tracked, &decided, ANYTHING_ELSE)?;
     mark_fresh(&tracked, tracked.columns.iter().filter(|column| decided.contains(&column.property))).map(|()| written)
 }
 

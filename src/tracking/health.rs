@@ -66,7 +66,15 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
     clashes::problems(histories, report)?;
     let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
     let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
-    for (name, _) in tracked.properties.values() {
+    for (name, own) in tracked.properties.values() {
+        let is_swapped = |other: &String| other != own && tracked.properties.values().any(|(_, here)| here == other);
+        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_swapped)) {
+            let message = format!(
+                "Column \"{name}\" of {label} is another column than the one of that name at {}.",
+                name_of_site(site)?
+            );
+            report("WARNING", message, "Run the migration that renames these columns where it is missing.".to_owned());
+        }
         let is_newer = |property: &String| !had.contains(&property);
         if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
             let message = format!(
@@ -86,9 +94,13 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
             report(status, message, format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label));
         } else if sequence.is_used_up()? {
             let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
-            let remedy = "Exchange events in both directions with a site that tracks the table; it gives keys by itself. \
-                          If no site has any (gundb.key_block), make column and sequence bigint at all sites.";
-            report("CRITICAL", message, remedy.to_owned());
+            let remedy = format!(
+                "Exchange events in both directions with a site that tracks the table; it gives keys by itself. If no \
+                 site has any (gundb.key_block), make column and sequence bigint at all sites. If the sequence is new, \
+                 migrate the site that began the table; if that site is gone, run SELECT gundb.track_table({literal}); \
+                 at one other."
+            );
+            report("CRITICAL", message, remedy);
         }
     }
     let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);

@@ -47,15 +47,31 @@ struct Keys {
     ledger: Ledger,
 }
 
+/// The occasion on which a table's keys are maintained.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Turn {
+    /// Somebody tracks the table, and so says that this site may take the keys of a sequence that nobody has taken.
+    Tracking,
+    /// A statement may have changed the table's sequences.
+    Migration,
+    /// The worker's round. It gives no keys while the site may lack entries of its own, as after a restore.
+    Worker { may_give: bool },
+}
+
 /// Asks for keys, gives some, and moves on to the next block, as necessary. Returns true if it should be called again
 /// although nothing happens.
-pub fn maintain(tracked: &Tracked, may_give: bool) -> Result<bool> {
+pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<bool> {
+    let may_give = turn == Turn::Worker { may_give: true };
     let (site, mut is_waiting) = (run::site()?, false);
     // A copy with a new identity counts on as it is until it gets a peer.
     if tracked.declarations.lineage.origin_of(&site).is_none() && !catalog::has_peered()? {
         return Ok(false);
     }
     for_each(tracked, |keys| {
+        // All sites run the migration that adds a sequence, and only one can have its keys.
+        if keys.ledger.claimed() == 0 && turn != Turn::Tracking && tracked.declarations.origin != Some(site) {
+            return keys.sequence.confine(None);
+        }
         keys.claim(site)?;
         let mut members = catalog::tracking_sites()?;
         members.retain(|member| !tracked.declarations.is_apart(member));
@@ -71,7 +87,7 @@ pub fn maintain(tracked: &Tracked, may_give: bool) -> Result<bool> {
         {
             keys.append(site, entry)?;
         }
-        if keys.ledger.is_shared(site) {
+        if keys.ledger.is_shared(site) || keys.sequence.bounds.last == 0 {
             keys.sequence.confine(keys.ledger.current(site, position))?;
             is_waiting |= !may_give || keys.ledger.has_young_request(site, now_ms);
         }

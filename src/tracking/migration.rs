@@ -9,12 +9,12 @@ use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::conversion::{loses, shown};
 use crate::tracking::first::{self, Proposals};
-use crate::tracking::sync::{self, ANYTHING_ELSE};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, own_text, told};
-use crate::tracking::{defaults, merge};
+use crate::tracking::told::{ANYTHING_ELSE, Told, own_text, told};
+use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
 use gundb_core::tracked::UPDATED;
+use pgrx::pg_sys;
 
 /// Tells other sites of a table's changed columns, and fills new ones with what other sites have given them.
 /// `places_before` is the number of positions that the table had, with those of generated and dropped columns.
@@ -58,7 +58,7 @@ pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId, places_bef
 /// The relation of a value after ALTER TYPE to the value of its event.
 enum Cast {
     Faithful,
-    /// The old type could not hold the event's value, which the row must take now.
+    /// The old type could not hold or spell the event's value, which the row must take now.
     Outdated,
     /// The statement has made another value of it.
     Computed,
@@ -69,7 +69,11 @@ enum Cast {
 pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Result<bool> {
     let pair = |(number, new): (usize, &'_ Column)| {
         let old = before.columns.iter().position(|old| old.place == new.place)?;
-        (computed.contains(&new.name) || !before.columns[old].fits_into(new)).then_some((number, old))
+        let was = &before.columns[old];
+        // Sites that have a text already may have written what the old type has read in its own way, as 01067 for 1067.
+        let may_be_respelt =
+            was.characters_max.is_none() && new.characters_max.is_some() && !was.other_types.is_empty();
+        (computed.contains(&new.name) || !was.fits_into(new) || may_be_respelt).then_some((number, old))
     };
     let changed = now.columns.iter().enumerate().filter_map(pair).collect::<Vec<_>>();
     if changed.is_empty() {
@@ -113,9 +117,11 @@ fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json:
         let Some(text) = &text else { return Ok(true) };
         shown(column, text)?.map_or(Ok(false), |shown| Ok(!loses(column, text, &shown, Some(peer))?))
     };
+    let is_spelt_by =
+        |column| text.as_ref().map_or(Ok(true), |text| shown(column, text).map(|it| it.as_ref() == Some(text)));
     Ok(if is_as_told && holds(new, old)? {
         Cast::Faithful
-    } else if new.is_stale || !holds(old, new)? {
+    } else if new.is_stale || !holds(old, new)? || is_spelt_by(new)? && !is_spelt_by(old)? {
         Cast::Outdated
     } else {
         Cast::Computed
@@ -124,19 +130,16 @@ fn judge(content: &mut Content, number: usize, new: &Column, old: &Column, json:
 
 fn cast_computes(tracked: &Tracked, column: &Column, key: &str, event: &str, cast: &str) -> Result<Failure> {
     let (label, name) = (catalog::quoted_table(tracked.table)?, &column.name);
-    let hint = match column.is_time {
-        true => {
-            "If the times are meant as UTC, run SET LOCAL TimeZone = 'UTC'; first. Otherwise add a column, fill it by \
-                 gundb.once('name', 'UPDATE ...'), then drop the old one."
-                .to_owned()
+    let first_choice = match column.base.0 {
+        _ if column.is_time => "If the times are meant as UTC, run SET LOCAL TimeZone = 'UTC'; first.".to_owned(),
+        pg_sys::FLOAT8OID => {
+            format!("To keep the digits, write USING {}::text::float8.", catalog::quote_identifier(name))
         }
-        false => format!(
-            "Round or shorten the values by an UPDATE first. To keep their digits as they are, cast by way of text: USING \
-             {}::text::{}.",
-            catalog::quote_identifier(name),
-            column.type_name
-        ),
+        _ => "If the values are too long or too exact, shorten or round them by an UPDATE first.".to_owned(),
     };
+    let hint = format!(
+        "{first_choice} Otherwise add a column, fill it by gundb.once('name', 'UPDATE ...'), then drop the old one."
+    );
     Ok(Error::new(
         state::IMMUTABLE,
         format!("the new type changes values of column \"{name}\" of shared table {label}"),

@@ -12,7 +12,7 @@
 //! | `unfinished` | tables that a running statement is still changing |
 //! | `changes` | changed rows, turned into events |
 //! | `versions`, `rows` | versions of rows; all rows of a table |
-//! | `content`, `told`, `pinned` | the text of values and keys, from rows and from events; the settings that it depends on |
+//! | `content`, `told`, `pinned` | the text of values and keys, from rows and events; the settings behind it |
 //! | `conversion` | the text of an event, read by another type than printed it |
 //! | `events`, `histories` | events on their way into the stream; events read by key |
 //! | `merge` | events, written into the table |
@@ -70,9 +70,9 @@ mod pinned;
 pub mod refusal;
 pub mod restored;
 mod rows;
+pub mod schema;
 mod setval;
 mod stage;
-pub mod schema;
 mod statement;
 mod sums;
 mod sync;

@@ -72,8 +72,8 @@ pub fn money() -> GucGuard {
     GucGuard::new(c"lc_monetary", c"C")
 }
 
-/// Like [`money`], for reading a text. Events before 0.4.0 may have another form, for which the session's setting is the
-/// best guess.
+/// Like [`money`], for reading a text. Events before 0.4.0 may have another form, for which the session's setting is
+/// the best guess.
 pub fn money_for(text: &str) -> Option<GucGuard> {
     let is_fixed_form = |amount: &str| {
         let fraction = amount.trim_start_matches(|it: char| it.is_ascii_digit() || it == ',').strip_prefix('.');

@@ -21,7 +21,14 @@ pub struct Statement {
     pub rewrites: bool,
     /// True if it may drop columns of tables that it does not name.
     pub cascades: bool,
+    pub drops_tables: bool,
+    /// The stream that it makes a table track, by creating gundb's trigger as a dump does.
+    pub tracks: Option<String>,
     pub changes_owner: bool,
+    /// True if it may give the altered table a sequence, or change one.
+    pub changes_sequences: bool,
+    /// The sequence that it alters.
+    pub sequence: Option<Oid>,
     /// Further tables that it makes parents or partitions.
     pub relatives: Vec<Oid>,
     /// True if it may give a table code of a user's: a trigger, rule or index.
@@ -29,6 +36,14 @@ pub struct Statement {
     /// The table and the name of the policy that it creates.
     pub policy: Option<(Oid, String)>,
 }
+
+const CHANGES_SEQUENCES: [pg_sys::AlterTableType::Type; 5] = [
+    pg_sys::AlterTableType::AT_AddColumn,
+    pg_sys::AlterTableType::AT_ColumnDefault,
+    pg_sys::AlterTableType::AT_AddIdentity,
+    pg_sys::AlterTableType::AT_SetIdentity,
+    pg_sys::AlterTableType::AT_AlterColumnType,
+];
 
 /// Returns None for a statement that cannot concern tracked tables.
 ///
@@ -46,6 +61,7 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 it.tables = (node.objtype == pg_sys::ObjectType::OBJECT_TABLE).then(|| Vec::from_iter(it.altered));
                 for command in elements(node.cmds).map(|command| &*command.cast::<pg_sys::AlterTableCmd>()) {
                     it.changes_owner |= command.subtype == pg_sys::AlterTableType::AT_ChangeOwner;
+                    it.changes_sequences |= CHANGES_SEQUENCES.contains(&command.subtype);
                     if command.subtype == pg_sys::AlterTableType::AT_AddInherit {
                         it.relatives.extend(relation(command.def.cast())?);
                     }
@@ -69,11 +85,22 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 }
                 it.tables = Some(Vec::new());
             }
-            T_CreateTrigStmt | T_RuleStmt | T_IndexStmt => (it.tables, it.adds_code) = (Some(Vec::new()), true),
+            T_CreateTrigStmt => {
+                let node = &*node.cast::<pg_sys::CreateTrigStmt>();
+                let text = |name: *mut core::ffi::c_void| CStr::from_ptr((*name.cast::<pg_sys::String>()).sval);
+                let is_track = elements(node.funcname).map(text).eq([c"gundb", c"track"]);
+                it.tracks = elements(node.args).next().filter(|_| is_track).map(|it| text(it).to_string_lossy().into());
+                (it.tables, it.adds_code) = (Some(Vec::new()), true);
+            }
+            T_RuleStmt | T_IndexStmt => (it.tables, it.adds_code) = (Some(Vec::new()), true),
             T_CreatePolicyStmt => {
                 let node = &*node.cast::<pg_sys::CreatePolicyStmt>();
                 let name = CStr::from_ptr(node.policy_name).to_string_lossy().into_owned();
                 (it.tables, it.policy) = (Some(Vec::new()), relation(node.table)?.map(|table| (table, name)));
+            }
+            T_AlterSeqStmt => {
+                (it.tables, it.sequence) =
+                    (Some(Vec::new()), relation((*node.cast::<pg_sys::AlterSeqStmt>()).sequence)?);
             }
             T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
             T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,
@@ -82,6 +109,7 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 let node = &*node.cast::<pg_sys::DropStmt>();
                 it.cascades = node.behavior == pg_sys::DropBehavior::DROP_CASCADE;
                 if node.removeType == pg_sys::ObjectType::OBJECT_TABLE {
+                    it.drops_tables = true;
                     let names = elements(node.objects)
                         .map(|name| pg_sys::makeRangeVarFromNameList(name.cast::<pg_sys::List>()));
                     it.tables = Some(names.filter_map(|name| relation(name).transpose()).collect::<Result<_>>()?);

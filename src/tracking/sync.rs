@@ -13,7 +13,7 @@ use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, told};
+use crate::tracking::told::{ANYTHING_ELSE, Told, told};
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::pg_sys;
 use std::collections::HashSet;
@@ -38,9 +38,6 @@ pub fn each_key(
         if met.contains(key) { Ok(()) } else { found(&mut content, key, None, &histories.history(changes)) }
     })
 }
-
-/// Stands in a [`Told`] for a value that no row has, so that the column is written.
-pub const ANYTHING_ELSE: &str = "";
 
 /// Appends events until the history ends with the rows that the table has. Returns their number. Nobody else may be
 /// writing to the table or its stream. The properties of `anyway` are written whatever the history says.

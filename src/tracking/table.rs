@@ -283,6 +283,13 @@ pub unsafe fn describe(
         column.is_sum = choices.sum.contains(property) && !key.contains(place);
         column.is_crdt &= declarations.origin.is_some();
         column.first = first_values.get(property).cloned();
+        // SAFETY: a column of the open table.
+        let varies =
+            || unsafe { pg_sys::contain_mutable_functions(pg_sys::build_column_default(relation, *place as i32 + 1)) };
+        let has_always_had = || !layouts.0.is_empty() && layouts.0.iter().all(|(_, layout)| layout.has(property));
+        column.needs_event = column.first.is_none()
+            && !key.contains(place)
+            && (layouts.is_decided(property) || column.has_default && has_always_had() && varies());
         let types = current.values().filter_map(|layout| layout.types.get(property)).collect::<BTreeSet<_>>();
         column.other_types = types.into_iter().filter(|other| **other != column.type_name).cloned().collect();
         if key.contains(place) || !choices.exclude.contains(property) {

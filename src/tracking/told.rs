@@ -13,6 +13,9 @@ pub const UNLIMITED: Limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::M
 /// For each column of a tracked table, its value as JSON, or None if it has neither an event nor a first value.
 pub type Told = Vec<Option<String>>;
 
+/// Stands in a [`Told`] for a value that no row has, so that the column is written.
+pub const ANYTHING_ELSE: &str = "";
+
 /// Returns the values that a row has for the columns of this site's table.
 pub fn told(tracked: &Tracked, row: &Row) -> Told {
     let value = |column: &Column| {

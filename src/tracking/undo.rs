@@ -11,11 +11,12 @@ use crate::state::appending::appending;
 use crate::state::stream::Stream;
 use crate::tracking::capture::{write_all, write_expecting};
 use crate::tracking::changes::Expected;
+use crate::tracking::column::Column;
 use crate::tracking::content::Content;
 use crate::tracking::conversion::session_text;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table;
-use crate::tracking::told::{Told, key_texts, own_text, told};
+use crate::tracking::told::{ANYTHING_ELSE, Told, key_texts, own_text, told};
 use crate::tracking::unfinished::refuse_unfinished;
 use gundb_core::tracked::Patch;
 use pgrx::pg_sys;
@@ -88,6 +89,9 @@ fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<
             Some(_) if cells.is_empty() && defaults.is_empty() => {}
             Some(_) => access.update(spi, &texts, &cells, &defaults)?,
         }
-        Ok(Some(told))
+        // A value that only this site's default has given must become an event.
+        let expected =
+            |(json, column): (Option<_>, &Column)| json.or(column.needs_event.then(|| ANYTHING_ELSE.to_owned()));
+        Ok(Some(told.into_iter().zip(&tracked.columns).map(expected).collect()))
     })
 }

@@ -113,7 +113,7 @@ fn maintain(table: Oid, rewrite: Rewrite, may_give: Option<bool>) -> Result<Left
     }
     let Some(tracked) = table::find(table)? else { return Ok(Left::Nothing) };
     let are_keys_waiting = match may_give {
-        Some(may_give) => !keys::try_lock(&tracked)? || keys::maintain(&tracked, may_give)?,
+        Some(may_give) => !keys::try_lock(&tracked)? || keys::maintain(&tracked, keys::Turn::Worker { may_give })?,
         None => false,
     };
     Ok(match upkeep::step(&tracked, rewrite)? {

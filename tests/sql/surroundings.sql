@@ -22,6 +22,7 @@ SELECT t.key, t.changed = (SELECT max(m.hlc)::timestamptz FROM moves m WHERE m.k
 -- An event trigger that appends an event for each dropped object, even if that is the stream's own view.
 CREATE FUNCTION tell() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM gundb.append('moves', 'Dropped', key => tg_tag); END $$;
 CREATE EVENT TRIGGER tell ON sql_drop EXECUTE FUNCTION tell();
+ALTER EVENT TRIGGER tell ENABLE ALWAYS;
 SELECT gundb.drop_view('touched');
 SELECT gundb.drop_view('stock');
 DROP EVENT TRIGGER tell;

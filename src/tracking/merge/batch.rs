@@ -11,6 +11,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::made_up;
 use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::sums;
@@ -122,12 +123,19 @@ pub struct Batch<'a> {
     contested: Vec<String>,
     /// Reasons for late rows, by the site that began the table apart.
     apart: BTreeMap<SiteId, AttemptError>,
+    /// Keys of rows with values that this site has made up; None if they are listed as late instead.
+    made_up: Option<Vec<String>>,
 }
 
 impl<'a> Batch<'a> {
     pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
         let (jobs, waiting, done, blocked, late, contested, apart) = Default::default();
-        Batch { histories, jobs, waiting, done, blocked, late, contested, apart }
+        Batch { histories, jobs, waiting, done, blocked, late, contested, apart, made_up: None }
+    }
+
+    /// Returns a batch that may append events, since none are being stored meanwhile.
+    pub fn appending(histories: &'a Histories<'a>) -> Batch<'a> {
+        Batch { made_up: Some(Vec::new()), ..Batch::new(histories) }
     }
 
     pub fn add(&mut self, job: Job<'a>) -> Result<()> {
@@ -154,6 +162,7 @@ impl<'a> Batch<'a> {
             self.put_off(job, AttemptError::new(state::UNIQUE, reason))?;
         }
         self.file()?;
+        made_up::append(self.histories, &self.made_up.unwrap_or_default())?;
         are_written()?;
         Ok(keys)
     }
@@ -221,6 +230,10 @@ impl<'a> Batch<'a> {
                 }
                 return self.put_off(job, self.apart[&site].clone());
             }
+            Outcome::Written { is_made_up: true, .. } => match &mut self.made_up {
+                Some(keys) => keys.push(job.key),
+                None => return self.put_off(job, made_up::reason()),
+            },
             Outcome::Written { is_long, .. } => self.done.extend(is_long.then_some(job.key)),
             Outcome::Busy => return self.put_off(job, locked("row")),
             Outcome::Blocked(holders) => {
@@ -304,7 +317,7 @@ impl<'a> Batch<'a> {
         })?;
         for (key, (_, apart)) in keys.iter().zip(swapped.unwrap_or_default()) {
             if let Some((job, _)) = self.blocked.remove(key) {
-                self.note(job, Outcome::Written { is_long: false, apart, is_contested: true })?;
+                self.note(job, Outcome::Written { is_long: false, apart, is_contested: true, is_made_up: false })?;
             }
         }
         Ok(())

@@ -39,7 +39,7 @@ impl<'a> Input<'a> {
     /// Reads a value of the column with this number. Fails if the type would round or cut it.
     pub fn value(&mut self, number: usize, json: &Json) -> Result<Option<Datum>> {
         let (column, text) = (&self.tracked.columns[number], text_for(json));
-        let value = self.text(number, text.as_deref().map(|text| conversion::readable(column, text)))?;
+        let value = self.text(number, text.as_deref().map(|text| conversion::readable(column, text)).as_deref())?;
         let Some((text, datum)) = text.zip(value).filter(|(text, _)| conversion::may_lose(column, text)) else {
             return Ok(value);
         };

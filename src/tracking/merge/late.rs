@@ -53,7 +53,7 @@ fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut keys = BTreeSet::from_iter(keys);
         for round in 1.. {
-            let mut batch = Batch::new(histories);
+            let mut batch = Batch::appending(histories);
             keys.into_iter().try_for_each(|key| batch.add(Job { key, lack: Lack::Anything, late: None }))?;
             keys = batch.finish()?;
             if keys.is_empty() || round == ROUNDS_MAX {

@@ -10,6 +10,7 @@
 //! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
 //! | `row` | one row |
 //! | `clash`, `numbers` | events that settle clashes; free numbers for them |
+//! | `made_up` | events for values that only this site's defaults have given |
 //! | `writer` | the table, open for writing as logical replication writes |
 //! | `holders` | rows that have a unique value already |
 //! | `input` | values, read from events |
@@ -20,6 +21,7 @@ mod clash;
 mod holders;
 mod input;
 mod late;
+mod made_up;
 mod numbers;
 mod row;
 mod writer;

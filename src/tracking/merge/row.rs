@@ -48,6 +48,8 @@ pub struct Wanted {
     pub apart: Option<SiteId>,
     /// True if the key may have conflicts.
     pub is_contested: bool,
+    /// True if the row has a value that this site has made up, and of which no event speaks.
+    pub is_made_up: bool,
 }
 
 pub enum Outcome {
@@ -55,6 +57,7 @@ pub enum Outcome {
         is_long: bool,
         apart: Option<SiteId>,
         is_contested: bool,
+        is_made_up: bool,
     },
     Busy,
     /// Other rows have unique values that this one wants.
@@ -68,8 +71,8 @@ pub fn write(writer: &mut Writer, histories: &Histories, key: &str, lack: Lack) 
     if found == Found::Busy {
         return Ok(Outcome::Busy);
     }
-    let Wanted { row, is_long, apart, is_contested } = wanted(writer, histories, key, &key_row, lack)?;
-    let written = Outcome::Written { is_long, apart, is_contested };
+    let Wanted { row, is_long, apart, is_contested, is_made_up } = wanted(writer, histories, key, &key_row, lack)?;
+    let written = Outcome::Written { is_long, apart, is_contested, is_made_up };
     if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
         return Ok(written);
     }
@@ -134,7 +137,13 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
                 let patches = history.recent_patches(is_new, summed);
                 histories.check()?;
                 if let Some(patches) = patches {
-                    return Ok(Wanted { row: Some(patched(writer, key_row, &patches)?), is_long, apart, is_contested });
+                    return Ok(Wanted {
+                        row: Some(patched(writer, key_row, &patches)?),
+                        is_long,
+                        apart,
+                        is_contested,
+                        is_made_up: false,
+                    });
                 }
             }
             if is_long { histories.changes(key)? } else { first.iter().map(RawChange::decode).collect() }
@@ -144,6 +153,11 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
     let (apart, history) = (apart_in(&changes), histories.history(changes));
     let mut patches = history.patches(is_new);
     histories.check()?;
+    // Patches for a row that is there, and only gets updates, name no other columns than these updates.
+    let lacks_event = |patch: Option<&Patch>| patch.map_or(arrived.is_none(), |patch| *patch == Patch::Reset);
+    let mut varying = writer.tracked.columns.iter().filter(|column| column.needs_event);
+    let is_made_up =
+        patches.as_ref().is_some_and(|all| varying.any(|column| lacks_event(all.get(column.property.as_str()))));
     if let (Some(patches), Lack::Columns(properties)) = (&mut patches, lack) {
         patches.retain(|property, _| properties.iter().any(|other| other == property));
     }
@@ -152,6 +166,7 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
         is_long,
         apart,
         is_contested,
+        is_made_up,
     })
 }
 

@@ -120,7 +120,7 @@ impl<'a> Plan<'a> {
         };
         catalog::set_sequence_default(self.table.oid, &key.name, &catalog::resolve_relation(sequence)?)?;
         match table::find(self.table.oid)? {
-            Some(tracked) => keys::maintain(&tracked, false).map(drop),
+            Some(tracked) => keys::maintain(&tracked, keys::Turn::Migration).map(drop),
             None => Ok(()),
         }
     }

@@ -1,0 +1,56 @@
+//! Makes events of the values that defaults such as `gen_random_uuid()` have given to the rows of other sites.
+//!
+//! A row has no event for such a column if its author lacked the column, or if a revert has brought it back from before
+//! the migration. Each site fills in a value of its own. The id of the event follows from the row's last event, so
+//! sites append the same event, and the earliest value holds.
+
+use crate::catalog::RowEvent;
+use crate::error::{Result, state};
+use crate::pg::attempt::AttemptError;
+use crate::pg::spi;
+use crate::tracking::column::Column;
+use crate::tracking::content::Before;
+use crate::tracking::events::Appender;
+use crate::tracking::histories::Histories;
+use crate::tracking::merge::writer::{Triggers, Writer, with_writer};
+use crate::tracking::told::{ANYTHING_ELSE, Told};
+use gundb_core::tracked::UPDATED;
+use uuid::Uuid;
+
+/// Returns the reason for which such a row is late. Like a locked row, it is tried again at once.
+pub fn reason() -> AttemptError {
+    AttemptError::new(state::LOCK_NOT_AVAILABLE, "a value from a default has yet to become an event".to_owned())
+}
+
+/// Appends the events for these rows, which this transaction has locked.
+pub fn append(histories: &Histories, keys: &[String]) -> Result<()> {
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let tracked = histories.tracked;
+    let events = with_writer(tracked, Triggers::None, |writer| {
+        keys.iter().map(|key| writer.for_row(|writer| event_for(writer, histories, key))).collect::<Result<Vec<_>>>()
+    })?;
+    histories.check()?;
+    spi::as_table_owner(tracked.table, || {
+        let mut appender = Appender::open(tracked)?;
+        events.into_iter().flatten().try_for_each(|event| appender.push(event))?;
+        appender.flush()
+    })
+}
+
+fn event_for(writer: &mut Writer, histories: &Histories, key: &str) -> Result<Option<RowEvent>> {
+    let key_row = writer.key_row(key)?;
+    writer.find(&key_row)?;
+    let history = histories.of(key)?;
+    let (Some(row), Some(spoken), Some(last)) = (&writer.old, history.row(), history.changes().last()) else {
+        return Ok(None);
+    };
+    let is_made_up = |column: &Column| column.needs_event && !spoken.cells.contains_key(column.property.as_str());
+    let before: Told =
+        histories.tracked.columns.iter().map(|it| is_made_up(it).then(|| ANYTHING_ELSE.to_owned())).collect();
+    let id = Some(Uuid::new_v5(&last.id, b"made up")).filter(|id| !history.holds(id));
+    // SAFETY: a row of the table.
+    let data = unsafe { writer.content.data(Before::Told(&before), row)? };
+    Ok(data.map(|data| RowEvent { id, ..RowEvent::new(UPDATED, key.to_owned(), data) }))
+}
