@@ -167,7 +167,28 @@ fn ledger_of(sequence: &Sequence) -> Result<(String, Option<Uuid>)> {
             return Ok((name, origin));
         }
     }
-    Ok((sequence.label.clone(), None))
+    let of_sequence = (sequence.label.clone(), None);
+    if read(&sequence.label, None)?.claimed() > 0 {
+        return Ok(of_sequence);
+    }
+    Ok(ledgers_of_users(sequence)?.into_iter().min().unwrap_or(of_sequence))
+}
+
+/// Returns the ledgers that the columns which use a sequence have already, as after OWNED BY NONE.
+fn ledgers_of_users(sequence: &Sequence) -> Result<Vec<(String, Option<Uuid>)>> {
+    let mut ledgers = Vec::new();
+    for table in catalog::tables_of_sequence(sequence.oid)? {
+        let Some(user) = table::find(table)? else { continue };
+        for used in catalog::sequences_of(table)?.iter().filter(|used| used.oid == sequence.oid) {
+            let Some(column) = user.columns.iter().find(|column| column.name == used.column) else { continue };
+            let (name, origin) =
+                (format!("{}/{}", user.stream, column.property), user.declarations.origin.map(|it| it.0));
+            if read(&name, origin)?.claimed() > 0 {
+                ledgers.push((name, origin));
+            }
+        }
+    }
+    Ok(ledgers)
 }
 
 fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {

@@ -148,6 +148,9 @@ pub fn is_named_like_reference(column: &str) -> bool {
     lower == "id"
         || lower.starts_with("id_")
         || lower.ends_with("_id")
+        || lower.ends_with("_fk")
+        // An unquoted labelId is folded to this.
+        || lower.ends_with("id") && lower.len() > "paid".len()
         || column.ends_with("Id")
         || column.strip_suffix("ID").is_some_and(|rest| rest.ends_with(char::is_lowercase))
 }

@@ -1,7 +1,7 @@
 //! The columns that each site has declared for a table, and the first values that follow from these declarations.
 //!
-//! A column's first value is what a row shows while no event speaks of the column: what ADD COLUMN gave to the rows that
-//! existed. Invariant: sites that hold the same declarations agree on it.
+//! A column's first value is what a row shows while no event speaks of the column: what ADD COLUMN gave to the rows
+//! that existed. Invariant: sites that hold the same declarations agree on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

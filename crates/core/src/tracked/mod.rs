@@ -24,8 +24,8 @@ pub mod key_blocks;
 mod layout;
 mod lineage;
 mod row;
-mod stage;
 pub mod schema;
+mod stage;
 
 pub use change::{Action, Change, Clash, Write};
 pub use clash::{Claim, Concession, Settlement, UniqueColumn, is_named_like_reference, tied_groups};

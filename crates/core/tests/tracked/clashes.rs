@@ -85,7 +85,7 @@ fn new_number_gives_way_to_a_later_one_that_an_application_has_chosen() {
 
 #[test]
 fn references_are_known_by_their_names() {
-    for name in ["id", "label_id", "LABEL_ID", "labelId", "LabelID", "id_label"] {
+    for name in ["id", "label_id", "LABEL_ID", "labelId", "LabelID", "id_label", "labelid", "label_fk"] {
         assert!(is_named_like_reference(name), "{name}");
     }
     for name in ["no", "position", "bid", "PAID", "idx"] {
