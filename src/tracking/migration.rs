@@ -48,10 +48,11 @@ pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId, places_bef
         varying.retain(|property| !replaced.contains(property));
         merge::rewrite_all(&now, Some(&replaced))?;
     }
+    // This comes first, since a row that is written again gets the first value in place of its own.
+    sync::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
     if !known.is_empty() {
         merge::rewrite_spoken(&now, &known)?;
     }
-    sync::write_unspoken(&now, &varying, ANYTHING_ELSE)?;
     first::mark_fresh(&now, now.all_columns().filter(is_new))
 }
 
