@@ -80,7 +80,7 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     if let Some(sequence) = statement.sequence {
         // Within ALTER TABLE, the table's own turn comes when the whole statement is done.
         let afterwards = Afterwards { altered: None, rewrites: false, guards_keys: None, sequence: Some(sequence) };
-        return Ok((!is_subcommand && !spi::is_own_ddl()).then_some(afterwards));
+        return Ok((!is_subcommand && !spi::is_own_ddl() && catalog::notes_columns()?).then_some(afterwards));
     }
     for relative in &statement.relatives {
         if catalog::is_tracked(*relative)? {
