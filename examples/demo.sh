@@ -150,6 +150,10 @@ the_table_met() {
     proven "The table is the same everywhere, with the row that Kennedy had lost." \
         "$(everywhere "SELECT gundb.view_digest('spare')") $(value jfk "SELECT string_agg(concat_ws(' ', name, tag, price, on_hand), ', ' ORDER BY id) FROM spare")" \
         '1 Main tyre S-1 950 6, Brake S-2 4, Wiper 8'
+    tell "gundb.health warns of the clash until somebody has looked at it. The wiper can do without a tag."
+    proven "Kennedy warns of it." "$(value jfk "SELECT string_agg(status, ' ') FROM gundb.health WHERE status <> 'OK'")" WARNING
+    show jfk "SELECT gundb.close_conflicts('spare');"
+    agree
 }
 
 cut_off() {
