@@ -31,7 +31,8 @@ COMMENT ON FUNCTION gundb.self_check(regclass) IS
     'Does at once what the worker does every day: walks through a tracked table or view, or through all that the caller '
     'owns, and renews gundb.difference and the check self_check of gundb.health. Returns for each the number of keys, '
     'the number of those whose rows differ from their events, and the sites that get the same values from the same '
-    'events, or other values. Reads all rows and events without pauses. Blocks no writer.';
+    'events, or other values. The numbers are NULL, with a warning, if events are missing or were changed. '
+    'Reads all rows and events without pauses. Blocks no writer.';
 
 CREATE FUNCTION gundb.differences()
     RETURNS TABLE (relation regclass, key text, problem text, "column" text, value_here text, value_by_events text)
@@ -58,7 +59,7 @@ COMMENT ON FUNCTION gundb.mend(regclass, boolean) IS
     'Checks a tracked table or view, ends its differences, and returns the number of keys that were mended. A tracked '
     'table keeps its rows, and gets events for them, which reach all sites and can be reverted; with theirs => true '
     'its rows are written as the events give them. A view is always computed again. If anything differs, writers wait '
-    'until the transaction ends. Only the owner may do this.';
+    'until the transaction ends. Only the owner may do this. Error XX001 if events are missing or were changed.';
 
 CREATE FUNCTION gundb.judge_self_check(OUT status text, OUT message text, OUT what_to_do text)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_judge_self_check';

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
-use crate::pg::{datum, spi};
+use crate::pg::{boundary, datum, spi};
 use crate::self_check::difference::{Difference, Key, Problem};
 use crate::self_check::relation::{Relation, differences_of, with_relation};
 use crate::self_check::results::{self, Listed};
@@ -10,8 +10,8 @@ use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::tracking::refusal::refuse_stranger;
 use crate::view::batch::BETWEEN;
 use crate::{catalog, sql_function, tracking, view};
-use gundb_core::self_check::Record;
-use pgrx::pg_sys::Oid;
+use gundb_core::self_check::{REPAIR, Record};
+use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 
 sql_function! {
@@ -24,9 +24,13 @@ sql_function! {
         }
         for relation in relations {
             let Some(record) = walk(relation, LISTED_MAX, |_| Ok(()))? else { continue };
+            if record.is_damaged {
+                boundary::warning_with_hint(damage_of(relation)?, REPAIR)?;
+            }
             let sites = |agree| datum::text_array(&record.sites(agree));
-            let [keys, differing] = [record.keys, record.differing].map(|count| ret::int8(count.cast_signed()));
-            rows.push(&[relation.into(), keys, differing, sites(true), sites(false)].map(Some));
+            let count = |count: u64| (!record.is_damaged).then(|| ret::int8(count.cast_signed()));
+            let (keys, differing) = (count(record.keys), count(record.differing));
+            rows.push(&[Some(relation.into()), keys, differing, Some(sites(true)), Some(sites(false))]);
         }
         Ok(rows.done())
     }
@@ -44,6 +48,9 @@ sql_function! {
                 None => view::rebuild::mend(relation),
             }
         })?;
+        if record.as_ref().is_some_and(|record| record.is_damaged) {
+            return Err(Error::new(state::CORRUPTED, damage_of(relation)?).hint(REPAIR).into());
+        }
         Ok(ret::int8(found.saturating_sub(record.map_or(0, |record| record.differing)).cast_signed()))
     }
 }
@@ -83,6 +90,10 @@ fn own(relation: Oid) -> Result<Oid> {
     }
 }
 
+fn damage_of(relation: Oid) -> Result<String> {
+    Ok(format!("events of {} are missing or were changed", catalog::quoted_table(relation)?))
+}
+
 /// Makes events of what the transaction has changed. Raises an error if a running statement is changing the relation.
 fn catch_up(relation: Oid) -> Result<()> {
     tracking::capture::write_all()?;
@@ -104,6 +115,12 @@ fn walk(
     suspects_max: usize,
     mut between: impl FnMut(BTreeSet<Key>) -> Result<()>,
 ) -> Result<Option<Record>> {
+    // SAFETY: only the main thread reads and writes the flag.
+    if unsafe { pg_sys::XactReadOnly } {
+        return Err(Error::new(state::READ_ONLY, "cannot compare rows with events in a read-only transaction")
+            .detail("The result is stored for gundb.health.")
+            .into());
+    }
     if results::is_restoring()? {
         return Err(Error::new(state::WRONG_STATE, "cannot compare rows with events during a restore")
             .hint("Once the data is loaded, run SELECT gundb.end_restore();")

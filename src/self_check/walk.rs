@@ -1,5 +1,5 @@
-//! A walk through one relation, in steps that may each have a transaction of their own. It compares all rows, then once
-//! more those that differed, and stores its result.
+//! A walk through one relation, in steps that may each have a transaction of their own. It verifies the events, compares
+//! all rows, then once more those that differed, and stores its result.
 //!
 //! Must hold: the keys that are stored were compared in the same transaction, while nothing was forgotten.
 
@@ -8,6 +8,7 @@ use crate::error::Result;
 use crate::log::run;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
+use crate::self_check::chains::ChainCursor;
 use crate::self_check::difference::{Difference, Key, Scope};
 use crate::self_check::relation::{Cursor, Relation, with_relation};
 use crate::trust::status::gone_sites;
@@ -33,6 +34,7 @@ struct State {
     /// Beginning of the last complete walk, as this one found it.
     earlier_ms: Option<u64>,
     tally: Tally,
+    chains: ChainCursor,
     cursor: Cursor,
     /// Keys whose rows differed, and the number of further ones.
     suspects: BTreeSet<Key>,
@@ -69,7 +71,13 @@ impl Walk {
             None => self.begin(relation)?,
         };
         let (mut found, mut progress) = (Vec::new(), Progress::Going);
-        if state.is_through {
+        if !state.chains.is_done() {
+            state.chains.step(relation.stream_table()?)?;
+            if state.chains.is_damaged {
+                // The events are no measure for the rows, and their digests none for other sites.
+                return self.finish(relation, state, &[]).map(Progress::Done);
+            }
+        } else if state.is_through {
             advisory::lock_contents(relation.stream_table()?, pg_sys::ShareLock)?;
             // A new snapshot, since something may have been forgotten during the wait.
             let again =
@@ -106,17 +114,20 @@ impl Walk {
         }
         let reports = held.iter().filter_map(|one| Report::decode(&one.bytes)).collect::<Vec<_>>();
         let Record { walked_ms: earlier_ms, comparisons, .. } = catalog::walk_record(self.relation)?;
+        let chains = ChainCursor::new(&clock);
         let tally = Tally::new(relation.subject(), clock, &reports, comparisons);
-        let (cursor, suspects) = Default::default();
-        Ok(State { begun_ms: run::now_ms(), earlier_ms, tally, cursor, suspects, unlisted: 0, is_through: false })
+        let (begun_ms, (cursor, suspects)) = (run::now_ms(), Default::default());
+        Ok(State { begun_ms, earlier_ms, tally, chains, cursor, suspects, unlisted: 0, is_through: false })
     }
 
     /// Stores the result, unless a walk that began later has stored its own meanwhile.
     fn finish(&self, relation: &Relation, state: State, found: &[Difference]) -> Result<Record> {
-        let State { begun_ms, earlier_ms, tally, unlisted, .. } = state;
+        let State { begun_ms, earlier_ms, tally, chains, unlisted, .. } = state;
         let (keys, stream, differing) = (tally.keys, tally.subject.stream, found.len() as u64 + unlisted);
         let (check, comparisons) = tally.finish(run::now_ms());
-        let record = Record { walked_ms: Some(begun_ms), due_since_ms: None, keys, differing, check, comparisons };
+        let (is_damaged, walked_ms) = (chains.is_damaged, Some(begun_ms));
+        let check = check.filter(|_| !is_damaged);
+        let record = Record { walked_ms, due_since_ms: None, is_damaged, keys, differing, check, comparisons };
         let stored_ms = catalog::lock_walk_record(self.relation)?.walked_ms;
         if stored_ms == earlier_ms || stored_ms <= record.walked_ms {
             catalog::put_walk_record(self.relation, relation.number(), &record)?;

@@ -11,6 +11,10 @@ use crate::timestamp::Micros;
 /// Name of the check.
 pub const CHECK: &str = "self_check";
 
+/// Advice for a site whose events are damaged.
+pub const REPAIR: &str = "SELECT * FROM gundb.verify(); lists them. Let this site send what its peers lack. Then restore \
+                          it from a backup that has them intact, or replace it by a new site.";
+
 /// A tracked table or a view, with the result of its last walk.
 #[derive(Debug, Clone, Default)]
 pub struct Checked {
@@ -29,6 +33,11 @@ pub fn finding(all: &[Checked], now_ms: u64, interval_ms: u64, commands: &Comman
     let (mut sentences, mut advice) = (Vec::new(), Vec::new());
     for Checked { name, is_view, record, keys } in all {
         let kind = if *is_view { "View" } else { "Table" };
+        if record.is_damaged {
+            let when = time(record.walked_ms.unwrap_or_default());
+            sentences.push(format!("{kind} {name} had events that were missing or changed at {when}."));
+            advice.push(REPAIR.to_owned());
+        }
         if record.differing > 0 {
             let (rows, when) = (quantity(record.differing, "row"), time(record.walked_ms.unwrap_or_default()));
             let more = if (keys.len() as u64) < record.differing { " and more" } else { "" };

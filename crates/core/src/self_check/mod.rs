@@ -16,7 +16,7 @@ mod tests;
 use serde::{Deserialize, Serialize};
 
 use crate::forget::DAY_MS;
-pub use finding::{CHECK, Checked, alert, finding};
+pub use finding::{CHECK, Checked, REPAIR, alert, finding};
 pub use tally::{Check, Comparison, Contribution, EventMark, Subject, Tally, in_rotation, view_definition};
 
 /// Default time between two walks through a table or view.
@@ -36,6 +36,8 @@ pub struct Record {
     pub walked_ms: Option<u64>,
     /// Time since which the first walk has been due, if there was none yet.
     pub due_since_ms: Option<u64>,
+    /// True if an event is missing or does not match its chain. Then no row was compared.
+    pub is_damaged: bool,
     /// Number of keys whose events were folded.
     pub keys: u64,
     /// Number of keys whose rows differ from their events.
@@ -49,7 +51,8 @@ pub struct Record {
 impl Record {
     /// Returns true if it is time for another walk.
     pub fn is_due(&self, now_ms: u64, interval_ms: u64) -> bool {
-        let pause_ms = if self.differing > 0 { interval_ms.min(LOOK_EVERY_MS) } else { interval_ms };
+        let is_alarmed = self.is_damaged || self.differing > 0;
+        let pause_ms = if is_alarmed { interval_ms.min(LOOK_EVERY_MS) } else { interval_ms };
         self.walked_ms.is_none_or(|walked_ms| now_ms.abs_diff(walked_ms) >= pause_ms)
     }
 

@@ -33,7 +33,7 @@ const CHECK_BYTES_MAX: usize = 64 << 10;
 pub struct Subject {
     /// The stream with its events.
     pub stream: StreamId,
-    /// For a view, its [`view_definition`].
+    /// The [`view_definition`] of a view; None for a tracked table.
     pub view: Option<u64>,
     columns: Vec<(String, u64)>,
 }
@@ -80,7 +80,7 @@ fn number(hash: &[u8]) -> u64 {
 pub struct Check {
     /// Id of the stream.
     pub stream: Uuid,
-    /// For a view, the hash of its definition.
+    /// Hash of the definition of a view; None for a tracked table.
     pub view: Option<u64>,
     /// The encoded clock of the events, in hexadecimal digits.
     pub clock: String,
