@@ -12,7 +12,8 @@ rows=${BENCH_ROWS-1000000} idle=${BENCH_IDLE-60}
 source tests/cluster.sh
 
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
-seconds() { sql -c '\timing on' -c "$1" | awk '/^Time: / { print $2 / 1000 }'; }
+# Prints the seconds that a new backend spends on a core for a statement.
+seconds() { sql -c "$1" -c "SELECT pg_read_file('/proc/self/schedstat')" | awk 'NF == 3 { print $1 / 1e9 }'; }
 set_interval() { sql -c "ALTER SYSTEM SET gundb.self_check_interval = '$1'" -c 'SELECT pg_reload_conf()' >/dev/null; }
 # Prints the wall clock and the worker's time on a core, in nanoseconds.
 clocks() { echo "$(date +%s%N) $(cut -d ' ' -f 1 "/proc/$worker/schedstat")"; }
@@ -37,7 +38,7 @@ VACUUM ANALYZE;
 SELECT gundb.review_conflicts();
 SQL
 for relation in product by_key by_data; do
-    printf '%-44s %8.1f s\n' "gundb.self_check('$relation')" "$(seconds "SELECT gundb.self_check('$relation')")"
+    printf '%-44s %8.1f s of a core\n' "gundb.self_check('$relation')" "$(seconds "SELECT gundb.self_check('$relation')")"
 done
 
 worker=$(sql -c "SELECT pid FROM pg_stat_activity WHERE backend_type LIKE 'gundb worker%' AND datname = current_database()")
