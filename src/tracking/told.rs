@@ -10,7 +10,7 @@ use std::borrow::Cow;
 /// Limits for values that are stored already.
 pub const UNLIMITED: Limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX };
 
-/// For each column of a tracked table, its value as JSON, or None if it has neither an event nor a first value.
+/// The values of a row's columns as JSON. A column with neither an event nor a first value has None.
 pub type Told = Vec<Option<String>>;
 
 /// Stands in a [`Told`] for a value that no row has, so that the column is written.

@@ -1,6 +1,6 @@
 //! An index in memory from the keys of a view to its events, for a view whose keys no index of the stream finds.
 //!
-//! It has hashes of keys, and only one part of them at a time, so that its size is bounded.
+//! The index holds hashes of keys, and only one part of the hashes at a time, so that its size is bounded.
 //!
 //! Unsafe: scans of the stream.
 

@@ -109,7 +109,7 @@ pub unsafe fn of_row(
 /// `new` in its other columns. Returns false if there is none.
 ///
 /// # Safety
-/// As for [`of_row`]. The index's key has a column at this position.
+/// The conditions of [`of_row`] hold, and the key of the index has a column at this position.
 pub unsafe fn last_in_series(
     table: *mut ResultRelInfo,
     estate: *mut EState,
