@@ -25,7 +25,8 @@ CREATE TYPE gundb.hlc (
 );
 COMMENT ON TYPE gundb.hlc IS
     'Timestamp of a hybrid logical clock: 48 bits of milliseconds since 1970 and a counter of 16 bits, up to the end '
-    'of year 9999. Text form: 2026-11-23T00:41:07.123Z-0005. Cast it to timestamptz for the plain time.';
+    'of year 9999. Text form: 2026-11-23T00:41:07.123Z-0005; a time with an offset is read too. Cast it to timestamptz '
+    'for the plain time. It compares with timestamptz as that time does.';
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- lane: a gap-free sequence of events, within a run

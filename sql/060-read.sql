@@ -15,7 +15,8 @@ CREATE FUNCTION gundb.read(
 COMMENT ON FUNCTION gundb.read(text, gundb.clock, integer, text[], text) IS
     'Returns a page of events that a clock does not cover yet, from one stream or from all that the caller may read. '
     'To get the next page, pass next of the last row as after. Transactions are returned whole, ordered by their last '
-    'hlc, so a page has at most max events unless one transaction has more. types, key: return only these events.';
+    'hlc, so a page has at most max events unless one transaction has more. An id that several sites have accepted is '
+    'returned once. types, key: return only these events. With key, next may leave out transactions of other keys.';
 
 CREATE FUNCTION gundb.site_clock() RETURNS gundb.clock
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_site_clock';
@@ -23,26 +24,6 @@ COMMENT ON FUNCTION gundb.site_clock() IS
     'Returns the clock of this site, which covers exactly the events that are here, as this transaction sees them. '
     'Takes two index lookups for each lane. Error 55P03 within a second, with the stream and the pid, while another '
     'session locks a stream''s table.';
-
-CREATE FUNCTION gundb.history(stream text, key text)
-    RETURNS TABLE (dot gundb.dot, hlc gundb.hlc, id uuid, type text, data jsonb, meta jsonb)
-    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    IF stream IS NULL OR key IS NULL THEN
-        RAISE EXCEPTION 'arguments "stream" and "key" must not be null' USING ERRCODE = '22004';
-    END IF;
-    RETURN QUERY EXECUTE format(
-        'SELECT gundb.dot(e.site, gundb.stream_id(%1$L), e.lane, e.seq), e.hlc, e.id, e.type,
-                gundb.upcast(%1$L, e.type, e.data), e.meta
-           FROM ONLY %2$s e WHERE e.key = $1 ORDER BY e.hlc, e.site, e.lane, e.seq',
-        stream, gundb.stream_regclass(stream)) USING key;
-END
-$$;
-COMMENT ON FUNCTION gundb.history(text, text) IS
-    'Returns the events of one key, oldest first, in an order that is the same at every site. Needs SELECT on the '
-    'stream''s table.';
 
 CREATE FUNCTION gundb.stream_regclass(stream text) RETURNS regclass
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_stream_regclass';
@@ -149,9 +130,10 @@ CREATE FUNCTION gundb.consume(name text, max integer DEFAULT 100, wait interval 
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'gundb_consume';
 COMMENT ON FUNCTION gundb.consume(text, integer, interval) IS
     'Returns the consumer''s next events and moves its position in the same transaction, so a rollback makes it '
-    'return them again. Transactions are returned whole; max is as for gundb.read. wait: how long to wait for new '
-    'events if there are none, at READ COMMITTED only. If two sessions use one consumer, the second waits for the '
-    'first.';
+    'return them again. Each id is returned once. Transactions are returned whole; max is as for gundb.read. The '
+    'consumer moves past all rows, also those that LIMIT drops, which raises a warning: use gundb.consume_next '
+    'instead. wait: how long to wait for new events if there are none, at READ COMMITTED only. If two sessions use one '
+    'consumer, the second waits for the first.';
 CREATE FUNCTION gundb.seek_consumer(name text, start text DEFAULT 'beginning', after gundb.clock DEFAULT NULL) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_seek_consumer';
 COMMENT ON FUNCTION gundb.seek_consumer(text, text, gundb.clock) IS

@@ -7,6 +7,28 @@
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
 
+-- include 025-hlc-time.sql
+
+-- replace 062-history.sql
+
+-- include 064-consume-next.sql
+
+COMMENT ON TYPE gundb.hlc IS
+    'Timestamp of a hybrid logical clock: 48 bits of milliseconds since 1970 and a counter of 16 bits, up to the end '
+    'of year 9999. Text form: 2026-11-23T00:41:07.123Z-0005; a time with an offset is read too. Cast it to timestamptz '
+    'for the plain time. It compares with timestamptz as that time does.';
+COMMENT ON FUNCTION gundb.read(text, gundb.clock, integer, text[], text) IS
+    'Returns a page of events that a clock does not cover yet, from one stream or from all that the caller may read. '
+    'To get the next page, pass next of the last row as after. Transactions are returned whole, ordered by their last '
+    'hlc, so a page has at most max events unless one transaction has more. An id that several sites have accepted is '
+    'returned once. types, key: return only these events. With key, next may leave out transactions of other keys.';
+COMMENT ON FUNCTION gundb.consume(text, integer, interval) IS
+    'Returns the consumer''s next events and moves its position in the same transaction, so a rollback makes it '
+    'return them again. Each id is returned once. Transactions are returned whole; max is as for gundb.read. The '
+    'consumer moves past all rows, also those that LIMIT drops, which raises a warning: use gundb.consume_next '
+    'instead. wait: how long to wait for new events if there are none, at READ COMMITTED only. If two sessions use one '
+    'consumer, the second waits for the first.';
+
 -- include 168-tracked-schemas.sql
 
 CREATE OR REPLACE FUNCTION gundb.grant_admin(role name) RETURNS void

@@ -6,15 +6,14 @@
 
 use crate::admin::{self, settings};
 use crate::error::{Error, Failure, Result, state};
-use crate::log::{duplicate, run, stamp};
-use crate::pg::boundary::try_pg;
+use crate::log::{duplicate, run, stamp, version};
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::spi::{self, Mode, arg, as_table_owner};
-use crate::pg::{advisory, datum};
+use crate::pg::{datum, wal};
 use crate::state::stream;
 use crate::state::transaction::{self, Stamped};
-use crate::{catalog, sql_function};
+use crate::{catalog, sql_function, view};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Dot, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -82,47 +81,47 @@ sql_function! {
         }
         let rows = call.rows();
         // Read the objects first: appends run with the caller's search path, because they fire the user's triggers.
-        for (index, object) in catalog::objects(events)?.iter().enumerate() {
-            let place = index + 1;
-            let bad = |what: &str| -> Failure {
-                Error::new(state::INVALID_PARAMETER, format!("event {place} of the batch {what}")).into()
-            };
-            if let Some(unknown) = &object.unknown {
-                const KNOWN: [&str; 6] = ["type", "data", "key", "meta", "id", "expected_version"];
-                let error = Error::new(
-                    state::INVALID_PARAMETER,
-                    format!("event {place} of the batch has an unknown property \"{unknown}\""),
-                );
-                return Err(match gundb_core::suggest::similar(unknown, KNOWN) {
-                    Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
-                    None => error.hint(format!("Valid properties are {}.", KNOWN.join(", "))),
-                }
-                .into());
-            }
-            if let Some(property) = &object.wrong_type {
-                return Err(bad(&format!("has a \"{property}\" of the wrong type")));
-            }
-            let id = match object.id.as_deref().map(uuid::Uuid::parse_str) {
-                Some(Err(_)) => return Err(bad("has an \"id\" that is not a uuid")),
-                Some(Ok(id)) => Some(*id.as_bytes()),
-                None => None,
-            };
-            let expected_version = match object.expected_version.as_deref().map(str::parse::<i64>) {
-                Some(Err(_)) => return Err(bad("has an \"expected_version\" that is not a bigint")),
-                Some(Ok(version)) => Some(version),
-                None => None,
-            };
-            let event = New {
-                kind: object.kind.as_deref().ok_or_else(|| bad("has no \"type\""))?,
-                data: object.data,
-                key: object.key.as_deref(),
-                meta: object.meta,
-                id,
-                expected_version,
-            };
-            rows.push(&append(name, table, &event)?.columns());
+        let objects = catalog::objects(events)?;
+        let events = objects.iter().zip(1..).map(|(object, place)| New::of(object, place)).collect::<Result<Vec<_>>>()?;
+        let add = |event| append(name, table, event).map(|appended| rows.push(&appended.columns()));
+        if let Some((last, others)) = events.split_last() {
+            // The last INSERT folds all events into the views. So their keys are locked in ascending order, and two
+            // batches do not deadlock.
+            view::postponed(table, || others.iter().try_for_each(add))?;
+            add(last)?;
         }
         Ok(rows.done())
+    }
+}
+
+impl New<'_> {
+    /// Returns the event of an object in a batch. `place` is counted from 1.
+    fn of(object: &catalog::Object, place: usize) -> Result<New<'_>> {
+        let bad = |what: &str| Error::new(state::INVALID_PARAMETER, format!("event {place} of the batch {what}"));
+        if let Some(unknown) = &object.unknown {
+            const KNOWN: [&str; 6] = ["type", "data", "key", "meta", "id", "expected_version"];
+            let error = bad(&format!("has an unknown property \"{unknown}\""));
+            return Err(match gundb_core::suggest::similar(unknown, KNOWN) {
+                Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
+                None => error.hint(format!("Valid properties are {}.", KNOWN.join(", "))),
+            }
+            .into());
+        }
+        if let Some(property) = &object.wrong_type {
+            return Err(bad(&format!("has a \"{property}\" of the wrong type")).into());
+        }
+        let id = object.id.as_deref().map(uuid::Uuid::parse_str).transpose();
+        let id = id.map_err(|_| bad("has an \"id\" that is not a uuid"))?;
+        let version = object.expected_version.as_deref().map(str::parse).transpose();
+        let expected_version = version.map_err(|_| bad("has an \"expected_version\" that is not a bigint"))?;
+        Ok(New {
+            kind: object.kind.as_deref().ok_or_else(|| bad("has no \"type\""))?,
+            data: object.data,
+            key: object.key.as_deref(),
+            meta: object.meta,
+            id: id.map(uuid::Uuid::into_bytes),
+            expected_version,
+        })
     }
 }
 
@@ -133,17 +132,7 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
             .into());
     }
     if let Some(expected) = event.expected_version {
-        may_append(table)?;
-        let key = key_of_version(event.key, expected)?;
-        advisory::lock_key(table, key)?;
-        // Check the id first: a retry passes the version of its first attempt, which its own event has increased since.
-        if let Some(id) = event.id
-            && let Some(first) = first_of_id(name, table, event, &id)?
-        {
-            flush()?;
-            return Ok(first);
-        }
-        check_version(name, table, key, expected)?;
+        version::key(event.key, expected)?;
     }
     let Some(stream) = stream::of_table(table)? else { return Err(admin::undefined(name)?) };
     let args = [
@@ -155,7 +144,7 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
     ];
     // Only a given id can exist already; a generated one needs no check.
     let statement = &stream.inserts[usize::from(event.id.is_some())];
-    let (inserted, stamped) = transaction::capture(table, || {
+    let (inserted, stamped) = transaction::capture(table, event.expected_version, || {
         spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Write, 0)?.len()))
     })?;
     match (stamped.filter(|_| inserted), event.id) {
@@ -181,29 +170,10 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
 /// Flushes what another session may have committed without waiting for the disk: a crash must not take back the event
 /// that was reported as existing. This transaction writes nothing, so its commit would flush nothing.
 fn flush() -> Result<()> {
-    unsafe extern "C-unwind" {
-        fn XLogFlush(record: pg_sys::XLogRecPtr);
-        fn GetXLogInsertRecPtr() -> pg_sys::XLogRecPtr;
-    }
     // SAFETY: reads a setting.
-    if unsafe { pg_sys::synchronous_commit } <= pg_sys::SyncCommitLevel::SYNCHRONOUS_COMMIT_OFF as i32 {
-        return Ok(());
-    }
-    // SAFETY: flushes what has been written so far.
-    unsafe {
-        let end = end_of_log(GetXLogInsertRecPtr(), pg_sys::wal_segment_size as u64);
-        try_pg(|| XLogFlush(end))
-    }
-}
-
-/// Returns the end of the last WAL record, given the start of the next one. On a new page, the next one starts after
-/// the page header, which is not written yet, and flushing up to there is an error.
-fn end_of_log(next: u64, segment: u64) -> u64 {
-    const SHORT_HEADER: u64 = 24;
-    const LONG_HEADER: u64 = 40;
-    let page = next % u64::from(pg_sys::XLOG_BLCKSZ);
-    let header = if next % segment == page { LONG_HEADER } else { SHORT_HEADER };
-    if page == header { next - page } else { next }
+    let is_asynchronous =
+        unsafe { pg_sys::synchronous_commit } <= pg_sys::SyncCommitLevel::SYNCHRONOUS_COMMIT_OFF as i32;
+    if is_asynchronous { Ok(()) } else { wal::flush() }
 }
 
 /// The error for an event that was dropped before it was stamped.
@@ -286,64 +256,6 @@ fn first_of_id(name: &str, table: Oid, event: &New, id: &[u8; 16]) -> Result<Opt
             })
         })
     })
-}
-
-/// Raises an error if the current user may not append. The INSERT does so too, but only after other lookups.
-fn may_append(table: Oid) -> Result<()> {
-    // SAFETY: asks the caches.
-    let is_allowed = try_pg(|| unsafe {
-        let (role, insert) = (pg_sys::GetUserId(), pg_sys::AclMode::from(pg_sys::ACL_INSERT));
-        pg_sys::pg_class_aclcheck(table, role, insert) == pg_sys::AclResult::ACLCHECK_OK
-            || pg_sys::pg_attribute_aclcheck_all(table, role, insert, pg_sys::AclMaskHow::ACLMASK_ANY)
-                == pg_sys::AclResult::ACLCHECK_OK
-    })?;
-    if is_allowed {
-        return Ok(());
-    }
-    Err(Error::new(state::PRIVILEGE, format!("permission denied for table {}", stream::label(table)?)).into())
-}
-
-/// Returns the key whose events an expected version counts.
-fn key_of_version(key: Option<&str>, expected: i64) -> Result<&str> {
-    let Some(key) = key else {
-        return Err(Error::new(state::INVALID_PARAMETER, "expected_version requires a key")
-            .hint("The version is the number of events of a key. Pass the key, or omit expected_version.")
-            .into());
-    };
-    if expected < 0 {
-        return Err(Error::new(state::INVALID_PARAMETER, "expected_version must not be negative")
-            .hint("Use 0 if the key has no event yet.")
-            .into());
-    }
-    Ok(key)
-}
-
-/// Compares the expected version with the number of the key's events as of now. Others who count them are locked out.
-fn check_version(name: &str, table: Oid, key: &str, expected: i64) -> Result<()> {
-    let label = stream::label(table)?;
-    let actual = as_table_owner(table, || {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    &format!("SELECT count(DISTINCT id) FROM ONLY {label} WHERE key = $1"),
-                    &[arg::text(key)],
-                    Mode::Read,
-                    1,
-                )?;
-                Ok(rows.first().and_then(|row| row.int8(1)).unwrap_or(0))
-            })
-        })
-    })?;
-    if actual != expected {
-        return Err(Error::new(
-            state::VERSION_CONFLICT,
-            format!("key \"{key}\" of stream \"{name}\" has version {actual}, not {expected}"),
-        )
-        .detail(format!("The expected version is {expected}, but the actual version is {actual}."))
-        .hint("Read the key's events again, repeat the decision, and append with the new version.")
-        .into());
-    }
-    Ok(())
 }
 
 /// Raises an error if the clock covers an event that this site does not hold.

@@ -5,13 +5,17 @@
 //! stamp is. Two callers never get the same event: the second waits for the first.
 
 use crate::error::{Error, Result, state};
+use crate::log::query::Query;
+use crate::log::read::Found;
 use crate::log::{heads, read, run};
+use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
-use crate::pg::spi;
+use crate::pg::{boundary, limit, spi};
 use crate::state::shared;
 use crate::{catalog, sql_function};
 use gundb_core::Clock;
-use pgrx::pg_sys;
+use pgrx::PgLogLevel;
+use pgrx::pg_sys::{self, Datum};
 
 /// Maximum sleep of a waiting consumer before it looks for events by itself, in case no worker wakes it.
 const LOOK_EVERY_MS: i64 = 1_000;
@@ -100,15 +104,62 @@ sql_function! {
 sql_function! {
     /// `consume(name, max, wait)`
     fn gundb_consume(call) {
-        let name = call.required(call.text(0), "name")?;
-        let rows_max = read::rows_max(Some(call.int4(1).unwrap_or(100)))?;
-        let mut wait_ms = interval_ms(call.arg(2), "wait")?;
         let rows = call.rows();
+        let request = Request::of(call, 100, false)?;
+        let found = request.consume(|event| rows.push_all(event.values, event.nulls))?;
+        if let Some(limit) = limit::above(call).filter(|limit| found > *limit) {
+            let name = request.name;
+            let message = format!("consumer \"{name}\" has moved past {found} events, but LIMIT keeps only {limit}");
+            let warning = Error::new(b"01000", message)
+                .detail("Once the transaction commits, the consumer will not return the others.")
+                .hint("Use gundb.consume_next(name, max), which returns at most max events, without LIMIT.");
+            boundary::report(PgLogLevel::WARNING, warning)?;
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `consume_next(name, max, wait)`
+    fn gundb_consume_next(call) {
+        let rows = call.rows();
+        Request::of(call, 1, true)?.consume(|event| {
+            let (at, tries) = (ret::timestamptz(event.hlc()), Datum::from(0i32));
+            rows.push_all(&[event.values.as_slice(), &[at, tries]].concat(), &[event.nulls.as_slice(), &[false; 2]].concat());
+        })?;
+        Ok(rows.done())
+    }
+}
+
+/// A call for a consumer's next events.
+struct Request<'a> {
+    name: &'a str,
+    rows_max: usize,
+    wait_ms: i64,
+    /// [`Query::splits`].
+    splits: bool,
+}
+
+impl Request<'_> {
+    /// Reads the arguments `name`, `max` and `wait`. `default_max` stands for a `max` that is NULL.
+    fn of(call: Call, default_max: i32, splits: bool) -> Result<Self> {
+        Ok(Request {
+            name: call.required(call.text(0), "name")?,
+            rows_max: read::rows_max(Some(call.int4(1).unwrap_or(default_max)))?,
+            wait_ms: interval_ms(call.arg(2), "wait")?,
+            splits,
+        })
+    }
+
+    /// Passes the next events to `emit`, and moves the consumer past them. Returns their number.
+    fn consume(&self, mut emit: impl FnMut(&Found)) -> Result<u64> {
+        let Request { name, rows_max, mut wait_ms, splits } = *self;
         let consumer = catalog::lock_consumer(name)?;
-        let query = read::Query {
+        let query = Query {
             streams: read::streams(consumer.stream.as_deref())?,
             after: consumer.position,
             rows_max,
+            splits,
             types: consumer.types,
             key: None,
             skipping: consumer.skips_reverted.then(|| name.to_owned()),
@@ -124,7 +175,7 @@ sql_function! {
             let mut look = || {
                 read::page(&query, |event| {
                     found += 1;
-                    rows.push_all(event.values, event.nulls);
+                    emit(event);
                     Ok(())
                 })
             };
@@ -142,7 +193,7 @@ sql_function! {
         if position != query.after {
             catalog::move_consumer(name, &position)?;
         }
-        Ok(rows.done())
+        Ok(found)
     }
 }
 

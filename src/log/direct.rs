@@ -11,6 +11,7 @@ use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::log::stamp::{Content, Writer, coordinates};
 use crate::state::stream::Stream;
+use crate::state::writers::Target;
 use crate::view::fold_appended;
 use gundb_core::{Dot, Event};
 use pgrx::pg_sys;
@@ -34,12 +35,14 @@ pub unsafe fn is_possible(relation: pg_sys::Relation, stream: &Stream) -> Result
 /// `relation` is the stream's open table, and appending [`is_possible`].
 pub unsafe fn append(relation: pg_sys::Relation, stream: &Stream, new: Vec<RowEvent>, meta: &str) -> Result<()> {
     let writer = Writer::open()?;
+    // All events are stamped before any is stored, so the first stamp is noted for all keys.
+    let mut target = Some(Target::all_keys(stream.table)?);
     let mut events = Vec::with_capacity(new.len());
     for RowEvent { kind, key, data, id, meta: own } in new {
         let meta = own.as_deref().unwrap_or(meta);
         let content = Content { kind, key: Some(&key), data: &data, meta };
         // SAFETY: the caller's promise.
-        let c = unsafe { coordinates(relation, stream, &writer, &content, id.map(Uuid::into_bytes))? };
+        let c = unsafe { coordinates(relation, stream, &writer, &content, id.map(Uuid::into_bytes), target.take())? };
         events.push(Event {
             dot: Dot { site: writer.site, stream: stream.id, lane: c.lane, seq: c.seq },
             hlc: c.hlc,

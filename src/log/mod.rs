@@ -6,14 +6,16 @@
 //! | `event_cache` | events that this transaction has just stamped |
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
 //! | `heads`, `index` | the events held; the indexes that find them |
-//! | `append`, `direct`, `revert`, `restore` | writing |
-//! | `read`, `consumer`, `skip`, `upcast` | reading |
+//! | `append`, `version`, `direct`, `revert`, `restore` | writing |
+//! | `query`, `transactions`, `read`, `consumer` | reading: the request, the order, pages, durable positions |
+//! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
 //! | `causality`, `clock_at`, `verify` | what authors had seen; clocks of earlier times; checks of the chains |
 
 pub mod append;
 pub mod causality;
 pub mod clock_at;
 pub mod consumer;
+pub mod copies;
 pub mod direct;
 pub mod duplicate;
 pub mod epoch;
@@ -22,11 +24,14 @@ pub mod heads;
 pub mod index;
 pub mod lane;
 pub mod multi_stream;
+pub mod query;
 pub mod read;
 pub mod restore;
 pub mod revert;
 pub mod run;
 pub mod skip;
 pub mod stamp;
+pub mod transactions;
 pub mod upcast;
 pub mod verify;
+pub mod version;

@@ -1,43 +1,31 @@
-//! Reading: pages of whole transactions, in order of their greatest stamps. Shared by `read` and `consume`.
+//! Reading: pages of events, in the order of their transactions' greatest stamps. Shared by `read` and consumers.
 //!
-//! [`gundb_core::page`] merges the lanes; this file fetches the rows that it asks for, as the caller, so that
-//! privileges and row security are those of a plain SELECT.
+//! Must hold: an event is left out if the position covers a copy of it that passes the filter. So whoever reads on from
+//! `next` gets each id once. Events that are left out do not count towards `max`, so only the last page is empty.
 
 use crate::catalog::{self, StreamTable};
-use crate::error::{Error, Result, internal, state};
-use crate::log::skip::{Fate, Outcome, Reached, Skipping};
-use crate::log::{heads, upcast};
+use crate::error::{Error, Result, state};
+use crate::log::query::Query;
+use crate::log::skip::{Fate, Outcome};
+use crate::log::transactions::{Fetched, Transaction, Transactions, at};
+use crate::log::{copies, heads, upcast};
 use crate::monitoring::locks::Deadline;
 use crate::pg::call::ret;
-use crate::pg::datum::{self, stored_hlc, uuid_bytes};
+use crate::pg::datum;
 use crate::pg::scan::Visibility;
-use crate::pg::spi::{self, Mode, Row, Spi, arg};
+use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::state::stream;
 use crate::{admin, sql_function};
-use gundb_core::page::{LaneKey, Merge, Row as Coordinates, Step};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
-use gundb_core::{Clock, Dot, SiteId};
+use gundb_core::{Clock, Dot, Hlc};
 use pgrx::pg_sys::Datum;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use uuid::Uuid;
 
-/// Rows to fetch from a lane at a time: its share of the page, within limits.
-fn chunk(rows_max: usize, lanes: usize) -> i64 {
-    (rows_max / lanes.max(1)).clamp(64, 1024) as i64
-}
-
-/// The events to read.
-pub struct Query {
-    pub streams: Vec<StreamTable>,
-    pub after: Clock,
-    pub rows_max: usize,
-    pub types: Option<Vec<String>>,
-    pub key: Option<String>,
-    /// The consumer that reads, if it skips reverted events.
-    pub skipping: Option<String>,
-}
+/// Number of rows whose ids are looked up together.
+const BATCH_ROWS: usize = 512;
 
 /// One event: the columns that `read` and `consume` return, in order. Valid until the next one.
 pub struct Found<'a> {
@@ -48,39 +36,10 @@ pub struct Found<'a> {
 /// Number of columns that `read` returns: stream, dot, hlc, xact, id, type, key, data, meta, next.
 pub const COLUMNS: usize = 10;
 
-/// Columns of the statement in [`fetch`], counted from 0.
-mod at {
-    pub const SEQ: usize = 0;
-    pub const HLC: usize = 1;
-    pub const XACT: usize = 2;
-    pub const COUNTS: usize = 3;
-    pub const WIDE: usize = 4;
-    pub const ID: usize = 5;
-    pub const TYPE: usize = 6;
-    pub const KEY: usize = 7;
-    pub const DATA: usize = 8;
-    pub const META: usize = 9;
-    pub const COUNT: usize = 10;
-}
-
-/// A row that was fetched and not yet returned.
-struct Waiting {
-    seq: u64,
-    fate: Fate,
-    values: [Datum; at::COUNT],
-    nulls: [bool; at::COUNT],
-    row: Row,
-}
-
-/// A lane being read.
-struct Cursor {
-    table: usize,
-    key: LaneKey,
-    fetched: u64,
-    head: u64,
-    rows: VecDeque<Waiting>,
-    /// The row returned last. Once a row of another statement follows, the rows of the earlier statement are freed.
-    given: Option<Row>,
+impl Found<'_> {
+    pub fn hlc(&self) -> Hlc {
+        datum::stored_hlc(self.values[2].value() as i64)
+    }
 }
 
 /// Returns the streams to read: the named one, or all that the caller may read except the system stream.
@@ -110,174 +69,137 @@ pub fn streams(name: Option<&str>) -> Result<Vec<StreamTable>> {
 /// Passes a page of events to `emit`, and returns the clock of what was read, including what the filter left out. All
 /// of it is seen through the active snapshot.
 pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clock> {
-    let mut cursors = cursors(query)?;
-    let mut merge = Merge::new(cursors.iter().map(|cursor| cursor.key), query.rows_max);
-    let chunk = chunk(query.rows_max, cursors.len());
-    let mut clock = query.after.clone();
-    let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect::<Vec<_>>();
+    let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
-    let mut page = Page { query, names: &names, upcasts, outcome: Outcome::default(), emit };
+    let (clock, outcome) = (query.after.clone(), Outcome::default());
+    let mut page = Page { query, names, upcasts, clock, next: None, given: 0, outcome, emit };
     spi::connect_as_caller(|spi| {
-        loop {
-            match merge.step() {
-                Step::NeedRows(index) => {
-                    let cursor = cursors.get_mut(index.0).ok_or_else(|| internal("the merge names an unknown lane"))?;
-                    let (rows, at_end) = fetch(spi, query, cursor, chunk)?;
-                    merge.supply(index, rows, at_end).map_err(|error| internal(error.to_string()))?;
-                }
-                Step::NeedSpan(transaction) => {
-                    let greatest = catalog::span(spi, &transaction.site, transaction.xact)?;
-                    merge.span(transaction, greatest);
-                }
-                Step::Transaction(placed) => {
-                    for segment in &placed.segments {
-                        let key = cursors[segment.lane.0].key;
-                        clock.advance(&Dot { site: key.site, stream: key.stream, lane: key.lane, seq: segment.to_seq });
-                    }
-                    let next = ret::clock(&clock);
-                    for segment in placed.segments {
-                        let cursor = &mut cursors[segment.lane.0];
-                        page.give(spi, cursor, segment.rows, next)?;
-                    }
-                    datum::free(next);
-                }
-                Step::Full | Step::End => return Ok(()),
-            }
-        }
+        while page.fill(spi)? == Stop::Cut {}
+        Ok(())
     })?;
     if let Some(consumer) = &query.skipping {
         page.outcome.remember(consumer)?;
     }
-    Ok(clock)
+    Ok(page.clock)
 }
 
-/// Returns a cursor for each lane with events that the clock does not cover.
-fn cursors(query: &Query) -> Result<Vec<Cursor>> {
-    let mut cursors = Vec::new();
-    for (table, stream) in query.streams.iter().enumerate() {
-        heads::each(Some(stream), Visibility::Snapshot, |stream, site, lane, head| {
-            let fetched = query.after.get(site, stream.stream, lane);
-            if head.seq > fetched {
-                let key = LaneKey { site, stream: stream.stream, lane };
-                cursors.push(Cursor { table, key, fetched, head: head.seq, rows: VecDeque::new(), given: None });
-            }
-        })?;
-    }
-    Ok(cursors)
+/// The reason why no further rows are emitted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stop {
+    /// The page is full, or no event is left.
+    Complete,
+    /// The page has room, but the fetched part of a transaction is used up. The lanes must be merged anew.
+    Cut,
 }
 
-fn fetch(spi: &Spi, query: &Query, cursor: &mut Cursor, chunk: i64) -> Result<(Vec<Coordinates>, bool)> {
-    let label = stream::label(query.streams[cursor.table].table)?;
-    // Transactions over several streams matter only if several are read.
-    let wide = if query.streams.len() > 1 {
-        "EXISTS (SELECT FROM gundb.span s
-                  WHERE s.site OPERATOR(pg_catalog.=) e.site AND s.xact OPERATOR(pg_catalog.=) e.xact)"
-    } else {
-        "false"
-    };
-    let statement = format!(
-        "SELECT e.seq, e.hlc, e.xact,
-                ($5 IS NULL OR e.type OPERATOR(pg_catalog.=) ANY ($5))
-                    AND ($6 IS NULL OR coalesce(e.key OPERATOR(pg_catalog.=) $6, false)),
-                {wide}, e.id, e.type, e.key, e.data, e.meta
-           FROM ONLY {label} e
-          WHERE e.site OPERATOR(pg_catalog.=) $1 AND e.lane OPERATOR(pg_catalog.=) $2
-            AND e.seq OPERATOR(pg_catalog.>) $3 AND e.seq OPERATOR(pg_catalog.<=) $4
-          ORDER BY e.seq USING OPERATOR(pg_catalog.<) LIMIT $7"
-    );
-    let types = catalog::text_array_arg(query.types.as_deref());
-    let args = [
-        arg::uuid(cursor.key.site.0.as_bytes()),
-        catalog::lane_arg(cursor.key.lane)?,
-        arg::int8(cursor.fetched as i64),
-        arg::int8(cursor.head as i64),
-        types,
-        arg::text_or_null(query.key.as_deref()),
-        arg::int8(chunk),
-    ];
-    let rows = spi.run(&statement, &args, Mode::Read, 0)?;
-    let fates = match &query.skipping {
-        Some(consumer) => {
-            let events = rows.iter().map(reached).collect::<Result<Vec<_>>>()?;
-            Skipping { consumer, query }.fates(&query.streams[cursor.table], &events)?
-        }
-        None => Vec::new(),
-    };
-    let mut coordinates = Vec::with_capacity(rows.len());
-    for (i, row) in rows.iter().enumerate() {
-        let (values, nulls) = row.all::<{ at::COUNT }>();
-        if nulls[..=at::ID].contains(&true) {
-            return Err(internal("an event has a NULL coordinate"));
-        }
-        let seq = values[at::SEQ].value() as u64;
-        let is_wanted = values[at::COUNTS].value() != 0;
-        let fate = fates.get(i).copied().unwrap_or(if is_wanted { Fate::Given } else { Fate::LeftOut });
-        coordinates.push(Coordinates {
-            seq,
-            hlc: stored_hlc(values[at::HLC].value() as i64),
-            xact: stored_hlc(values[at::XACT].value() as i64),
-            wide: values[at::WIDE].value() != 0,
-            counts: matches!(fate, Fate::Given | Fate::BringsBack(_)),
-        });
-        cursor.rows.push_back(Waiting { seq, fate, values, nulls, row });
-        cursor.fetched = seq;
-    }
-    // Row security may hide the lane's last rows, so a short chunk is also the end.
-    let at_end = cursor.fetched >= cursor.head || (rows.len() as i64) < chunk;
-    Ok((coordinates, at_end))
-}
-
-/// Converts a fetched row to an event that a consumer reaches.
-fn reached<'a>(row: Row) -> Result<Reached<'a>> {
-    let (values, nulls) = row.all::<{ at::COUNT }>();
-    if nulls[at::ID] || nulls[at::TYPE] || nulls[at::META] {
-        return Err(internal("an event has a NULL id, type or meta"));
-    }
-    // SAFETY: columns of types uuid, text and jsonb, of rows that stay until they are given.
-    unsafe {
-        Ok(Reached {
-            id: Uuid::from_bytes(uuid_bytes(values[at::ID])),
-            kind: datum::text_of(values[at::TYPE]),
-            meta: datum::bytes_of(values[at::META]),
-            is_wanted: values[at::COUNTS].value() != 0,
-        })
-    }
-}
+/// Ids that may have copies, each with the index of its stream.
+type Repeated = BTreeSet<(usize, Uuid)>;
 
 /// The page that is being returned.
 struct Page<'a, F> {
     query: &'a Query,
     /// The streams' names as datums.
-    names: &'a [Datum],
+    names: Vec<Datum>,
     /// The upcasts of each stream.
     upcasts: Vec<Rc<Upcasts>>,
+    /// The position after the current transaction; after the current row if transactions are split.
+    clock: Clock,
+    /// `clock` as a datum, once a row has needed it.
+    next: Option<Datum>,
+    /// Number of rows emitted.
+    given: usize,
     outcome: Outcome,
     emit: F,
 }
 
 impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
-    /// Emits the next rows of a lane, which are those of one transaction. `next` is the clock after it.
-    fn give(&mut self, spi: &Spi, cursor: &mut Cursor, rows: usize, next: Datum) -> Result<()> {
-        let (key, table) = (cursor.key, cursor.table);
-        for waiting in cursor.rows.drain(..rows) {
-            if let Some(given) = cursor.given.replace(waiting.row).filter(|given| !given.stands_with(&waiting.row)) {
-                spi::free_rows_of(given);
+    /// Emits the transactions after the position.
+    fn fill(&mut self, spi: &Spi) -> Result<Stop> {
+        let mut transactions = Transactions::after(self.query, &self.clock)?;
+        loop {
+            let (mut batch, mut rows, mut counted_rows) = (Vec::new(), 0, self.given);
+            while counted_rows < self.query.rows_max && rows < BATCH_ROWS {
+                let Some(transaction) = transactions.next(spi)? else { break };
+                rows += transaction.rows.len();
+                counted_rows += transaction.counted_rows;
+                batch.push(transaction);
             }
-            match waiting.fate {
-                Fate::Given => {
-                    let dot = Dot { site: key.site, stream: key.stream, lane: key.lane, seq: waiting.seq };
-                    self.give_one(table, &dot, (&waiting.values, &waiting.nulls), next)?;
-                }
-                Fate::LeftOut => {}
-                Fate::Skipped(id) => self.outcome.skip(&self.query.streams[table].name, id),
-                Fate::BringsBack(id) => {
-                    if self.outcome.bring_back(&self.query.streams[table].name, id) {
-                        self.give_back(spi, table, id, next)?;
-                    }
+            if batch.is_empty() {
+                return Ok(Stop::Complete);
+            }
+            let repeated = self.repeated(&batch)?;
+            for transaction in &batch {
+                if let Some(stop) = self.give_transaction(spi, transaction, &repeated)? {
+                    return Ok(stop);
                 }
             }
         }
+    }
+
+    fn repeated(&self, batch: &[Transaction]) -> Result<Repeated> {
+        let mut by_stream: BTreeMap<usize, Vec<Uuid>> = BTreeMap::new();
+        for row in batch.iter().flat_map(|transaction| &transaction.rows).filter(|row| row.fate != Fate::LeftOut) {
+            by_stream.entry(row.stream).or_default().push(row.id());
+        }
+        let mut repeated = Repeated::new();
+        for (stream, ids) in by_stream {
+            let ids = copies::maybe_repeated(self.query.streams[stream].table, ids)?;
+            repeated.extend(ids.into_iter().map(|id| (stream, id)));
+        }
+        Ok(repeated)
+    }
+
+    /// Emits a transaction, or as much of it as may be. Returns a reason if nothing may follow.
+    fn give_transaction(&mut self, spi: &Spi, transaction: &Transaction, repeated: &Repeated) -> Result<Option<Stop>> {
+        let Query { rows_max, splits, .. } = *self.query;
+        if !splits {
+            if self.given > 0 && self.given + transaction.counted_rows > rows_max {
+                return Ok(Some(Stop::Complete));
+            }
+            transaction.rows.iter().map(|row| &row.dot).chain(&transaction.ends).for_each(|dot| self.advance(dot));
+        }
+        for row in &transaction.rows {
+            if splits {
+                self.advance(&row.dot);
+            }
+            self.give(spi, row, repeated)?;
+            row.ends_statement.into_iter().for_each(spi::free_rows_of);
+            if splits && self.given == rows_max {
+                return Ok(Some(Stop::Complete));
+            }
+            if row.is_cut {
+                return Ok(Some(Stop::Cut));
+            }
+        }
+        Ok(None)
+    }
+
+    fn advance(&mut self, dot: &Dot) {
+        self.clock.advance(dot);
+        self.next.take().into_iter().for_each(datum::free);
+    }
+
+    /// Emits what the reader gets for a row, if anything.
+    fn give(&mut self, spi: &Spi, row: &Fetched, repeated: &Repeated) -> Result<()> {
+        let table = &self.query.streams[row.stream];
+        match row.fate {
+            Fate::LeftOut => {}
+            Fate::BringsBack(id) => {
+                if self.outcome.bring_back(&table.name, id) {
+                    self.give_back(spi, row.stream, id)?;
+                }
+            }
+            // A copy must not count as skipped either, or the consumer would miss the revert of an event that it got.
+            _ if repeated.contains(&(row.stream, row.id())) && self.has_passed_copy(spi, row)? => {}
+            Fate::Given => self.give_one(row.stream, &row.dot, (&row.values, &row.nulls))?,
+            Fate::Skipped(id) => self.outcome.skip(&table.name, id),
+        }
         Ok(())
+    }
+
+    fn has_passed_copy(&self, spi: &Spi, row: &Fetched) -> Result<bool> {
+        let copies = copies::of_id(spi, self.query, &self.query.streams[row.stream], row.id())?;
+        Ok(copies.iter().any(|copy| *copy != row.dot && self.clock.covers(copy)))
     }
 
     fn give_one(
@@ -285,9 +207,9 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         table: usize,
         dot: &Dot,
         (from, null): (&[Datum; at::COUNT], &[bool; at::COUNT]),
-        next: Datum,
     ) -> Result<()> {
         let dot = dot.to_bytes();
+        let next = *self.next.get_or_insert_with(|| ret::clock(&self.clock));
         let new_data = match null[at::TYPE] || null[at::DATA] {
             true => None,
             // SAFETY: columns of types text and jsonb.
@@ -320,28 +242,24 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
             ],
         })?;
         new_data.into_iter().for_each(datum::free);
+        self.given += 1;
         Ok(())
     }
 
     /// Emits an event that was skipped earlier, if the caller may read it. If several have its id, it is the first.
-    fn give_back(&mut self, spi: &Spi, table: usize, id: Uuid, next: Datum) -> Result<()> {
+    fn give_back(&mut self, spi: &Spi, table: usize, id: Uuid) -> Result<()> {
         let stream = &self.query.streams[table];
+        let Some(&dot) = copies::of_id(spi, self.query, stream, id)?.first() else { return Ok(()) };
         let statement = format!(
-            "SELECT e.seq, e.hlc, e.xact, true, false, e.id, e.type, e.key, e.data, e.meta, e.site, e.lane
-               FROM ONLY {} e WHERE e.id OPERATOR(pg_catalog.=) $1
-              ORDER BY e.hlc, e.site, e.lane, e.seq LIMIT 1",
+            "SELECT e.seq, e.hlc, e.xact, true, false, e.id, e.type, e.key, e.data, e.meta FROM ONLY {} e
+              WHERE e.site OPERATOR(pg_catalog.=) $1 AND e.lane OPERATOR(pg_catalog.=) $2
+                AND e.seq OPERATOR(pg_catalog.=) $3",
             stream::label(stream.table)?
         );
-        let rows = spi.run(&statement, &[arg::uuid(id.as_bytes())], Mode::Read, 1)?;
-        let Some(row) = rows.first() else { return Ok(()) };
-        let (values, nulls) = row.all::<{ at::COUNT + 2 }>();
-        let (Some(site), Some(lane)) = (row.uuid(at::COUNT + 1), row.lane(at::COUNT + 2)) else {
-            return Err(internal("an event has a NULL coordinate"));
-        };
-        let site = SiteId(Uuid::from_bytes(site));
-        let dot = Dot { site, stream: stream.stream, lane, seq: values[at::SEQ].value() as u64 };
-        let (values, nulls) = (core::array::from_fn(|i| values[i]), core::array::from_fn(|i| nulls[i]));
-        self.give_one(table, &dot, (&values, &nulls), next)?;
+        let args = [arg::uuid(dot.site.0.as_bytes()), catalog::lane_arg(dot.lane)?, arg::int8(dot.seq as i64)];
+        let Some(row) = spi.run(&statement, &args, Mode::Read, 1)?.first() else { return Ok(()) };
+        let (values, nulls) = row.all::<{ at::COUNT }>();
+        self.give_one(table, &dot, (&values, &nulls))?;
         spi::free_rows_of(row);
         Ok(())
     }
@@ -363,6 +281,7 @@ sql_function! {
             streams: streams(call.text(0))?,
             after: call.clock(1)?.unwrap_or_default(),
             rows_max: rows_max(call.int4(2))?,
+            splits: false,
             types: call.text_array(3)?,
             key: call.text(4).map(str::to_owned),
             skipping: None,

@@ -5,12 +5,14 @@
 //! plain SELECT and INSERT.
 
 use crate::error::{Error, Result, internal, state};
-use crate::log::causality;
+use crate::log::{causality, run};
 use crate::pg::call::ret;
 use crate::pg::datum;
+use crate::pg::relation::with_table;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, arg};
 use crate::state::stream::{self, Stream};
+use crate::state::transaction;
 use crate::tracking::undo;
 use crate::view::reverts::Reverts;
 use crate::{admin, catalog, sql_function};
@@ -67,11 +69,28 @@ sql_function! {
             let place = [arg::uuid(dot.site.0.as_bytes()), catalog::lane_arg(dot.lane)?, arg::int8(dot.seq as i64)];
             Ok(spi.run(&statement, &place, Mode::Read, 1)?.first().and_then(|row| row.uuid(1)))
         })?;
-        let id = id.ok_or_else(|| causality::no_event(&dot))?;
-        let appended = revert(&table.name, table.table, vec![Uuid::from_bytes(id)])?;
+        let id = Uuid::from_bytes(id.ok_or_else(|| causality::no_event(&dot))?);
+        if let Some(revert) = reverted_by_statement(table.table, &id)? {
+            return Ok(ret::dot(&revert));
+        }
+        let appended = revert(&table.name, table.table, vec![id])?;
         let appended = appended.first().ok_or_else(|| internal("a revert was appended and is gone"))?;
         Ok(ret::dot(&appended.dot))
     }
+}
+
+/// Returns the revert of an event if the running statement has appended it, as when it has met another copy of the
+/// event.
+fn reverted_by_statement(table: Oid, id: &Uuid) -> Result<Option<Dot>> {
+    let Some(stream) = stream::of_table(table)? else { return Ok(None) };
+    let held = reverts_held(&stream, id, Visibility::Latest)?;
+    let Some(last) = held.last().filter(|_| held.len() % 2 == 1) else { return Ok(None) };
+    let dot = last.mark.dot(stream.id);
+    let is_own = dot.site == run::site()?
+        && transaction::with(|t| {
+            t.written().any(|(of, lane, after)| (of, lane) == (table, dot.lane) && dot.seq > after)
+        });
+    Ok((is_own && reverts_held(&stream, id, Visibility::Snapshot)?.len() < held.len()).then_some(dot))
 }
 
 /// A revert to append.
@@ -100,7 +119,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
                 .hint("Use the column \"id\" of the stream's table. You can only revert events that you may read.")
                 .into());
         };
-        let held = reverts_held(&stream, &id)?;
+        let held = reverts_held(&stream, &id, Visibility::Latest)?;
         let last = held.last().map_or(id, |revert| revert.id);
         if held.len() % 2 == 1 {
             return Err(Error::new(state::WRONG_STATE, format!("the event with id {id} is already reverted"))
@@ -142,14 +161,11 @@ fn keys_of(stream: &Stream, ids: &[Uuid]) -> Result<HashMap<Uuid, Option<String>
 }
 
 /// Returns the stored reverts of an event, including those that the caller may not read.
-fn reverts_held(stream: &Stream, id: &Uuid) -> Result<Vec<Revert>> {
+fn reverts_held(stream: &Stream, id: &Uuid, at: Visibility) -> Result<Vec<Revert>> {
     // SAFETY: the relation is open while it is looked at.
-    unsafe {
-        let relation = pg_sys::relation_open(stream.table, pg_sys::AccessShareLock as i32);
-        let held = Reverts::LookedUp { relation, stream, at: Visibility::Latest, shown: Box::new(|_| true) }.of(id)?;
-        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-        Ok(held)
-    }
+    with_table(stream.table, |relation| unsafe {
+        Reverts::LookedUp { relation, stream, at, shown: Box::new(|_| true) }.of(id)
+    })
 }
 
 /// Appends reverts, each with the key of what it reverts, in one statement, so that views take them in together.

@@ -11,6 +11,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::{advisory, random};
 use crate::state::shared::{self, Database, NoStamp, Running, Stamp, database};
 use crate::state::transaction;
+use crate::state::writers::Target;
 use gundb_core::{Clock, Dot, Hlc, Run, SiteId};
 use pgrx::pg_sys;
 use uuid::Uuid;
@@ -122,10 +123,10 @@ pub fn random_site() -> Result<[u8; 16]> {
 }
 
 /// Returns the next stamp. If the clock has reached the stored mark, the mark is moved ahead first.
-pub fn stamp(database: &Database, now_ms: u64) -> Result<Stamp> {
+pub fn stamp(database: &Database, now_ms: u64, target: Option<Target>) -> Result<Stamp> {
     let mut unseen = None;
     loop {
-        match database.stamp(now_ms, unseen) {
+        match database.stamp(now_ms, unseen, target) {
             Ok(stamp) => return Ok(stamp),
             Err(NoStamp::EndOfTime) => return Err(end_of_time().into()),
             Err(NoStamp::MarkReached(next)) => move_mark(database, next)?,
@@ -166,7 +167,7 @@ fn end_of_time() -> Error {
 /// Returns a stamp of this site's clock, greater than every one before it.
 pub fn next_stamp() -> Result<Hlc> {
     let (database, _) = open()?;
-    Ok(stamp(database, now_ms())?.hlc)
+    Ok(stamp(database, now_ms(), None)?.hlc)
 }
 
 /// Returns this site, for operations on many rows: the first call opens the run if it may, so that the others find it

@@ -6,7 +6,7 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
-use crate::log::read::Query;
+use crate::log::query::Query;
 use crate::pg::jsonb::Binary;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::state::stream::{self, Stream};

@@ -12,6 +12,7 @@
 
 use crate::admin::{object_access, settings};
 use crate::error::{Error, Result, internal, state};
+use crate::log::version::{self, Expectation};
 use crate::log::{duplicate, lane, restore, run};
 use crate::pg::boundary::{self, try_pg};
 use crate::pg::datum::{bytes_of, text_of, to_stored, uuid_bytes};
@@ -23,6 +24,7 @@ use crate::state::appending::is_appending;
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, Held, Stamped};
+use crate::state::writers::Target;
 use crate::{apply, catalog};
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::fold::EventPosition;
@@ -215,16 +217,19 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
         }
         check_type(&stream, kind, &data_text)?;
 
-        // From here on nothing refuses the row.
+        // From here on only an expected version refuses the row.
         let may_vanish = on_conflict != OnConflict::Fails;
-        if may_vanish {
-            transaction::with(|t| t.let_go(stream.table));
-        }
+        let has_appended = transaction::with(|t| {
+            if may_vanish {
+                t.let_go(stream.table);
+            }
+            t.has_written()
+        });
+        let target = key.map(|key| Target::key(stream.table, key)).transpose()?;
         let content = Content { kind, key, data: &data_text, meta: &meta_text };
         let Coordinates { lane, seq, hlc, xact, epoch, id, salt, chain } =
-            coordinates(relation, &stream, &writer, &content, given_id)?;
-        transaction::with(|t| {
-            t.was_stamped(stream.table, Stamped { lane, seq, hlc, id });
+            coordinates(relation, &stream, &writer, &content, given_id, target)?;
+        let expected_version = transaction::with(|t| {
             if may_vanish {
                 t.let_go(stream.table);
             } else if !stream.views.is_empty() {
@@ -233,7 +238,17 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
                 let id = Uuid::from_bytes(id);
                 t.keep(stream.table, &Stored { mark, xact, chain, salt, id, kind, key, data, meta });
             }
+            t.was_stamped(stream.table, Stamped { lane, seq, hlc, id })
         });
+        if let Some(version) = expected_version {
+            let (key, run) = (version::key(key, version)?, writer.run);
+            let expectation = Expectation { key, version, site, run, hlc, has_appended };
+            if let Some(conflict) = expectation.check(relation, &stream)? {
+                // A retry expects the version of its first attempt, which may have committed during the check.
+                let is_retry = may_vanish && duplicate::exists(relation, &stream, &id);
+                return if is_retry { Ok(Datum::null()) } else { Err(conflict.into()) };
+            }
+        }
         if data_text.capacity().max(meta_text.capacity()) <= TEXT_KEPT_BYTES {
             TEXTS.set((data_text, meta_text));
         }
@@ -292,7 +307,8 @@ pub struct Coordinates {
     pub chain: Chain,
 }
 
-/// Returns the coordinates of the next event in the transaction's lane, which must be stored next.
+/// Returns the coordinates of the next event in the transaction's lane, which must be stored next. Appends that
+/// expect a version of `target` wait for this one from now on.
 ///
 /// # Safety
 /// `relation` is the stream's open table.
@@ -303,9 +319,10 @@ pub unsafe fn coordinates(
     writer: &Writer,
     content: &Content,
     given_id: Option<[u8; 16]>,
+    target: Option<Target>,
 ) -> Result<Coordinates> {
     let held = unsafe { lane::hold(relation, stream, writer.database, &writer.site, writer.run)? };
-    let stamp = run::stamp(writer.database, writer.now_ms)?;
+    let stamp = run::stamp(writer.database, writer.now_ms, target)?;
     let xact = transaction::with(|t| *t.xact.get_or_insert(stamp.hlc));
     let id = match given_id {
         Some(id) => id,

@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 
 /// The fourth field of the lock tags: SQL's advisory functions use 1 and 2.
 const LANE_TAG: u16 = 7;
-const KEY_TAG: u16 = 8;
 const ORIGIN_TAG: u16 = 9;
 const DATABASE_TAG: u16 = 10;
 const NAME_TAG: u16 = 11;
@@ -67,12 +66,6 @@ fn try_lock(tag: pg_sys::LOCKTAG) -> bool {
     // SAFETY: a valid tag; conditional, so it never waits.
     let result = unsafe { pg_sys::LockAcquire(&tag, pg_sys::ExclusiveLock as i32, false, true) };
     result != pg_sys::LockAcquireResult::LOCKACQUIRE_NOT_AVAIL
-}
-
-/// Waits for every other transaction that counts the events of one key of a stream. (Two keys with the same 32-bit hash
-/// wait for each other, which is harmless.)
-pub fn lock_key(stream: Oid, key: &str) -> Result<()> {
-    lock(tag(stream.to_u32(), hash(key.as_bytes()), KEY_TAG))
 }
 
 /// Waits for every other transaction that writes rows of a tracked table because of their events. With `ShareLock` it

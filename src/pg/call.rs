@@ -333,6 +333,10 @@ pub mod ret {
     pub fn hlc(hlc: Hlc) -> Datum {
         Datum::from(to_stored(hlc.to_bits()))
     }
+    /// The time of a stamp.
+    pub fn timestamptz(hlc: Hlc) -> Datum {
+        Datum::from(hlc.millis() as i64 * 1000 - datum::MICROSECONDS_1970_TO_2000)
+    }
     pub fn lane(lane: Lane) -> Datum {
         Datum::from(to_stored(lane.to_bits()))
     }

@@ -77,6 +77,12 @@ pub fn is_within_write() -> bool {
     IS_WRITING.get() || trigger_depth() > 0
 }
 
+/// Returns the top node of the innermost running plan, or null if none is running.
+pub fn innermost_plan() -> *mut pg_sys::PlanState {
+    // SAFETY: the entry lives in the frame of a hook that is still running, and so does its plan.
+    unsafe { INNERMOST.get().as_ref().map_or(core::ptr::null_mut(), |running| (*running.query).planstate) }
+}
+
 /// Returns true if a running plan may yet change rows of a table.
 pub fn is_changing(table: Oid) -> bool {
     // SAFETY: the entries live in the frames of hooks that are still running, and so do their plans.

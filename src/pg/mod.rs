@@ -4,12 +4,12 @@
 //! |---|---|
 //! | `boundary` | the border to PostgreSQL's errors, in both directions |
 //! | `call`, `datum`, `jsonb`, `jsonb_builder` | arguments and results; values as bytes; documents read and built |
-//! | `spi`, `executor` | running SQL; the statement that is running |
+//! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
 //! | `scan`, `relation`, `advisory` | scans of a stream's table; the relation cache; locks |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
-//! | `guc`, `random` | temporary settings; random numbers |
+//! | `guc`, `random`, `wal` | temporary settings; random numbers; flushing the write-ahead log |
 
 pub mod advisory;
 pub mod aggregate;
@@ -22,6 +22,7 @@ pub mod generated;
 pub mod guc;
 pub mod jsonb;
 pub mod jsonb_builder;
+pub mod limit;
 pub mod planner;
 pub mod random;
 pub mod relation;
@@ -29,3 +30,4 @@ pub mod scan;
 pub mod sequence;
 pub mod spi;
 pub mod subtransaction;
+pub mod wal;

@@ -88,3 +88,12 @@ pub unsafe fn cells<'a>(list: *const pg_sys::List) -> &'a [pg_sys::ListCell] {
     // SAFETY: the caller's promise.
     unsafe { list.as_ref().map_or(&[], |list| core::slice::from_raw_parts(list.elements, list.length as usize)) }
 }
+
+/// Runs `f` with a table open. The lock for reading it is kept until the transaction ends.
+pub fn with_table<T>(table: Oid, f: impl FnOnce(pg_sys::Relation) -> Result<T>) -> Result<T> {
+    // SAFETY: opened and closed in a pair; after an error, the rollback closes it.
+    unsafe {
+        let relation = pg_sys::relation_open(table, pg_sys::AccessShareLock as i32);
+        f(relation).inspect(|_| pg_sys::relation_close(relation, pg_sys::NoLock as i32))
+    }
+}

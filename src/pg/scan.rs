@@ -495,6 +495,24 @@ impl Scan {
         }
     }
 
+    /// Returns the last event in a lane of the transaction that wrote the event at `seq`. The steps double and then
+    /// halve, so a short transaction takes few lookups however long the lane is.
+    ///
+    /// # Safety
+    /// The table is open, as for `head`.
+    pub unsafe fn transaction_end(&mut self, site: &SiteId, lane: Lane, seq: u64) -> Option<Head> {
+        let mut last = unsafe { self.event(site, lane, seq)? };
+        let (mut step, mut has_overshot) = (1, false);
+        while step > 0 {
+            match unsafe { self.event(site, lane, last.seq + step) } {
+                Some(row) if row.xact == last.xact => last = row,
+                _ => has_overshot = true,
+            }
+            step = if has_overshot { step / 2 } else { step * 2 };
+        }
+        Some(last)
+    }
+
     /// Adds to `used` the epochs in a range that events of a lane refer to, found by halving: epochs grow along a lane.
     ///
     /// # Safety

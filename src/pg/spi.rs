@@ -324,11 +324,6 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns whether two rows came from one statement.
-    pub fn stands_with(&self, other: &Row) -> bool {
-        self.table == other.table
-    }
-
     /// All columns at once, which is cheaper than one by one if there are many.
     pub fn all<const N: usize>(&self) -> ([Datum; N], [bool; N]) {
         let (mut values, mut nulls) = ([Datum::null(); N], [true; N]);

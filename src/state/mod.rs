@@ -2,7 +2,7 @@
 //!
 //! | file | lifetime |
 //! |---|---|
-//! | `shared`, `mailbox`, `preload` | from start to stop of the server, in shared memory |
+//! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
 //! | `transaction`, `changes` | a transaction |
 //! | `appending` | a statement |
 //! | `stream` | until a stream's table changes |
@@ -18,3 +18,4 @@ pub mod preload;
 pub mod shared;
 pub mod stream;
 pub mod transaction;
+pub mod writers;

@@ -11,6 +11,7 @@ use crate::error::{Error, Result, state};
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::preload;
+use crate::state::writers::{self, Target};
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -243,7 +244,7 @@ unsafe extern "C-unwind" fn request() {
         if let Some(previous) = PREVIOUS_REQUEST {
             previous();
         }
-        pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()));
+        pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + writers::bytes());
         pg_sys::RequestNamedLWLockTranche(NAME.as_ptr(), 1);
     }
 }
@@ -297,6 +298,7 @@ unsafe extern "C-unwind" fn startup() {
                 pg_sys::ConditionVariableInit((*slot).waiters.get());
             }
         }
+        writers::attach();
         let lock = &raw mut (*pg_sys::GetNamedLWLockTranche(NAME.as_ptr())).lock;
         *MEMORY.0.get() = Some(Memory { databases, count, lock, launcher, costs });
     }
@@ -473,8 +475,13 @@ impl Database {
     }
 
     /// Returns the next stamp, greater than all earlier ones. `unseen` is an epoch that the caller's snapshot does not
-    /// include.
-    pub fn stamp(&self, now_ms: u64, unseen: Option<u64>) -> core::result::Result<Stamp, NoStamp> {
+    /// include. A `target` is noted before any greater stamp is drawn.
+    pub fn stamp(
+        &self,
+        now_ms: u64,
+        unseen: Option<u64>,
+        target: Option<Target>,
+    ) -> core::result::Result<Stamp, NoStamp> {
         let mut running = self.running.lock();
         let drawn = running.epochs.drawn();
         if drawn != running.epochs.published() && Some(drawn) != unseen {
@@ -485,6 +492,9 @@ impl Database {
             return Err(NoStamp::MarkReached(next));
         }
         running.hlc = next;
+        if let Some(target) = target {
+            writers::note(target, next);
+        }
         Ok(Stamp { hlc: next, epoch: running.epochs.refer() })
     }
 

@@ -12,6 +12,7 @@ use crate::pg::{advisory, boundary};
 use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::{self, Database};
+use crate::state::writers;
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
 use std::cell::RefCell;
@@ -108,6 +109,7 @@ struct Capture {
     table: pg_sys::Oid,
     trigger_depth: i32,
     nest_level: i32,
+    expected_version: Option<i64>,
     stamped: Option<Stamped>,
 }
 
@@ -190,14 +192,14 @@ impl Transaction {
         self.viewed.insert((stream.to_u32(), lane), seq);
     }
 
-    /// Passes a row's stamps to the call of `append` that waits for them, if there is one.
-    pub fn was_stamped(&mut self, table: pg_sys::Oid, stamped: Stamped) {
-        if let Some(capture) = self.captures.last_mut()
-            && capture.table == table
-            && capture.trigger_depth + 1 == trigger_depth()
-        {
-            capture.stamped = Some(stamped);
-        }
+    /// Passes a row's stamps to the call of `append` that waits for them, if there is one. Returns the version that the
+    /// call expects.
+    pub fn was_stamped(&mut self, table: pg_sys::Oid, stamped: Stamped) -> Option<i64> {
+        let is_for_row =
+            |capture: &&mut Capture| capture.table == table && capture.trigger_depth + 1 == trigger_depth();
+        let capture = self.captures.last_mut().filter(is_for_row)?;
+        capture.stamped = Some(stamped);
+        capture.expected_version
     }
 
     /// Forgets all lanes and stamps of the run, because this transaction has ended it.
@@ -252,11 +254,15 @@ pub fn defer_work(database: &Database, what: DeferredWork) {
 }
 
 /// Runs an INSERT of one row into a stream's table. Returns whether the row was inserted, and its stamps if it got that
-/// far.
-pub fn capture(table: pg_sys::Oid, insert: impl FnOnce() -> Result<usize>) -> Result<(bool, Option<Stamped>)> {
+/// far. The stamp trigger checks `expected_version`.
+pub fn capture(
+    table: pg_sys::Oid,
+    expected_version: Option<i64>,
+    insert: impl FnOnce() -> Result<usize>,
+) -> Result<(bool, Option<Stamped>)> {
     // SAFETY: reads a counter.
     let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
-    let capture = Capture { table, trigger_depth: trigger_depth(), nest_level, stamped: None };
+    let capture = Capture { table, trigger_depth: trigger_depth(), nest_level, expected_version, stamped: None };
     with(|t| t.captures.push(capture));
     let inserted = insert();
     let stamped = with(|t| t.captures.pop()).and_then(|capture| capture.stamped);
@@ -300,6 +306,7 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
         XACT_EVENT_COMMIT => {
             // Only atomics, a spinlock and a latch from here on, none of which can raise an error.
             let ended = with(core::mem::take);
+            writers::clear();
             executor::forget();
             if let Some(database) = ended.dropped_database {
                 shared::forget_database(database);
@@ -333,6 +340,7 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
         }
         XACT_EVENT_ABORT | XACT_EVENT_PREPARE => {
             let ended = with(core::mem::take);
+            writers::clear();
             ended.held_off.iter().for_each(|&database| shared::let_go(database));
             if let Some((run, number)) = ended.drawn
                 && let Some(database) = shared::database_if_any()

@@ -6,10 +6,11 @@
 use crate::error::{Error, Result, state};
 use crate::pg::aggregate::{self, pass, state_or_new};
 use crate::pg::call::{Call, ret};
-use crate::pg::datum::MICROSECONDS_1970_TO_2000;
+use crate::pg::datum::{MICROSECONDS_1970_TO_2000, to_stored};
 use crate::sql_function;
 use core::cmp::Ordering;
 use core::str::FromStr;
+use gundb_core::timestamp::Micros;
 use gundb_core::{Chain, Clock, Dot, Hlc, Lane, SiteId, StreamId, StreamName};
 use pgrx::pg_sys::{self, Datum};
 use uuid::Uuid;
@@ -60,7 +61,14 @@ fn word(call: Call, type_name: &str) -> Result<u64> {
 
 sql_function! {
     /// `hlc_in`
-    fn gundb_hlc_in(call) { Ok(ret::hlc(parse::<Hlc>(call, "hlc")?)) }
+    fn gundb_hlc_in(call) {
+        // Drivers send a time as a text with an offset, and leave its type to the server.
+        let of_time = || {
+            let time = call.c_string(0)?.trim_ascii().parse::<Micros>().ok()?;
+            Hlc::new(u64::try_from(time.get()).ok()? / 1000, 0)
+        };
+        parse::<Hlc>(call, "hlc").or_else(|failure| of_time().ok_or(failure)).map(ret::hlc)
+    }
 }
 sql_function! {
     /// `hlc_out`
@@ -95,9 +103,17 @@ sql_function! {
 }
 sql_function! {
     /// `timestamptz(hlc)`
-    fn gundb_hlc_to_timestamptz(call) {
-        let ms = call.required(call.hlc(0), "hlc")?.millis() as i64;
-        Ok(ret::int8(ms * 1000 - MICROSECONDS_1970_TO_2000))
+    fn gundb_hlc_to_timestamptz(call) { Ok(ret::timestamptz(call.required(call.hlc(0), "hlc")?)) }
+}
+sql_function! {
+    /// `hlc_bound(time, is_included)`
+    fn gundb_hlc_bound(call) {
+        let time = i128::from(call.required(call.int8(0), "time")?) + i128::from(MICROSECONDS_1970_TO_2000);
+        let first_us = time + i128::from(!call.required(call.bool(1), "is_included")?);
+        let ms = u64::try_from(first_us).unwrap_or(0).div_ceil(1000);
+        // No stamp is after the year 9999, so the bound of such a time is a number above all stamps.
+        let bits = Hlc::new(ms, 0).map_or(Hlc::MAX.to_bits() + 1, Hlc::to_bits);
+        Ok(ret::int8(to_stored(bits)))
     }
 }
 

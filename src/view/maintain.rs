@@ -55,6 +55,31 @@ thread_local! {
     static AT_WORK: RefCell<Vec<AtWork>> = const { RefCell::new(Vec::new()) };
 }
 
+/// An entry of `AT_WORK`, by its index. It is removed when this value drops.
+struct Begun(usize);
+
+impl Begun {
+    fn new(stream: Oid) -> Begun {
+        AT_WORK.with_borrow_mut(|all| {
+            all.push(AtWork { stream, is_more: false });
+            Begun(all.len() - 1)
+        })
+    }
+}
+
+impl Drop for Begun {
+    fn drop(&mut self) {
+        AT_WORK.with_borrow_mut(|all| all.truncate(self.0));
+    }
+}
+
+/// Runs `f`, whose events are not folded into the stream's views. The caller must run an INSERT into the stream next,
+/// which folds them together with its own.
+pub fn postponed<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _begun = stream::of_table(table)?.filter(|stream| !stream.views.is_empty()).map(|_| Begun::new(table));
+    f()
+}
+
 /// Returns whether the views of a stream are being updated.
 pub fn is_at_work(stream: Oid) -> bool {
     AT_WORK.with_borrow(|all| all.iter().any(|one| one.stream == stream))
@@ -77,19 +102,12 @@ const ROUNDS_MAX: usize = 1_000;
 /// # Safety
 /// `relation` is the stream's open table.
 pub unsafe fn in_turn<T>(relation: pg_sys::Relation, f: impl FnOnce() -> Result<T>) -> Result<T> {
-    struct Begun(usize);
-    impl Drop for Begun {
-        fn drop(&mut self) {
-            AT_WORK.with_borrow_mut(|all| all.truncate(self.0));
-        }
-    }
     // SAFETY: an open relation.
     let table = unsafe { (*relation).rd_id };
     if is_at_work(table) {
         return f();
     }
-    let begun = Begun(AT_WORK.with_borrow(Vec::len));
-    AT_WORK.with_borrow_mut(|all| all.push(AtWork { stream: table, is_more: false }));
+    let begun = Begun::new(table);
     let value = f()?;
     let is_more =
         || AT_WORK.with_borrow_mut(|all| all.get_mut(begun.0).is_some_and(|one| core::mem::take(&mut one.is_more)));

@@ -1,0 +1,330 @@
+//! The transactions after a clock, in order of their greatest stamps.
+//!
+//! [`gundb_core::page`] merges the lanes; this file fetches the rows that it asks for, as the caller, so that
+//! privileges and row security are those of a plain SELECT.
+//!
+//! Must hold: the order is the same whether all rows of a transaction are fetched, only those of a key, or only the
+//! first ones. In the last two cases the transaction's end is found by a search in its lane.
+//!
+//! Unsafe: relations, each closed before a function returns; the datums of fetched rows.
+
+use crate::catalog;
+use crate::error::{Result, internal};
+use crate::log::query::{FILTER, Query};
+use crate::log::skip::{Fate, Reached, Skipping};
+use crate::log::{heads, index};
+use crate::pg::datum::{self, stored_hlc, uuid_bytes};
+use crate::pg::relation::{self, with_table};
+use crate::pg::scan::{self, EventScan, Head, Scan, Visibility};
+use crate::pg::spi::{Mode, Row, Rows, Spi, arg};
+use crate::state::stream;
+use gundb_core::page::{LaneIndex, LaneKey, Merge, Placed, Row as Coordinates, Step};
+use gundb_core::{Clock, Dot, Hlc, TransactionId};
+use pgrx::pg_sys::{self, Datum};
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::ControlFlow;
+use uuid::Uuid;
+
+/// Number of unread events up to which the events of a key are found without the index on keys.
+const SCANNED_MAX: u64 = 1_000;
+
+/// Columns of a fetched row, counted from 0.
+pub mod at {
+    pub const SEQ: usize = 0;
+    pub const HLC: usize = 1;
+    pub const XACT: usize = 2;
+    pub const IS_WANTED: usize = 3;
+    pub const WIDE: usize = 4;
+    pub const ID: usize = 5;
+    pub const TYPE: usize = 6;
+    pub const KEY: usize = 7;
+    pub const DATA: usize = 8;
+    pub const META: usize = 9;
+    pub const COUNT: usize = 10;
+}
+
+/// A row that was fetched.
+pub struct Fetched {
+    /// Index of its stream in the query.
+    pub stream: usize,
+    pub dot: Dot,
+    pub fate: Fate,
+    pub values: [Datum; at::COUNT],
+    pub nulls: [bool; at::COUNT],
+    /// Set in the last row of a statement, after which the statement's rows can be freed.
+    pub ends_statement: Option<Row>,
+    /// True if the lane has further rows that will not be fetched. The order is unknown after this row.
+    pub is_cut: bool,
+}
+
+impl Fetched {
+    pub fn id(&self) -> Uuid {
+        // SAFETY: a column of type uuid that is not NULL, of a row that has not been freed.
+        Uuid::from_bytes(unsafe { uuid_bytes(self.values[at::ID]) })
+    }
+
+    fn xact(&self) -> Hlc {
+        stored_hlc(self.values[at::XACT].value() as i64)
+    }
+}
+
+/// A transaction whose turn has come.
+pub struct Transaction {
+    /// Its fetched rows, in total order.
+    pub rows: Vec<Fetched>,
+    /// Number of rows that the reader gets, unless they are copies of earlier ones.
+    pub counted_rows: usize,
+    /// Its last event in each lane, if only the rows of a key were fetched.
+    pub ends: Vec<Dot>,
+}
+
+/// A lane being read.
+struct Cursor {
+    stream: usize,
+    key: LaneKey,
+    fetched: u64,
+    head: u64,
+    /// The seqs that are left to fetch, if the index on keys has given them.
+    of_key: Option<VecDeque<u64>>,
+    rows: VecDeque<Fetched>,
+    /// The transaction of the last fetched row, and the number of its rows so far that count.
+    last: (Hlc, usize),
+}
+
+/// The transactions of a query, as the active snapshot shows them.
+pub struct Transactions<'a> {
+    query: &'a Query,
+    cursors: Vec<Cursor>,
+    merge: Merge,
+    /// Rows to fetch from a lane at a time: its share of the page, within limits.
+    chunk: usize,
+    /// [`Transaction::ends`] of transactions whose turn has not come yet.
+    ends: BTreeMap<TransactionId, Vec<Dot>>,
+}
+
+impl<'a> Transactions<'a> {
+    /// Begins with the first events that a clock does not cover.
+    pub fn after(query: &'a Query, clock: &Clock) -> Result<Transactions<'a>> {
+        let mut cursors = Vec::new();
+        for (index, table) in query.streams.iter().enumerate() {
+            let first = cursors.len();
+            heads::each(Some(table), Visibility::Snapshot, |table, site, lane, Head { seq: head, .. }| {
+                let fetched = clock.get(site, table.stream, lane);
+                if head > fetched {
+                    let key = LaneKey { site, stream: table.stream, lane };
+                    let (rows, last) = (VecDeque::new(), (Hlc::MIN, 0));
+                    cursors.push(Cursor { stream: index, key, fetched, head, of_key: None, rows, last });
+                }
+            })?;
+            if let Some(key) = &query.key {
+                restrict_to_key(&mut cursors[first..], table.table, key, query.rows_max)?;
+            }
+        }
+        let merge = Merge::new(cursors.iter().map(|cursor| cursor.key), usize::MAX);
+        let chunk = (query.rows_max / cursors.len().max(1)).clamp(64, 1024);
+        Ok(Transactions { query, cursors, merge, chunk, ends: BTreeMap::new() })
+    }
+
+    /// Returns the next transaction, if there is one.
+    pub fn next(&mut self, spi: &Spi) -> Result<Option<Transaction>> {
+        loop {
+            match self.merge.step() {
+                Step::NeedRows(lane) => self.supply_rows(spi, lane)?,
+                Step::NeedSpan(transaction) if self.cursors.iter().any(|cursor| cursor.of_key.is_some()) => {
+                    let ends = self.supply_end(spi, transaction)?;
+                    self.ends.insert(transaction, ends);
+                }
+                Step::NeedSpan(transaction) => {
+                    self.merge.span(transaction, catalog::span(spi, &transaction.site, transaction.xact)?);
+                }
+                Step::Transaction(placed) => return Ok(Some(self.take(placed))),
+                Step::Full | Step::End => return Ok(None),
+            }
+        }
+    }
+
+    fn take(&mut self, placed: Placed) -> Transaction {
+        let mut rows = Vec::with_capacity(placed.segments.iter().map(|segment| segment.rows).sum());
+        for segment in &placed.segments {
+            rows.extend(self.cursors[segment.lane.0].rows.drain(..segment.rows));
+        }
+        let ends = self.ends.remove(&placed.transaction).unwrap_or_default();
+        Transaction { rows, counted_rows: placed.counted_rows, ends }
+    }
+
+    fn supply_rows(&mut self, spi: &Spi, lane: LaneIndex) -> Result<()> {
+        let cursor = self.cursors.get_mut(lane.0).ok_or_else(|| internal("the merge names an unknown lane"))?;
+        let (rows, at_end) = cursor.fetch(spi, self.query, self.chunk)?;
+        // Fetching the rest of a transaction that fills the page would make each page cost as much as the whole of it.
+        let (xact, counted_rows) = cursor.last;
+        let is_cut = self.query.splits && !at_end && counted_rows >= self.query.rows_max;
+        if let Some(last) = cursor.rows.back_mut().filter(|_| is_cut) {
+            last.is_cut = true;
+            let transaction = TransactionId { site: cursor.key.site, run: cursor.key.lane.run(), xact };
+            self.supply_end(spi, transaction)?;
+        }
+        self.merge.supply(lane, rows, at_end || is_cut).map_err(|error| internal(error.to_string()))
+    }
+
+    /// Tells the merge the greatest stamp of a transaction whose last rows may not be fetched. Returns its last event
+    /// in each lane.
+    fn supply_end(&mut self, spi: &Spi, transaction: TransactionId) -> Result<Vec<Dot>> {
+        let TransactionId { site, run, xact } = transaction;
+        let span = if self.query.streams.len() > 1 { catalog::span(spi, &site, xact)? } else { None };
+        let (mut greatest, mut ends) = (span, Vec::new());
+        for cursor in self.cursors.iter().filter(|cursor| (cursor.key.site, cursor.key.lane.run()) == (site, run)) {
+            let known = cursor.rows.front().into_iter().chain(cursor.rows.back()).find(|row| row.xact() == xact);
+            if known.is_none() && span.is_none() {
+                continue;
+            }
+            let LaneKey { stream, lane, .. } = cursor.key;
+            // SAFETY: the relation is open for as long as the scan.
+            let end = with_table(self.query.streams[cursor.stream].table, |relation| unsafe {
+                let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot);
+                let after_span = span.and_then(|span| Hlc::from_bits(span.to_bits() + 1)).unwrap_or(Hlc::MAX);
+                Ok(match known {
+                    Some(row) => scan.transaction_end(&site, lane, row.dot.seq),
+                    None => scan.last_before(&site, lane, after_span).filter(|last| last.xact == xact),
+                })
+            })?;
+            greatest = greatest.max(end.map(|end| end.hlc));
+            ends.extend(end.map(|end| Dot { site, stream, lane, seq: end.seq }));
+        }
+        self.merge.span(transaction, greatest);
+        Ok(ends)
+    }
+}
+
+/// Makes the cursors of a stream fetch only the events of a key, unless reading their lanes is cheaper.
+fn restrict_to_key(cursors: &mut [Cursor], table: pg_sys::Oid, key: &str, rows_max: usize) -> Result<()> {
+    let unread: u64 = cursors.iter().map(|cursor| cursor.head - cursor.fetched).sum();
+    if unread <= SCANNED_MAX {
+        return Ok(());
+    }
+    // For a key with k events, each page takes k entries of the index, or about rows_max * unread / k rows of lanes.
+    let mut entries_left = unread.saturating_mul(rows_max as u64).isqrt().min(unread);
+    let mut seqs: BTreeMap<_, VecDeque<u64>> = BTreeMap::new();
+    // SAFETY: the relation is open for as long as the scan.
+    let is_complete = with_table(table, |relation| unsafe {
+        let Some(index) = index::on_key(relation) else { return Ok(false) };
+        scan::walk(relation, EventScan::Key { index, key }, Visibility::Snapshot, |event| {
+            seqs.entry((event.mark.site, event.mark.lane)).or_default().push_back(event.mark.seq);
+            entries_left -= 1;
+            Ok(if entries_left == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        Ok(entries_left > 0)
+    })?;
+    for cursor in cursors.iter_mut().filter(|_| is_complete) {
+        let mut of_key = seqs.remove(&(cursor.key.site, cursor.key.lane)).unwrap_or_default();
+        of_key.retain(|seq| *seq > cursor.fetched);
+        of_key.make_contiguous().sort_unstable();
+        cursor.of_key = Some(of_key);
+    }
+    Ok(())
+}
+
+impl Cursor {
+    /// Fetches further rows. Returns their coordinates, and whether they are the last.
+    fn fetch(&mut self, spi: &Spi, query: &Query, chunk: usize) -> Result<(Vec<Coordinates>, bool)> {
+        let Some((rows, at_end)) = self.select(spi, query, chunk)? else { return Ok((Vec::new(), true)) };
+        let fates = match &query.skipping {
+            Some(consumer) => {
+                let events = rows.iter().map(reached).collect::<Result<Vec<_>>>()?;
+                Skipping { consumer, query }.fates(&query.streams[self.stream], &events)?
+            }
+            None => Vec::new(),
+        };
+        let mut coordinates = Vec::with_capacity(rows.len());
+        for (i, row) in rows.iter().enumerate() {
+            let (values, nulls) = row.all::<{ at::COUNT }>();
+            if nulls[..=at::ID].contains(&true) {
+                return Err(internal("an event has a NULL coordinate"));
+            }
+            let LaneKey { site, stream, lane } = self.key;
+            let dot = Dot { site, stream, lane, seq: values[at::SEQ].value() as u64 };
+            let is_wanted = values[at::IS_WANTED].value() != 0;
+            let fate = fates.get(i).copied().unwrap_or(if is_wanted { Fate::Given } else { Fate::LeftOut });
+            let ends_statement = (i + 1 == rows.len()).then_some(row);
+            let fetched = Fetched { stream: self.stream, dot, fate, values, nulls, ends_statement, is_cut: false };
+            let (xact, counts) = (fetched.xact(), matches!(fate, Fate::Given | Fate::BringsBack(_)));
+            coordinates.push(Coordinates {
+                seq: dot.seq,
+                hlc: stored_hlc(values[at::HLC].value() as i64),
+                xact,
+                wide: values[at::WIDE].value() != 0,
+                counts,
+            });
+            self.last = (xact, usize::from(counts) + if self.last.0 == xact { self.last.1 } else { 0 });
+            self.rows.push_back(fetched);
+            self.fetched = dot.seq;
+        }
+        Ok((coordinates, at_end || self.fetched >= self.head))
+    }
+
+    /// Selects at least one further row, if there is one that the caller may see. Also returns true if none is left.
+    fn select(&mut self, spi: &Spi, query: &Query, chunk: usize) -> Result<Option<(Rows, bool)>> {
+        if self.of_key.as_ref().is_some_and(VecDeque::is_empty) {
+            return Ok(None);
+        }
+        let label = stream::label(query.streams[self.stream].table)?;
+        let statement = |wide: &str| {
+            format!(
+                "SELECT e.seq, e.hlc, e.xact, {FILTER}, {wide}, e.id, e.type, e.key, e.data, e.meta
+                   FROM ONLY {label} e WHERE e.site OPERATOR(pg_catalog.=) $3 AND e.lane OPERATOR(pg_catalog.=) $4"
+            )
+        };
+        let (site, lane) = (arg::uuid(self.key.site.0.as_bytes()), catalog::lane_arg(self.key.lane)?);
+        let Some(of_key) = &mut self.of_key else {
+            // Transactions over several streams matter only if several are read.
+            let wide = if query.streams.len() > 1 {
+                "EXISTS (SELECT FROM gundb.span s
+                          WHERE s.site OPERATOR(pg_catalog.=) e.site AND s.xact OPERATOR(pg_catalog.=) e.xact)"
+            } else {
+                "false"
+            };
+            let statement = statement(wide)
+                + " AND e.seq OPERATOR(pg_catalog.>) $5 AND e.seq OPERATOR(pg_catalog.<=) $6
+                   ORDER BY e.seq USING OPERATOR(pg_catalog.<) LIMIT $7";
+            let args =
+                [site, lane, arg::int8(self.fetched as i64), arg::int8(self.head as i64), arg::int8(chunk as i64)];
+            let rows = spi.run(&statement, &query.filter_args(&args), Mode::Read, 0)?;
+            // Row security may hide the lane's last rows, so a short chunk is also the end.
+            let at_end = rows.len() < chunk;
+            return Ok(Some((rows, at_end)));
+        };
+        // Each row counts as wide, so that the merge asks where its transaction ends. With seq = ANY (...) in place of
+        // the subquery, the planner may read the whole lane.
+        let statement = format!(
+            "SELECT found.* FROM pg_catalog.unnest($5) AS wanted (seq),
+                    LATERAL ({} AND e.seq OPERATOR(pg_catalog.=) wanted.seq LIMIT 1) AS found
+              ORDER BY wanted.seq USING OPERATOR(pg_catalog.<)",
+            statement("true")
+        );
+        while !of_key.is_empty() {
+            let seqs = of_key.drain(..chunk.min(of_key.len())).map(|seq| Some(Datum::from(seq as i64)));
+            let args = [site, lane, arg::array(pg_sys::INT8OID, seqs)];
+            let rows = spi.run(&statement, &query.filter_args(&args), Mode::Read, 0)?;
+            if !rows.is_empty() {
+                return Ok(Some((rows, of_key.is_empty())));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Converts a fetched row to an event that a consumer reaches.
+fn reached<'a>(row: Row) -> Result<Reached<'a>> {
+    let (values, nulls) = row.all::<{ at::COUNT }>();
+    if nulls[at::ID] || nulls[at::TYPE] || nulls[at::META] {
+        return Err(internal("an event has a NULL id, type or meta"));
+    }
+    // SAFETY: columns of types uuid, text and jsonb, of rows that stay until they are given.
+    unsafe {
+        Ok(Reached {
+            id: Uuid::from_bytes(uuid_bytes(values[at::ID])),
+            kind: datum::text_of(values[at::TYPE]),
+            meta: datum::bytes_of(values[at::META]),
+            is_wanted: values[at::IS_WANTED].value() != 0,
+        })
+    }
+}
