@@ -262,10 +262,11 @@ COMMENT ON FUNCTION gundb.set_peer_secret(text, text) IS
 CREATE FUNCTION gundb.sync_now(name text, timeout interval DEFAULT '10 s') RETURNS boolean
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_sync_now';
 COMMENT ON FUNCTION gundb.sync_now(text, interval) IS
-    'Connects to a peer at once, and waits until nothing is left to send or receive. Returns false on a timeout, or '
-    'at once if retrying cannot help, as with a wrong password; a warning gives the reason. For peers that this site '
-    'dials or that gundb run serves. Not in a transaction that has appended, since its events are not visible to '
-    'others yet.';
+    'Connects to a peer at once, and waits until nothing is left to send or receive, and none of the exchanged events '
+    'waits in gundb.pending for its stream, table or time: here, or at a peer that this site dials. Returns false on a '
+    'timeout, or at once if retrying cannot help, as with a wrong password; a warning gives the reason. For peers that '
+    'this site dials or that gundb run serves. Not in a transaction that has appended, since its events are not '
+    'visible to others yet.';
 
 CREATE FUNCTION gundb.grant_peer(
     role name, push text[] DEFAULT '{*}', pull text[] DEFAULT '{*}', accept text DEFAULT 'own'
@@ -436,8 +437,9 @@ CREATE FUNCTION gundb.wait_for(clock gundb.clock, peer text DEFAULT NULL, timeou
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_wait_for';
 COMMENT ON FUNCTION gundb.wait_for(gundb.clock, text, interval) IS
     'Waits until this site has all events that a clock covers, and its views show them. With peer: until that peer '
-    'has those of them that are sent to it. Returns false on a timeout. At READ COMMITTED the next statement sees the '
-    'events. Not in a transaction that has appended.';
+    'has received those of them that are sent to it. Returns false on a timeout. At READ COMMITTED the next statement '
+    'sees the events. A PostgreSQL site that crashes can lose events that it has just received, and then gets them '
+    'again; gundb.wait_for_flush rules that out. Not in a transaction that has appended.';
 
 CREATE FUNCTION gundb.compare(peer text, timeout interval DEFAULT '10 s')
     RETURNS TABLE (kind text, name text, result text, differs_at gundb.dot, common bigint, only_here bigint, only_there bigint,

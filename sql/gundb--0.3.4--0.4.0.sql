@@ -13,6 +13,19 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- include 064-consume-next.sql
 
+-- include 132-flush.sql
+
+COMMENT ON FUNCTION gundb.sync_now(text, interval) IS
+    'Connects to a peer at once, and waits until nothing is left to send or receive, and none of the exchanged events '
+    'waits in gundb.pending for its stream, table or time: here, or at a peer that this site dials. Returns false on a '
+    'timeout, or at once if retrying cannot help, as with a wrong password; a warning gives the reason. For peers that '
+    'this site dials or that gundb run serves. Not in a transaction that has appended, since its events are not '
+    'visible to others yet.';
+COMMENT ON FUNCTION gundb.wait_for(gundb.clock, text, interval) IS
+    'Waits until this site has all events that a clock covers, and its views show them. With peer: until that peer '
+    'has received those of them that are sent to it. Returns false on a timeout. At READ COMMITTED the next statement '
+    'sees the events. A PostgreSQL site that crashes can lose events that it has just received, and then gets them '
+    'again; gundb.wait_for_flush rules that out. Not in a transaction that has appended.';
 COMMENT ON TYPE gundb.hlc IS
     'Timestamp of a hybrid logical clock: 48 bits of milliseconds since 1970 and a counter of 16 bits, up to the end '
     'of year 9999. Text form: 2026-11-23T00:41:07.123Z-0005; a time with an offset is read too. Cast it to timestamptz '

@@ -1,7 +1,10 @@
 //! Results of comparisons with peers, which the worker stores for the session that asked.
 
+use crate::catalog::argument::clock_arg;
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, arg, as_owner};
+use gundb_core::Clock;
+use pgrx::pg_sys::{self, Datum};
 
 /// Result of a comparison: a report as JSON, or an error.
 pub type Compared = core::result::Result<String, String>;
@@ -35,6 +38,38 @@ pub fn comparison(token: i64) -> Result<Option<Compared>> {
                     (None, Some(report)) => Ok(report),
                     (problem, _) => Err(problem.unwrap_or_default()),
                 }))
+            })
+        })
+    })
+}
+
+/// A peer's answer to a request to flush.
+pub struct Flushed {
+    /// The events in its streams.
+    pub clock: Clock,
+    /// False if the peer is too old to flush.
+    pub is_on_disk: bool,
+}
+
+/// Stores a peer's answer in place of its last one. The token follows from its name, so all who wait share the answer.
+pub fn store_flushed(peer: &str, answer: &Flushed) -> Result<()> {
+    let args = [arg::text(peer), clock_arg(&answer.clock)?, arg::bool(answer.is_on_disk)];
+    let statement = "INSERT INTO gundb.comparison (token, report)
+                     VALUES (hashtextextended($1, 0), jsonb_build_object('clock', $2::text, 'is_on_disk', $3))
+                         ON CONFLICT (token) DO UPDATE SET made = excluded.made, report = excluded.report";
+    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
+}
+
+/// Returns a peer's last answer to a request to flush, if it came after `moment`, in microseconds since 2000.
+pub fn flushed_since(peer: &str, moment: i64) -> Result<Option<Flushed>> {
+    let args = [arg::text(peer), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
+    let statement = "SELECT (report->>'clock')::gundb.clock, report->'is_on_disk' = 'true' FROM gundb.comparison
+                      WHERE token = hashtextextended($1, 0) AND made > $2";
+    as_owner(|| {
+        spi::with_latest_snapshot(|| {
+            spi::connect(|spi| {
+                let Some(row) = spi.run(statement, &args, Mode::Read, 1)?.first() else { return Ok(None) };
+                Ok(row.clock(1)?.map(|clock| Flushed { clock, is_on_disk: row.bool(2) == Some(true) }))
             })
         })
     })

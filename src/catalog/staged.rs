@@ -1,11 +1,11 @@
 //! Waiting and refused transactions of other sites. Each statement processes a whole delivery.
 
-use crate::catalog::argument::{chains, dots, hlcs, int8s, texts, uuids};
+use crate::catalog::argument::{chains, clock_arg, dots, hlcs, int8s, texts, uuids};
 use crate::catalog::own_table;
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
-use gundb_core::{Chain, Dot, Hlc, Run, SiteId, StreamId, TransactionId};
+use gundb_core::{Chain, Clock, Dot, Hlc, Run, SiteId, StreamId, TransactionId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -247,6 +247,17 @@ pub fn staged_left() -> Result<StagedLeft> {
                 let is = |column| rows.first().and_then(|row| row.bool(column)) == Some(true);
                 Ok(StagedLeft { is_any: is(1), is_refused: is(2) })
             })
+        })
+    })
+}
+
+/// Returns the reason why a transaction waits whose first event a clock covers, if there is one, as of now.
+pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
+    let statement = "SELECT reason FROM gundb.staged WHERE $1 @> dot ORDER BY kind = 'behind', greatest LIMIT 1";
+    let args = [clock_arg(clock)?];
+    as_owner(|| {
+        spi::with_latest_snapshot(|| {
+            spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.text(1))))
         })
     })
 }

@@ -14,7 +14,7 @@ use crate::error::{Error, Result, internal, state};
 use crate::log::consumer::interval_ms;
 use crate::log::heads;
 use crate::pg::scan::{Scan, Visibility};
-use crate::pg::{random, relation, spi};
+use crate::pg::{random, relation, spi, wal};
 use crate::replication::{peer, status, url};
 use crate::sql_function;
 use crate::state::shared;
@@ -108,6 +108,11 @@ pub fn answer(configuration: &LinkConfiguration, question: &Question) -> Result<
     Ok(match question {
         Question::Inventory => Answer::Inventory(inventory(configuration)?),
         Question::Digests(clocks) => Answer::Digests(digests(configuration, clocks)?),
+        // The snapshot is older than the flush, so all that it shows is flushed.
+        Question::Flush => {
+            wal::flush()?;
+            Answer::Flushed(spi::as_owner(|| heads::clock(None, Visibility::Snapshot))?)
+        }
     })
 }
 
@@ -157,11 +162,11 @@ sql_function! {
 }
 
 /// Raises an error if the worker has no session with the peer that could answer.
-fn check_dialled(peer: &catalog::Peer) -> Result<()> {
+pub fn check_dialled(peer: &catalog::Peer) -> Result<()> {
     let name = &peer.name;
     // SAFETY: reads a flag.
     if unsafe { pg_sys::RecoveryInProgress() } {
-        return Err(Error::new(state::READ_ONLY, "cannot compare with a peer during recovery")
+        return Err(Error::new(state::READ_ONLY, "cannot ask a peer during recovery")
             .hint("Run it on the primary.")
             .into());
     }

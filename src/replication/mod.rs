@@ -23,6 +23,7 @@
 //! | `courier` | bundles transported by other means |
 //! | `buffer` | imported bundles that arrived too early |
 //! | `status` | lag, waiting, statistics |
+//! | `flush` | waiting until events are applied, or on a disk |
 //! | `compare` | comparing the contents of this site and a peer |
 //! | `former_self` | decides whether a restored copy may exchange events beside its original |
 //! | `identity` | turns a copy into a site of its own |
@@ -31,6 +32,7 @@
 mod buffer;
 pub mod compare;
 pub mod courier;
+mod flush;
 pub mod former_self;
 pub mod gateway;
 mod identity;

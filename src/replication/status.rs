@@ -8,7 +8,7 @@ use crate::monitoring::locks::{Deadline, Parts, for_reading, stream_label};
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::{boundary, relation, spi};
-use crate::replication::{former_self, peer};
+use crate::replication::{flush, former_self, peer};
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
@@ -210,7 +210,7 @@ fn stamp_of(table: &StreamTable, site: &SiteId, lane: Lane, seq: u64) -> Result<
 // ---------------------------------------------------------------------------------------------------------------
 
 /// Refuses to wait after an append, since other sites see the appended events only after this transaction commits.
-fn refuse_after_append(function: &str) -> Result<()> {
+pub fn refuse_after_append(function: &str) -> Result<()> {
     if !transaction::with(|t| t.has_written()) {
         return Ok(());
     }
@@ -262,7 +262,7 @@ sql_function! {
                         None => (peer::named(name)?.name, String::new()),
                     },
                 };
-                wait_until(timeout_ms, || peer_holds(&place, &clock))?
+                wait_until(timeout_ms, || peer_holds(&place, &clock, None))?
             }
             None => wait_until(timeout_ms, || is_here(&clock))?,
         };
@@ -271,8 +271,8 @@ sql_function! {
 }
 
 /// Returns whether the peer has confirmed that it holds all events up to the clock that are sent to it. `place` is its
-/// name and role.
-fn peer_holds(place: &(String, String), clock: &Clock) -> Result<bool> {
+/// name and role. `answer` is what it has said to hold, if that counts in place of its receipts.
+pub fn peer_holds(place: &(String, String), clock: &Clock, answer: Option<&Clock>) -> Result<bool> {
     let known = catalog::held_by_peers()?;
     let found = known.iter().find(|peer| (&peer.name, &peer.role) == (&place.0, &place.1));
     let Some(peer) = found else { return Ok(false) };
@@ -281,11 +281,11 @@ fn peer_holds(place: &(String, String), clock: &Clock) -> Result<bool> {
     let names = streams.map(|stream| (stream.stream, stream.name)).collect::<BTreeMap<StreamId, String>>();
     // An unknown stream may well be sent, so it counts.
     let flows = |dot: &Dot| names.get(&dot.stream).is_none_or(|name| flows.is_sent(name, dot.site));
-    Ok(clock.iter().filter(flows).all(|dot| peer.holds.covers(&dot)))
+    Ok(clock.iter().filter(flows).all(|dot| answer.unwrap_or(&peer.holds).covers(&dot)))
 }
 
 /// Returns whether this site holds all events up to the clock and its views show them; false while a stream is locked.
-fn is_here(clock: &Clock) -> Result<bool> {
+pub fn is_here(clock: &Clock) -> Result<bool> {
     let held = spi::with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot))?;
     if !held.is_some_and(|held| covers(&held, clock)) {
         return Ok(false);
@@ -312,16 +312,20 @@ sql_function! {
         }
         former_self::refuse_held()?;
         let database = shared::database()?;
-        let asked = database.ask_sync();
+        let (asked, started_ms) = (database.ask_sync(), run::now_ms());
         let mut is_done = false;
         wait_until(timeout_ms, || {
             is_done = catalog::was_synced_after(&peer.name, asked)?;
             Ok(is_done || database.was_refused_after(&peer.name, asked))
         })?;
-        if !is_done && let Some(why) = catalog::peer_error_after(&peer.name, asked)? {
-            let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; last error: {why}", peer.name));
+        let why = match is_done {
+            true => flush::wait_until_applied(&peer, timeout_ms - run::now_ms().saturating_sub(started_ms) as i64)?,
+            false => catalog::peer_error_after(&peer.name, asked)?.map(|why| format!("last error: {why}")),
+        };
+        if let Some(why) = &why {
+            let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; {why}", peer.name));
             boundary::report(pgrx::PgLogLevel::WARNING, warning)?;
         }
-        Ok(ret::bool(is_done))
+        Ok(ret::bool(is_done && why.is_none()))
     }
 }

@@ -60,6 +60,7 @@ pub struct Database {
     /// The same, counted before a request reads the clock.
     syncs_begun: AtomicU32,
     comparisons: PgSpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
+    flushes: PgSpinLock<Mailbox<ShortText<63>, COMPARISONS_MAX>>,
     offences: PgSpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
     refused_keys: PgSpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
     refusals: PgSpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
@@ -285,6 +286,7 @@ unsafe extern "C-unwind" fn startup() {
                     syncs_asked: AtomicU32::new(0),
                     syncs_begun: AtomicU32::new(0),
                     comparisons: PgSpinLock::new(Mailbox::EMPTY),
+                    flushes: PgSpinLock::new(Mailbox::EMPTY),
                     offences: PgSpinLock::new(Mailbox::EMPTY),
                     refused_keys: PgSpinLock::new(Mailbox::EMPTY),
                     refusals: PgSpinLock::new(Mailbox::EMPTY),
@@ -435,6 +437,7 @@ pub fn forget_database(oid: pg_sys::Oid) {
         *slot.running.lock() = Running::default();
         *slot.news.lock() = News::NONE;
         slot.comparisons.lock().take();
+        slot.flushes.lock().take();
         slot.offences.lock().take();
         slot.refused_keys.lock().take();
         slot.refusals.lock().take();
@@ -698,6 +701,17 @@ impl Database {
     /// Takes the comparisons requested since the last call.
     pub fn take_comparisons(&self) -> Mailbox<ComparisonAsked, COMPARISONS_MAX> {
         self.comparisons.lock().take()
+    }
+
+    /// Requests that a peer flushes its log and says what it holds. Whoever waits for the answer repeats the request.
+    pub fn ask_flush(&self, peer: &str) {
+        self.flushes.lock().put(ShortText::of(peer));
+        self.call_worker();
+    }
+
+    /// Takes the names of the peers whose flushes were requested since the last call.
+    pub fn take_flushes(&self) -> Mailbox<ShortText<63>, COMPARISONS_MAX> {
+        self.flushes.lock().take()
     }
 
     /// Ends waits for a peer that refuses this site's connection. The error is in `gundb.peer_state`.

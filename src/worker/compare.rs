@@ -1,12 +1,14 @@
-//! Comparisons with a peer, made one after the other within its session. Each takes a few questions.
+//! Comparisons with a peer, made one after the other within its session. Each takes a few questions. Requests to
+//! flush take the same way, between comparisons.
 //!
 //! Must hold: each request gets its result, or the reason for its failure, as a row of `gundb.comparison`. Local data
 //! is read in transactions of its own.
 
-use crate::catalog::{self, Compared};
+use crate::catalog::{self, Compared, Flushed};
 use crate::error::Result;
 use crate::replication::{self, compare};
 use crate::worker::transaction::transaction;
+use gundb_core::Clock;
 use gundb_core::bundle::{decode_answer, encode_question};
 use gundb_core::compare::{Answer, Comparison, Question};
 use gundb_replication::LinkConfiguration;
@@ -16,6 +18,8 @@ use std::collections::VecDeque;
 pub struct Comparisons {
     /// Tokens of the requested comparisons; the first is in progress.
     tokens: VecDeque<i64>,
+    /// The peer's name, while a request to flush is yet to be sent.
+    flush: Option<String>,
     stage: Stage,
 }
 
@@ -30,6 +34,8 @@ enum Stage {
     Ready(Box<Comparison>),
     /// The question was sent.
     Asked(Box<Comparison>, Question),
+    /// The peer of this name was asked to flush.
+    Flushing(String),
 }
 
 /// Stores the reason why a comparison failed.
@@ -41,10 +47,21 @@ fn store(token: i64, compared: &Compared) -> Result<()> {
     Ok(transaction(|| catalog::store_comparison(token, compared))?)
 }
 
+fn store_flushed(peer: &str, clock: Clock, is_on_disk: bool) -> core::result::Result<(), String> {
+    transaction(|| catalog::store_flushed(peer, &Flushed { clock, is_on_disk })).map_err(|why| why.message)
+}
+
 impl Comparisons {
     /// Queues a comparison.
     pub fn ask(&mut self, token: i64) {
         self.tokens.push_back(token);
+    }
+
+    /// Queues a request to flush, unless one is under way: the session must be able to become idle in between.
+    pub fn ask_flush(&mut self, peer: &str) {
+        if !matches!(self.stage, Stage::Flushing(_)) {
+            self.flush = Some(peer.to_owned());
+        }
     }
 
     /// Fails all queued comparisons, because the session has ended.
@@ -55,6 +72,10 @@ impl Comparisons {
 
     /// Returns the next question for the peer, if there is one.
     pub fn question(&mut self) -> Option<Vec<u8>> {
+        if let Some(peer) = self.flush.take_if(|_| matches!(self.stage, Stage::New)) {
+            self.stage = Stage::Flushing(peer);
+            return Some(encode_question(&Question::Flush));
+        }
         let _first = self.tokens.front()?;
         match core::mem::take(&mut self.stage) {
             Stage::New => {
@@ -93,6 +114,9 @@ impl Comparisons {
                 comparison.answered(&mine, &theirs).map_err(|why| why.to_string())?;
                 comparison
             }
+            (Stage::Flushing(peer), Answer::Flushed(clock)) => return store_flushed(&peer, clock, true),
+            // A site before 0.4.0 takes the request for a question about its inventory.
+            (Stage::Flushing(peer), Answer::Inventory(theirs)) => return store_flushed(&peer, theirs.clock, false),
             _ => return Err("the peer sent an unexpected answer".to_owned()),
         };
         if comparison.is_over() {

@@ -186,6 +186,11 @@ impl PeerConnection {
         if self.connected.is_some() { Ok(()) } else { self.comparisons.fail("it is not connected") }
     }
 
+    /// Asks the peer to flush its log, and to say what it holds.
+    pub fn flush(&mut self) {
+        self.comparisons.ask_flush(&self.peer.name);
+    }
+
     /// Records that something was committed here.
     pub fn news_here(&mut self) {
         self.session.news_here();

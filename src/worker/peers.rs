@@ -85,6 +85,9 @@ impl Peers {
                 None => compare::fail(token, "the server does not connect to it")?,
             }
         }
+        for name in mine.take_flushes().into_iter() {
+            self.connections.get_mut(&name.text()).into_iter().for_each(PeerConnection::flush);
+        }
         let syncs = mine.syncs_asked();
         if core::mem::replace(&mut self.syncs, syncs) != syncs {
             self.connections.values_mut().for_each(|connection| connection.sync_now());

@@ -34,6 +34,8 @@ pub enum Question {
     Inventory,
     /// Asks for the site's digest at each of these clocks.
     Digests(Vec<Clock>),
+    /// Asks the site to put the events that it holds on its disk.
+    Flush,
 }
 
 /// The answer to a [`Question`].
@@ -43,6 +45,8 @@ pub enum Answer {
     Inventory(Inventory),
     /// One digest for each clock.
     Digests(Vec<HeldDigest>),
+    /// The events that are in the site's streams and on its disk.
+    Flushed(Clock),
 }
 
 /// The streams and views of a site that can be compared.

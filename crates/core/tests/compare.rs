@@ -64,6 +64,7 @@ fn compare(here: &Site, there: &Site) -> (Report, usize) {
         let answer = match question {
             Question::Inventory => Answer::Inventory(there.inventory()),
             Question::Digests(clocks) => Answer::Digests(clocks.iter().map(|clock| there.digest(clock)).collect()),
+            Question::Flush => panic!("a comparison asks for no flush"),
         };
         decode_answer(&encode_answer(&answer), &limits).unwrap()
     };
@@ -160,6 +161,9 @@ fn the_first_event_of_a_fork_is_found_in_few_questions() {
 #[test]
 fn malformed_questions_and_answers_are_rejected() {
     let limits = WireLimits::default();
+    assert_eq!(decode_question(&encode_question(&Question::Flush), &limits).unwrap(), Question::Flush);
+    let flushed = Answer::Flushed(Default::default());
+    assert_eq!(decode_answer(&encode_answer(&flushed), &limits).unwrap(), flushed);
     let question = encode_question(&Question::Inventory);
     assert_eq!(decode_question(&question, &limits).unwrap(), Question::Inventory);
     assert!(matches!(decode_answer(&question, &limits), Err(WireError::Kind { .. })));

@@ -1,8 +1,8 @@
-//! `gundb.compare`, which asks a peer over the worker's session.
+//! Functions that ask a peer over the worker's session: `compare`, `wait_for_flush` and `sync_now`.
 
 use gundb_clusters::proxy::{Cable, until};
 use gundb_clusters::sites::{Topology, World};
-use gundb_clusters::{Postgres, Session};
+use gundb_clusters::{Postgres, Session, Stop};
 use std::time::{Duration, Instant};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -129,4 +129,50 @@ async fn compare_reports_an_unavailable_peer_immediately() {
     comes_to(&here, "SELECT state || ': ' || last_error FROM gundb.peer_status", "paused: gundb.dial_peers is off")
         .await;
     refused(&here, ASK, "55000").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn flushed_events_survive_a_crash_of_the_peer() {
+    let mut world = World::new(&[Postgres::fifteen()], 2, 2).await;
+    world.servers[1].configure("wal_writer_delay = 10s");
+    world.servers[1].restart();
+    world.connect_all(Topology::Chain).await;
+    let (here, there) = (world.sites[0].session().await, world.sites[1].session().await);
+    let flushed = |timeout: &str| format!("SELECT gundb.wait_for_flush(gundb.site_clock(), 'site1', '{timeout}')");
+    for _ in 0..3 {
+        here.run("INSERT INTO moves (type) VALUES ('Paid')").await;
+        assert_eq!(here.value(&flushed("60 s")).await, "t");
+    }
+    assert_eq!(there.refusal("SELECT gundb.wait_for_flush(gundb.site_clock(), 'site0')").await, "55000");
+    world.set_cables(Cable::Cut);
+    world.servers[1].stop(Stop::Immediate);
+    world.servers[1].launch();
+    let there = world.sites[1].session().await;
+    assert_eq!(there.number("SELECT count(*) FROM moves").await, 3);
+    assert_eq!(there.value("SELECT gundb.wait_for_flush(gundb.site_clock())").await, "t");
+    // An earlier answer does not count: the peer may have been restored since.
+    assert_eq!(here.value(&flushed("200 ms")).await, "f");
+    assert_eq!(here.refusal("SELECT gundb.wait_for_flush(gundb.site_clock(), 'nobody')").await, "42704");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sync_now_is_false_while_exchanged_events_wait_at_either_end() {
+    let (_world, here, there) = two().await;
+    for (writer, refuser) in [(&there, &here), (&here, &there)] {
+        refuser.run("ALTER TABLE moves ADD CONSTRAINT known CHECK (type <> 'Odd') NOT VALID").await;
+        writer.run("INSERT INTO moves (type) VALUES ('Odd')").await;
+        comes_to(refuser, "SELECT count(*) FROM gundb.staged", "1").await;
+        assert_eq!(here.value("SELECT gundb.sync_now('site1', '1 s')").await, "f");
+        refuser.run("ALTER TABLE moves DROP CONSTRAINT known").await;
+        refuser.run("SELECT gundb.retry_pending()").await;
+        assert_eq!(here.value("SELECT gundb.sync_now('site1', '60 s')").await, "t");
+    }
+    // The events of a new stream wait until the worker has made its table.
+    for (writer, reader, stream) in [(&there, &here, "theirs"), (&here, &there, "ours")] {
+        writer
+            .run(&format!("SELECT gundb.create_stream('{stream}'); INSERT INTO {stream} (type) VALUES ('First')"))
+            .await;
+        assert_eq!(here.value("SELECT gundb.sync_now('site1', '60 s')").await, "t");
+        assert_eq!(reader.number(&format!("SELECT gundb.stream_rows('{stream}')")).await, 1);
+    }
 }

@@ -15,10 +15,10 @@ const LEVEL: i32 = 1;
 /// Encodes a question.
 pub fn encode_question(question: &Question) -> Vec<u8> {
     let clocks = match question {
-        Question::Inventory => Vec::new(),
+        Question::Inventory | Question::Flush => Vec::new(),
         Question::Digests(clocks) => clocks.iter().map(|clock| clock.encode().into()).collect(),
     };
-    seal(Kind::Question, &proto::Question { clocks }.encode_to_vec(), LEVEL)
+    seal(Kind::Question, &proto::Question { clocks, flush: *question == Question::Flush }.encode_to_vec(), LEVEL)
 }
 
 /// Decodes a question from [`encode_question`].
@@ -27,7 +27,7 @@ pub fn decode_question(bytes: &[u8], limits: &WireLimits) -> Result<Question, Wi
     scan(&message, scan::QUESTION, limits)?;
     let message = read::<proto::Question>(message)?;
     if message.clocks.is_empty() {
-        return Ok(Question::Inventory);
+        return Ok(if message.flush { Question::Flush } else { Question::Inventory });
     }
     let mut clocks = Clocks::new(limits);
     Ok(Question::Digests(message.clocks.iter().map(|clock| clocks.read("clocks", clock)).collect::<Result<_, _>>()?))
@@ -49,6 +49,7 @@ pub fn encode_answer(answer: &Answer) -> Vec<u8> {
             let bytes = |held: &HeldDigest| held.map_or_else(Vec::new, |digest| digest.to_vec()).into();
             proto::answer::Answer::Digests(proto::Digests { digests: digests.iter().map(bytes).collect() })
         }
+        Answer::Flushed(clock) => proto::answer::Answer::Flushed(clock.encode().into()),
     };
     seal(Kind::Answer, &proto::Answer { answer: Some(answer) }.encode_to_vec(), LEVEL)
 }
@@ -79,6 +80,9 @@ pub fn decode_answer(bytes: &[u8], limits: &WireLimits) -> Result<Answer, WireEr
                 streams: inventory.streams.into_iter().map(stream).collect::<Result<_, WireError>>()?,
                 views: inventory.views.into_iter().map(view).collect::<Result<_, WireError>>()?,
             }))
+        }
+        Some(proto::answer::Answer::Flushed(clock)) => {
+            Ok(Answer::Flushed(Clocks::new(limits).read("flushed", &clock)?))
         }
         Some(proto::answer::Answer::Digests(digests)) => {
             let held = |bytes: &prost::bytes::Bytes| {

@@ -1,0 +1,118 @@
+//! Waits that need more than a peer's receipts.
+//!
+//! A receipt says that a bundle was committed, but the commit does not wait for the disk, and the bundle's events may
+//! wait in `gundb.staged`. So the worker asks the peer to flush its log and to say which events its streams hold.
+//!
+//! Must hold: only an answer that arrives after the wait has begun counts.
+//!
+//! Unsafe: reads the clock and a flag.
+
+use crate::catalog::{self, Flushed, Peer};
+use crate::error::{Error, Result, state};
+use crate::log::consumer::interval_ms;
+use crate::pg::call::ret;
+use crate::pg::wal;
+use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
+use crate::replication::{compare, peer, url};
+use crate::sql_function;
+use crate::state::shared;
+use gundb_core::Clock;
+use pgrx::pg_sys;
+
+/// Questions to a peer that this site dials.
+struct Inquiry<'a> {
+    peer: &'a str,
+    /// The start of the wait, in microseconds since 2000.
+    since: i64,
+}
+
+impl Inquiry<'_> {
+    fn begin(peer: &str) -> Inquiry<'_> {
+        // SAFETY: reads the clock.
+        Inquiry { peer, since: unsafe { pg_sys::GetCurrentTimestamp() } }
+    }
+
+    /// Returns the peer's last answer, if it has answered yet. Asks again unless the answer covers the events of
+    /// `wanted` that are sent to the peer, which the second result tells.
+    fn answer(&self, wanted: &Clock) -> Result<Option<(Flushed, bool)>> {
+        let answer = catalog::flushed_since(self.peer, self.since)?;
+        let is_enough = match &answer {
+            Some(answer) => peer_holds(&(self.peer.to_owned(), String::new()), wanted, Some(&answer.clock))?,
+            None => false,
+        };
+        if !is_enough {
+            shared::database()?.ask_flush(self.peer);
+        }
+        Ok(answer.map(|answer| (answer, is_enough)))
+    }
+}
+
+sql_function! {
+    /// `wait_for_flush(clock, peer, timeout)`
+    fn gundb_wait_for_flush(call) {
+        let clock = call.required(call.clock(0)?, "clock")?;
+        let timeout_ms = interval_ms(Some(call.required(call.arg(2), "timeout")?), "timeout")?;
+        refuse_after_append("wait_for_flush")?;
+        Ok(ret::bool(match call.text(1) {
+            Some(name) => wait_at_peer(name, &clock, timeout_ms)?,
+            None => wait_here(&clock, timeout_ms)?,
+        }))
+    }
+}
+
+fn wait_here(clock: &Clock, timeout_ms: i64) -> Result<bool> {
+    let is_here = wait_until(timeout_ms, || is_here(clock))?;
+    // SAFETY: reads a flag. A standby replays only what is on its disk.
+    if is_here && !unsafe { pg_sys::RecoveryInProgress() } {
+        wal::flush()?;
+    }
+    Ok(is_here)
+}
+
+fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
+    let is_dialled = match catalog::find_peer(name)? {
+        Some(peer) => url::is_dialled(&peer.url),
+        None => catalog::inbound_peers(name)?.is_empty(),
+    };
+    if !is_dialled {
+        return Err(Error::new(state::WRONG_STATE, format!("the server does not connect to peer \"{name}\" itself"))
+            .hint(
+                "An edge node confirms only events that are on its disk, so gundb.wait_for(clock, peer) is enough. At \
+                 a PostgreSQL site, run gundb.wait_for_flush(clock) there.",
+            )
+            .into());
+    }
+    compare::check_dialled(&peer::named(name)?)?;
+    let inquiry = Inquiry::begin(name);
+    wait_until(timeout_ms, || match inquiry.answer(clock)? {
+        Some((Flushed { is_on_disk: false, .. }, _)) => {
+            Err(Error::new(state::FEATURE_NOT_SUPPORTED, format!("peer \"{name}\" cannot be asked to flush events"))
+                .hint("Update gundb there to 0.4.0 or later.")
+                .into())
+        }
+        answer => Ok(answer.is_some_and(|(_, is_enough)| is_enough)),
+    })
+}
+
+/// Waits until the events that were exchanged with a peer are in the streams at both ends. Returns what they wait for
+/// if the time is over first. Only a peer that this site dials can be asked.
+pub fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
+    let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
+    let Some(confirmed) = known.map(|known| known.holds) else { return Ok(None) };
+    let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));
+    let mut obstacle = None;
+    wait_until(timeout_ms, || {
+        obstacle = catalog::why_staged(&confirmed)?.map(|why| format!("its events wait here in gundb.pending: {why}"));
+        let there = match inquiry.as_ref().map(|inquiry| inquiry.answer(&confirmed)).transpose()? {
+            Some(None) => "it has not said whether it has applied the events",
+            Some(Some((_, false))) => "events wait there in gundb.pending",
+            None | Some(Some((_, true))) => {
+                inquiry = None;
+                return Ok(obstacle.is_none());
+            }
+        };
+        obstacle.get_or_insert_with(|| there.to_owned());
+        Ok(false)
+    })?;
+    Ok(obstacle)
+}
