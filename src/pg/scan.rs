@@ -10,10 +10,11 @@
 use crate::error::{Result, internal};
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
 use gundb_core::fold::EventPosition;
-use gundb_core::{Chain, Hlc, Lane, SiteId};
+use gundb_core::{Chain, Hlc, Lane, SiteId, page};
 use pgrx::itemptr::item_pointer_get_both;
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::ops::{ControlFlow, RangeInclusive};
 use uuid::Uuid;
 
@@ -495,21 +496,17 @@ impl Scan {
         }
     }
 
-    /// Returns the last event in a lane of the transaction that wrote the event at `seq`. The steps double and then
-    /// halve, so a short transaction takes few lookups however long the lane is.
+    /// Returns the last event in a lane of the transaction that wrote the event at `seq`.
     ///
     /// # Safety
     /// The table is open, as for `head`.
     pub unsafe fn transaction_end(&mut self, site: &SiteId, lane: Lane, seq: u64) -> Option<Head> {
         let mut last = unsafe { self.event(site, lane, seq)? };
-        let (mut step, mut has_overshot) = (1, false);
-        while step > 0 {
-            match unsafe { self.event(site, lane, last.seq + step) } {
-                Some(row) if row.xact == last.xact => last = row,
-                _ => has_overshot = true,
-            }
-            step = if has_overshot { step / 2 } else { step * 2 };
-        }
+        let Ok(_) = page::transaction_end::<Infallible>(seq, |seq| {
+            let event = unsafe { self.event(site, lane, seq) }.filter(|event| event.xact == last.xact);
+            last = event.unwrap_or(last);
+            Ok(event.is_some())
+        });
         Some(last)
     }
 

@@ -122,6 +122,20 @@ pub enum SupplyError {
     },
 }
 
+/// Returns the seq of a transaction's last event in a lane, given that of any of its events there. `is_of_transaction`
+/// looks a seq up. The steps double and then halve, so a short transaction takes few lookups however long the lane is.
+pub fn transaction_end<E>(mut seq: Seq, mut is_of_transaction: impl FnMut(Seq) -> Result<bool, E>) -> Result<Seq, E> {
+    let (mut step, mut has_overshot): (Seq, _) = (1, false);
+    while step > 0 {
+        match seq.checked_add(step) {
+            Some(next) if is_of_transaction(next)? => seq = next,
+            _ => has_overshot = true,
+        }
+        step = if has_overshot { step / 2 } else { step.saturating_mul(2) };
+    }
+    Ok(seq)
+}
+
 /// Position of a transaction among others. Stamps are unique in a run, so no two transactions share a place.
 type Place = (Hlc, SiteId, Run);
 

@@ -4,10 +4,10 @@ mod support;
 
 use std::collections::BTreeSet;
 
-use gundb_core::Clock;
-use gundb_node::store::Durability;
+use gundb_core::{Clock, Event};
+use gundb_node::store::{Durability, Selection};
 use gundb_node::{Edge, Kind, New, Options};
-use support::{create, event, every_fold, open};
+use support::{carry, create, event, every_fold, open};
 use tempfile::tempdir;
 
 #[test]
@@ -202,4 +202,45 @@ fn consumer_resumes_from_its_saved_position() {
     edge.consumed("c", "s", &first.position).unwrap();
     edge.close().unwrap();
     assert_eq!(open(directory.path()).consume("c", "s", 9).unwrap().events.len(), 2);
+}
+
+#[test]
+fn an_id_that_two_sites_have_accepted_is_read_and_consumed_once() {
+    let (here, there) = (tempdir().unwrap(), tempdir().unwrap());
+    let (boat, shore) = (create(here.path(), "boat"), create(there.path(), "shore"));
+    let id = Some(uuid::Uuid::from_u128(7));
+    for (edge, kind) in [(&boat, "Paid"), (&shore, "Booked")] {
+        edge.create_stream("s", false).unwrap();
+        edge.append_one(New { id, ..event("s", kind, "k", "{}") }).unwrap();
+    }
+    shore.append_one(event("s", "Sent", "k", "{}")).unwrap();
+    let first = boat.consume("books", "s", 1).unwrap();
+    boat.consumed("books", "s", &first.position).unwrap();
+    carry(&shore, &boat);
+    assert_eq!(kinds(&boat.consume("books", "s", 1).unwrap().events), ["Sent"], "a copy does not fill a page");
+    assert_eq!(boat.read_stream("s", &Clock::new(), 9).unwrap().events.len(), 2);
+    for kind in ["Paid", "Booked"] {
+        let read = boat.read_selected("s", Selection { kind: Some(kind), key: None }, &Clock::new(), 9).unwrap();
+        assert_eq!(kinds(&read.events), [kind], "a copy that is not selected does not count");
+    }
+}
+
+#[test]
+fn pages_of_a_key_hold_only_its_events_and_cover_their_transactions() {
+    let directory = tempdir().unwrap();
+    let edge = create(directory.path(), "boat");
+    edge.create_stream("s", false).unwrap();
+    let others = || (0..300).map(|_| event("s", "Other", "o", "{}"));
+    edge.append(others().collect(), None).unwrap();
+    let first = edge.append([event("s", "First", "k", "{}")].into_iter().chain(others()).collect(), None).unwrap();
+    edge.append((0..300).map(|_| event("s", "Second", "k", "{}")).collect(), None).unwrap();
+    let of_key = Selection { kind: None, key: Some("k") };
+    let page = edge.read_selected("s", of_key, &Clock::new(), 1).unwrap();
+    assert_eq!(kinds(&page.events), ["First"]);
+    assert!(page.more && first.iter().all(|appended| page.after.covers(&appended.dot)));
+    assert_eq!(kinds(&edge.read_selected("s", of_key, &page.after, 1).unwrap().events), ["Second"; 300]);
+}
+
+fn kinds(events: &[Event]) -> Vec<&str> {
+    events.iter().map(|event| event.kind.as_str()).collect()
 }

@@ -20,14 +20,12 @@ pub struct Consume {
 impl Consume {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.site()?;
-        let mut is_empty = true;
         let next = site.consume(&self.consumer, &self.stream, self.limit, &mut |event| {
-            is_empty = false;
             read::tell(context, site.as_ref(), &event)
         })?;
         // Events count as processed only once they are written out.
         context.out.flush()?;
-        if !self.peek && !is_empty {
+        if !self.peek {
             site.consumed(&self.consumer, &self.stream, &next)?;
         }
         site.close()

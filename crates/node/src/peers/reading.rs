@@ -1,6 +1,6 @@
-//! Reads for applications: whole transactions in causal order, from the streams that the application may read.
+//! Reads for applications: whole transactions in causal order, each id once, from the streams that the application may read.
 
-use crate::store::Edge;
+use crate::store::{Edge, has_passed_copy};
 use gundb_core::forget::Log;
 use gundb_core::sync::filter::{Filter, Flow, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
@@ -77,6 +77,7 @@ pub fn read<F: Fn(&Event) -> bool>(
     // Pages are made for peers, who get forgotten content until it is destroyed.
     let log = edge.log()?;
     let forgetting: BTreeSet<StreamId> = log.records()?.iter().map(|record| record.dot.stream).collect();
+    let snapshot = edge.snapshot()?;
     for transaction in transactions {
         if read.events.len() >= wanted.limit {
             read.more = true;
@@ -88,7 +89,9 @@ pub fn read<F: Fn(&Event) -> bool>(
                 let Some(shown) = log.event(&event.dot)? else { continue };
                 event = shown;
             }
-            let is_wanted = (event.dot.stream != system || names_system) && (wanted.fits)(&event);
+            let is_wanted = (event.dot.stream != system || names_system)
+                && (wanted.fits)(&event)
+                && !has_passed_copy(&snapshot, &event, &read.after, &wanted.fits)?;
             if let Some(name) = names.get(&event.dot.stream).filter(|_| is_wanted) {
                 read.events.push((name.clone(), event));
             }

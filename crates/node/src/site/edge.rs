@@ -24,7 +24,7 @@ use crate::site::{
 };
 use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
-use crate::store::{Appended, Dismissal, Edge, New, apply};
+use crate::store::{Appended, Dismissal, Edge, New, Selection, apply};
 use crate::view::{Change, Definition, Row, View};
 
 /// Interval at which the file is checked for commits of another process.
@@ -107,8 +107,9 @@ impl Site for Edge {
     }
 
     fn read(&self, stream: &str, page: &Page, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
-        let reading = self.read_stream(stream, &page.after, events_max)?;
-        reading.events.into_iter().map(ReadEvent::from).filter(|event| page.takes(event)).try_for_each(found)?;
+        let selection = Selection { kind: page.kind.as_deref(), key: page.key.as_deref() };
+        let reading = self.read_selected(stream, selection, &page.after, events_max)?;
+        reading.events.into_iter().map(ReadEvent::from).try_for_each(found)?;
         Ok(Next { after: reading.after, more: reading.more })
     }
 
@@ -125,7 +126,13 @@ impl Site for Edge {
     }
 
     fn consumed(&self, consumer: &str, stream: &str, next: &Next) -> Result<()> {
-        Edge::consumed(self, consumer, stream, &next.after)
+        // Whoever polls an idle consumer must not cause a write each time.
+        let position = self.positions()?.into_iter().find(|(name, ..)| name == consumer).map(|(.., position)| position);
+        if position.unwrap_or_default() == next.after {
+            Ok(())
+        } else {
+            Edge::consumed(self, consumer, stream, &next.after)
+        }
     }
 
     fn id_of(&self, dot: &Dot) -> Result<Uuid> {

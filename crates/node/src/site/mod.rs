@@ -270,13 +270,6 @@ impl Figures {
     }
 }
 
-impl Page {
-    fn takes(&self, event: &ReadEvent) -> bool {
-        self.key.as_ref().is_none_or(|key| event.key.as_ref() == Some(key))
-            && self.kind.as_ref().is_none_or(|kind| event.kind == *kind)
-    }
-}
-
 impl From<Event> for ReadEvent {
     fn from(event: Event) -> ReadEvent {
         let Event { dot, hlc, id, kind, key, data, meta, .. } = event;

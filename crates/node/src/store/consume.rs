@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::Edge;
-use crate::store::read::page;
+use crate::store::page::{Selection, page};
 use crate::store::reader::Reader;
 
 /// Events for a consumer.
@@ -25,7 +25,8 @@ impl Edge {
     /// Returns the next events for a consumer. Creates the consumer at the beginning of the stream if it does not
     /// exist. Call it again only after [`Edge::consumed`].
     pub fn consume(&self, consumer: &str, stream: &str, events_max: usize) -> Result<Batch> {
-        let id = self.shown().definitions.users_stream(stream)?.id;
+        let definitions = self.shown().definitions;
+        let defined = definitions.users_stream(stream)?;
         let snapshot = self.snapshot()?;
         let position = match snapshot.consumer(consumer)? {
             None => Clock::new(),
@@ -38,8 +39,8 @@ impl Edge {
                 position
             }
         };
-        let mut page = page(&snapshot, id, &position, events_max)?;
-        self.shown().definitions.stream(stream)?.upcast(&mut page.events)?;
+        let mut page = page(&snapshot, defined, Selection::default(), &position, events_max)?;
+        defined.upcast(&mut page.events)?;
         Ok(Batch { events: page.events, position: page.after, more: page.more })
     }
 

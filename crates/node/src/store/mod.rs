@@ -23,7 +23,7 @@
 //! | `keys` | this site's key, those of others, invitations and revocations |
 //! | `reports` | reports of other sites |
 //! | `compact` | compaction of the file |
-//! | `read` | pages of events, single events, digests |
+//! | `read`, `page` | single events and digests; pages of events |
 //! | `consume` | durable consumers |
 //! | `sync` | the store's interface for sessions and couriers |
 
@@ -38,6 +38,7 @@ mod epochs;
 pub mod forget;
 pub mod keys;
 pub(crate) mod meta_keys;
+mod page;
 mod read;
 pub mod reader;
 pub(crate) mod reports;
@@ -65,7 +66,8 @@ use uuid::Uuid;
 pub use append::{Appended, DATA_BYTES_MAX, New};
 pub use consume::Batch;
 pub use definitions::{Definitions, Stream};
-pub use read::Reading;
+pub(crate) use page::has_passed_copy;
+pub use page::{Reading, Selection};
 pub use restamp::{Dismissal, Restamped};
 pub use writer::{Durability, Shown};
 

@@ -1,48 +1,36 @@
-//! Reads of events: a stream's transactions by greatest stamp, like PostgreSQL's `gundb.read`; single events; digests.
-//!
-//! Invariant: a page is read from one snapshot and contains whole transactions. Continuing from its clock neither skips
-//! nor repeats an event.
+//! Reads of events: pages of a stream, like PostgreSQL's `gundb.read`; single events; digests.
 
-use std::collections::{BinaryHeap, VecDeque};
+use std::collections::BinaryHeap;
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
-use gundb_core::page::{Merge, Row, Step};
-use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, SiteId, StreamId};
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::store::Edge;
+use crate::store::page::{Reading, Selection, page};
 use crate::store::reader::{ReadSnapshot, Reader};
 use crate::store::tables::Place;
 
-/// Maximum events of a lane that are fetched at once.
-const CHUNK_EVENTS: u64 = 256;
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reading {
-    /// Whole transactions by greatest stamp, each with its events in total order.
-    pub events: Vec<Event>,
-    /// Position from which to continue.
-    pub after: Clock,
-    /// True if more events may be available now.
-    pub more: bool,
-}
-
-struct Cursor {
-    number: u32,
-    lane: LaneKey,
-    fetched: Seq,
-    last: Seq,
-    events: VecDeque<Event>,
-}
-
 impl Edge {
-    /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction. Their data is
-    /// in the form that the stream's upcasts give it.
+    /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction. Each id is read
+    /// once. Their data is in the form that the stream's upcasts give it.
     pub fn read_stream(&self, stream: &str, after: &Clock, events_max: usize) -> Result<Reading> {
-        let id = self.shown().definitions.stream(stream)?.id;
-        let mut reading = page(&self.snapshot()?, id, after, events_max)?;
-        self.shown().definitions.stream(stream)?.upcast(&mut reading.events)?;
+        self.read_selected(stream, Selection::default(), after, events_max)
+    }
+
+    /// Like [`Edge::read_stream`], for some of the events. Those of other types count towards `events_max`.
+    pub fn read_selected(
+        &self,
+        stream: &str,
+        selection: Selection<'_>,
+        after: &Clock,
+        events_max: usize,
+    ) -> Result<Reading> {
+        let definitions = self.shown().definitions;
+        let stream = definitions.stream(stream)?;
+        let mut reading = page(&self.snapshot()?, stream, selection, after, events_max)?;
+        stream.upcast(&mut reading.events)?;
         Ok(reading)
     }
 
@@ -147,60 +135,6 @@ impl Edge {
             }
         }
         Ok(problems)
-    }
-}
-
-/// Reads a page from a snapshot.
-pub fn page(snapshot: &ReadSnapshot, stream: StreamId, after: &Clock, events_max: usize) -> Result<Reading> {
-    let mut cursors = Vec::new();
-    for (number, head) in snapshot.lanes(Some(stream))? {
-        let fetched = after.get(head.lane.site, stream, head.lane.lane);
-        if head.last.seq > fetched {
-            cursors.push(Cursor { number, lane: head.lane, fetched, last: head.last.seq, events: VecDeque::new() });
-        }
-    }
-    let mut merge = Merge::new(cursors.iter().map(|cursor| cursor.lane), events_max);
-    let mut reading = Reading { events: Vec::new(), after: after.clone(), more: false };
-    loop {
-        match merge.step() {
-            Step::NeedRows(lane) => {
-                let Some(cursor) = cursors.get_mut(lane.0) else { break };
-                let rows = cursor.fetch(snapshot)?;
-                merge.supply(lane, rows, cursor.fetched >= cursor.last).map_err(Error::damaged)?;
-            }
-            Step::NeedSpan(id) => merge.span(id, snapshot.span_of(&id)?),
-            Step::Transaction(placed) => {
-                for segment in placed.segments {
-                    let Some(cursor) = cursors.get_mut(segment.lane.0) else { continue };
-                    let rows = segment.rows.min(cursor.events.len());
-                    for event in cursor.events.drain(..rows) {
-                        reading.after.advance(&event.dot);
-                        reading.events.push(event);
-                    }
-                }
-            }
-            Step::Full => {
-                reading.more = true;
-                break;
-            }
-            Step::End => break,
-        }
-    }
-    Ok(reading)
-}
-
-impl Cursor {
-    fn fetch(&mut self, snapshot: &ReadSnapshot) -> Result<Vec<Row>> {
-        let mut rows = Vec::new();
-        let to = self.last.min(self.fetched + CHUNK_EVENTS);
-        let events = &mut self.events;
-        snapshot.each_event((self.number, &self.lane), (self.fetched + 1, to), &mut |_, event| {
-            rows.push(Row { seq: event.dot.seq, hlc: event.hlc, xact: event.xact, wide: true, counts: true });
-            events.push_back(event);
-            Ok(true)
-        })?;
-        self.fetched = to;
-        Ok(rows)
     }
 }
 
