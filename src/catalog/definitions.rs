@@ -188,6 +188,11 @@ fn newest(stream: &str) -> Result<(bool, HashMap<String, Definition>)> {
     Ok((closed, types))
 }
 
+/// Returns the event types of a stream if it accepts no others.
+pub fn types_if_closed(stream: &str) -> Result<Option<Vec<String>>> {
+    newest(stream).map(|(closed, types)| closed.then(|| types.into_keys().collect()))
+}
+
 /// Returns whether a stream is closed, and the newest schema of each defined type; None accepts any data.
 pub fn definitions(stream: &str) -> Result<(bool, HashMap<String, Option<Schema>>)> {
     let (closed, types) = newest(stream)?;

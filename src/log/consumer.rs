@@ -7,7 +7,7 @@
 use crate::error::{Error, Result, state};
 use crate::log::query::Query;
 use crate::log::read::Found;
-use crate::log::{heads, read, run};
+use crate::log::{closed, heads, read, run};
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::pg::{boundary, limit, spi};
@@ -50,7 +50,11 @@ sql_function! {
         let stream = call.text(1);
         read::streams(stream)?;
         let position = position(call.text(3), call.clock(4)?, stream)?;
-        catalog::create_consumer(name, stream, call.text_array(2)?.as_deref(), &position)?;
+        let types = call.text_array(2)?;
+        catalog::create_consumer(name, stream, types.as_deref(), &position)?;
+        if let Some((stream, types)) = stream.zip(types) {
+            closed::tell_undefined(stream, types.iter().map(String::as_str))?;
+        }
         Ok(call.void())
     }
 }

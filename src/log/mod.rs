@@ -9,11 +9,13 @@
 //! | `append`, `version`, `direct`, `revert`, `restore` | writing |
 //! | `query`, `transactions`, `read`, `consumer` | reading: the request, the order, pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
+//! | `closed` | notices about types that a closed stream does not accept |
 //! | `causality`, `clock_at`, `verify` | what authors had seen; clocks of earlier times; checks of the chains |
 
 pub mod append;
 pub mod causality;
 pub mod clock_at;
+pub mod closed;
 pub mod consumer;
 pub mod copies;
 pub mod direct;

@@ -6,6 +6,7 @@
 
 use crate::catalog::{self, ColumnChanges, ViewRecord};
 use crate::error::{Error, Failure, Result, state};
+use crate::log::closed;
 use crate::pg::spi::{Mode, as_table_owner};
 use crate::view::build::ROWS_AT_ONCE;
 use crate::view::compare::{by_column, note_differences, row_of, write_rows_of};
@@ -82,6 +83,7 @@ fn alter(view: &ViewTable, columns: String) -> Result<()> {
     if wanted.is_same(view) {
         return Ok(());
     }
+    closed::tell_undefined(&view.record.stream, wanted.view.event_types())?;
     let table = admin::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
     catalog::refuse_depended(view.relation, &changes.dropped)?;

@@ -3,6 +3,7 @@
 use crate::admin::{self, object_access};
 use crate::catalog::{self, ReducerRecord, ViewRecord};
 use crate::error::{Error, Result, state};
+use crate::log::closed;
 use crate::pg::call::{Call, ret};
 use crate::pg::spi::{self, as_table_owner};
 use crate::pg::{advisory, boundary, jsonb};
@@ -88,6 +89,7 @@ fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
     if let Some(relation) = spi::with_latest_snapshot(|| catalog::find_table(&place))? {
         return already_there(&wanted, relation);
     }
+    closed::tell_undefined(stream_name, wanted.view.event_types())?;
     let made = catalog::create_view_table(&wanted.view, stream_name, &place)?;
     if let Some(reducer) = reducer {
         catalog::tie_reducer(made, &reducer)?;

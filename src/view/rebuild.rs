@@ -7,6 +7,7 @@
 
 use crate::catalog::{self, ViewRecord};
 use crate::error::{Error, Result, state};
+use crate::log::closed;
 use crate::pg::call::ret;
 use crate::pg::spi;
 use crate::view::compare::{OrphanRows, note_differences, write_rows_of};
@@ -54,6 +55,7 @@ fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {
         let hint = "Let the function decide which events count.";
         return Err(Error::new(state::WRONG_OBJECT, message).hint(hint).into());
     }
+    closed::tell_undefined(&view.record.stream, begins.iter().map(String::as_str))?;
     rebuild(view, ViewRecord { begins, ..view.record.clone() }).map(drop)
 }
 

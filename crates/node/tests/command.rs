@@ -356,6 +356,35 @@ fn latest_reading_wins_and_keys_accept_postgresql_timestamps() {
 }
 
 #[test]
+fn creating_a_view_warns_of_a_type_that_its_closed_stream_lacks() {
+    let directory = tempdir().unwrap();
+    let store = Store(directory.path());
+    store.says(&["init", "--name", "till"]);
+    store.says(&["stream", "create", "bills", "--closed"]);
+    store.says(&["event", "define", "bills", "Paid"]);
+    let created =
+        store.run(&["view", "create", "sums", "bills", r#"{"eur": {"fold": "sum", "value": {"Payed": "eur"}}}"#]);
+    assert_eq!(
+        String::from_utf8_lossy(&created.stderr),
+        "gundb: warning: event type \"Payed\" is not defined in the closed stream \"bills\"\nhint: Its types are: Paid.\n"
+    );
+}
+
+/// With time by the square of the columns, this would take many minutes.
+#[test]
+fn csv_may_have_many_columns() {
+    let directory = tempdir().unwrap();
+    let store = Store(directory.path());
+    store.says(&["init", "--name", "till"]);
+    store.says(&["stream", "create", "counts"]);
+    let names: Vec<String> = (0..50_000).map(|column| format!("c{column}")).collect();
+    let file = format!("{}\n{}\n", names.join(","), vec!["1"; names.len()].join(","));
+    let appended = store.given(&["append", "counts", "Counted", "--csv", "-"], &file);
+    assert!(appended.status.success(), "{appended:?}");
+    assert!(store.says(&["read", "counts"]).contains("\"c49999\": 1"));
+}
+
+#[test]
 fn append_warns_when_a_view_was_not_updated() {
     let directory = tempdir().unwrap();
     let store = Store(directory.path());

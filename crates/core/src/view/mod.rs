@@ -17,6 +17,7 @@
 //! | `folder` | the state, row and history of a key |
 //! | `alteration` | dropping, changing and adding columns |
 //! | `left_out` | the warning about events that are missing from a view |
+//! | `undefined_types` | notices about types that a closed stream does not accept |
 
 mod alteration;
 mod batch;
@@ -30,6 +31,7 @@ mod language;
 mod left_out;
 mod life;
 mod path;
+mod undefined_types;
 
 pub use alteration::{Alteration, AlterationError};
 pub use batch::{
@@ -45,3 +47,4 @@ pub use language::{LanguageError, LanguageProblem};
 pub use left_out::not_updated;
 pub use life::BeginError;
 pub use path::{Document, EventView, Path, Root, Step};
+pub use undefined_types::undefined_types;

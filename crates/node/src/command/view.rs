@@ -162,6 +162,7 @@ impl View {
                     }
                 })?;
                 if is_new {
+                    warn_of_undefined_types(context, site.as_ref(), &name)?;
                     warn_of_left_out(context, site.as_ref(), &name)?;
                 }
                 site.close()?;
@@ -260,6 +261,20 @@ fn warn_of_left_out(context: &Context, site: &dyn Site, name: &str) -> Result<()
     if let Some((_, first)) = left_out.first() {
         let count = quantity(left_out.len() as u64, "event");
         context.warn(&format!("view \"{name}\" lacks {count}, listed by gundb view left-out; the first: {first}"));
+    }
+    Ok(())
+}
+
+/// Warns of event types that a view names, and that its closed stream does not accept.
+fn warn_of_undefined_types(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+    let view = find(site, name)?;
+    let stream = &view.definition.stream;
+    if site.streams()?.iter().any(|row| row.name == *stream && row.closed) {
+        let defined = site.event_types(stream)?;
+        let defined = defined.iter().map(|kind| kind.name.as_str()).collect();
+        for (message, hint) in gundb_core::view::undefined_types(stream, view.parsed.event_types(), &defined) {
+            super::warn(context, &message, &hint);
+        }
     }
     Ok(())
 }

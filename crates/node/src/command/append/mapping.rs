@@ -1,6 +1,6 @@
 //! Turns the rows of a table into events.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use gundb_core::StreamId;
 use serde_json::Value;
@@ -85,8 +85,11 @@ impl Mapping {
         let mut columns = Vec::new();
         match &told.data {
             None => {
+                let mut places = HashMap::new();
                 for (at, name) in header.iter().map(trimmed).enumerate().filter(|(_, name)| !name.is_empty()) {
-                    self::place(&header, &name.to_owned())?;
+                    if let Some(first) = places.insert(name, at) {
+                        return Err(named_twice(&header, first, at));
+                    }
                     columns.push(mapped(name, at, ColumnType::Seen));
                 }
             }
@@ -98,9 +101,8 @@ impl Mapping {
                 }
             }
         }
-        let twice =
-            columns.iter().enumerate().find(|(at, one)| columns.iter().take(*at).any(|other| other.name == one.name));
-        if let Some((_, twice)) = twice {
+        let mut names = HashSet::new();
+        if let Some(twice) = columns.iter().find(|column| !names.insert(column.name.as_str())) {
             return Err(Error::new(Kind::Usage, format!("two columns become the property \"{}\"", twice.name))
                 .hint("Give one of them another name: --columns 'qty, ordered=qty2'"));
         }
@@ -251,11 +253,19 @@ fn place(header: &Record, column: &String) -> Result<usize> {
         });
     };
     let name = trimmed(header.cell(at));
-    if let Some(again) = (at + 1..header.len()).find(|other| trimmed(header.cell(*other)) == name) {
-        let message = format!("line {}: columns {} and {} are both named \"{name}\"", header.line, at + 1, again + 1);
-        return Err(Error::new(Kind::Invalid, message).hint("Give each column a different name."));
+    match (at + 1..header.len()).find(|other| trimmed(header.cell(*other)) == name) {
+        Some(again) => Err(named_twice(header, at, again)),
+        None => Ok(at),
     }
-    Ok(at)
+}
+
+fn named_twice(header: &Record, first: usize, second: usize) -> Error {
+    let (line, name) = (header.line, trimmed(header.cell(first)));
+    Error::new(
+        Kind::Invalid,
+        format!("line {line}: columns {} and {} are both named \"{name}\"", first + 1, second + 1),
+    )
+    .hint("Give each column a different name.")
 }
 
 fn empty(column: &str, part: &str) -> Error {
