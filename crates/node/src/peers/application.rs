@@ -6,8 +6,11 @@ use crate::peers::reading::{self, Wanted};
 use crate::peers::server::PeerServer;
 use crate::peers::state::States;
 use crate::store::{Edge, New};
+use crate::view::{View, key_values};
+use gundb_core::json::{Json, Limits};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
-use gundb_core::{Clock, Event};
+use gundb_core::view::KeyPart;
+use gundb_core::{Clock, Datum, Event};
 use gundb_replication::{NodeStore, StoreError};
 use gundb_transport::grpc::application::{Application, EventPage, RowPage};
 use gundb_transport::grpc::wire::{self, view_at_request::At};
@@ -46,7 +49,7 @@ impl Application for Counter {
         &self,
         caller: &AuthorizedClient,
         request: wire::AppendBatchRequest,
-    ) -> Result<Vec<wire::Appended>, Refusal> {
+    ) -> Result<wire::AppendBatchResponse, Refusal> {
         let stream = request.stream;
         if !caller.configuration.pull.matches(&stream) {
             let said = format!("\"{}\" is not allowed to append to stream \"{stream}\"", caller.grant.name);
@@ -55,9 +58,11 @@ impl Application for Counter {
         let depends_on = Some(clock(&request.depends_on)?).filter(|clock| !clock.is_empty());
         let events = request.events.into_iter().map(|event| new(&stream, event)).collect::<Result<Vec<_>, _>>()?;
         if events.is_empty() {
-            return Ok(Vec::new());
+            return Ok(wire::AppendBatchResponse::default());
         }
         let appended = self.edge.append(events, depends_on).map_err(refusal)?;
+        let may_read = caller.configuration.push.matches(&stream);
+        let warnings = self.edge.left_out_warnings(&appended, may_read).map_err(refusal)?;
         let appended = appended.into_iter().map(|appended| wire::Appended {
             id: appended.id.to_string(),
             site: appended.dot.site.to_string(),
@@ -68,7 +73,7 @@ impl Application for Counter {
             duplicate: appended.duplicate,
             version: appended.version,
         });
-        Ok(appended.collect())
+        Ok(wire::AppendBatchResponse { appended: appended.collect(), warnings })
     }
 
     fn read(&self, caller: &AuthorizedClient, request: &wire::ReadRequest) -> Result<EventPage, Refusal> {
@@ -105,13 +110,11 @@ impl Application for Counter {
             return Err(Refusal::new(RefusalKind::Denied, said));
         }
         let key = Some(request.key.as_str()).filter(|key| !key.is_empty());
+        let key = key.map(|text| key_of_request(&view, text)).transpose().map_err(refusal)?;
         let rows = match at {
-            None => self.edge.view_rows(&request.view, key),
-            Some(At::Clock(text)) => self.edge.view_at(&request.view, &clock(text)?, key),
-            Some(At::TimeMs(millis)) => {
-                let clock = self.edge.clock_at(*millis).map_err(refusal)?;
-                self.edge.view_at(&request.view, &clock, key)
-            }
+            None => self.edge.current_rows(&view, key),
+            Some(At::Clock(text)) => self.edge.past_rows(&view, &clock(text)?, key),
+            Some(At::TimeMs(millis)) => self.edge.past_rows(&view, &self.edge.clock_at(*millis).map_err(refusal)?, key),
         };
         let rows = rows.map_err(refusal)?.iter().map(|row| row.json(&view)).collect();
         Ok(RowPage { rows, next: None })
@@ -171,6 +174,24 @@ impl Counter {
         }
         Ok(())
     }
+}
+
+/// Parses the key of a view's row: a JSON object of exactly the key's columns, or else the values as a person types them.
+fn key_of_request(view: &View, text: &str) -> Result<Vec<Datum>, Error> {
+    let parts = &view.parsed.key.0;
+    let object = match Json::parse(text, Limits::default()) {
+        Ok(Json::Object(object)) if object.entries().len() == parts.len() => object,
+        _ => return key_values(view, text),
+    };
+    let Some(values) = parts.iter().map(|part| object.get(&part.name)).collect::<Option<Vec<_>>>() else {
+        return key_values(view, text);
+    };
+    let datum = |(part, value): (&KeyPart, &Json)| {
+        let invalid = |why: String| Error::new(Kind::Invalid, format!("invalid key of the view: {}: {why}", part.name));
+        let datum = part.datum_type.cast(value).map_err(|why| invalid(why.to_string()))?;
+        datum.ok_or_else(|| invalid("a key cannot be null".to_owned()))
+    };
+    parts.iter().zip(values).map(datum).collect()
 }
 
 fn new(stream: &str, event: wire::NewEvent) -> Result<New, Refusal> {

@@ -73,13 +73,18 @@ impl Edge {
     /// Returns the rows of a view ordered by key, or only the row of one key.
     pub fn view_rows(&self, name: &str, key: Option<&str>) -> Result<Vec<Row>> {
         let view = self.view(name)?;
+        self.current_rows(&view, key.map(|text| key_values(&view, text)).transpose()?)
+    }
+
+    /// Like [`Edge::view_rows`], for a key that is parsed.
+    pub(crate) fn current_rows(&self, view: &View, key: Option<Vec<Datum>>) -> Result<Vec<Row>> {
         let snapshot = self.snapshot()?;
         let mut rows = Vec::new();
         let mut take = |key: &[u8], state: &[u8]| -> Result<()> {
-            rows.extend(row(&view, key, &RowState::decode(state)?)?);
+            rows.extend(row(view, key, &RowState::decode(state)?)?);
             Ok(())
         };
-        match key.map(|text| key_of(&view, text)).transpose()? {
+        match key.as_deref().map(encode_key) {
             Some(key) => {
                 if let Some(state) = Reader::row(&snapshot, view.group, &key)? {
                     take(&key, &state)?;
@@ -101,6 +106,11 @@ impl Edge {
     /// Returns the rows of a view as of a clock, folded from the events that it covers.
     pub fn view_at(&self, name: &str, clock: &Clock, key: Option<&str>) -> Result<Vec<Row>> {
         let view = self.view(name)?;
+        self.past_rows(&view, clock, key.map(|text| key_values(&view, text)).transpose()?)
+    }
+
+    /// Like [`Edge::view_at`], for a key that is parsed.
+    pub(crate) fn past_rows(&self, view: &View, clock: &Clock, key: Option<Vec<Datum>>) -> Result<Vec<Row>> {
         let snapshot = self.snapshot()?;
         let missing = clock.restrict_to_streams(|stream| stream == view.stream).difference(&Reader::clock(&snapshot)?);
         if let Some(dot) = missing.iter().next() {
@@ -112,13 +122,13 @@ impl Edge {
             .hint("gundb clock shows which events this site has.")
             .reason(Reason::NotHeld));
         }
-        let keys = match key.map(|text| key_of(&view, text)).transpose()? {
+        let keys = match key.as_deref().map(encode_key) {
             Some(key) => BTreeSet::from([key]),
-            None => all_keys(&snapshot, &view)?,
+            None => all_keys(&snapshot, view)?,
         };
         let mut rows = Vec::new();
         for key in keys {
-            rows.extend(row(&view, &key, &refold(&snapshot, &view, &key, Some(clock))?.state)?);
+            rows.extend(row(view, &key, &refold(&snapshot, view, &key, Some(clock))?.state)?);
         }
         rows.sort_by(|a, b| a.key.cmp(&b.key));
         Ok(rows)
@@ -186,6 +196,11 @@ impl Edge {
 impl Edge {
     /// Returns a warning for each view that leaves out some of the events just appended, which must be of one stream.
     pub fn views_not_updated(&self, appended: &[Appended]) -> Result<Vec<String>> {
+        self.left_out_warnings(appended, true)
+    }
+
+    /// Like [`Edge::views_not_updated`], optionally without the reasons, which may quote a view's definition.
+    pub(crate) fn left_out_warnings(&self, appended: &[Appended], with_reasons: bool) -> Result<Vec<String>> {
         let Some(stream) = appended.first().map(|one| one.dot.stream) else { return Ok(Vec::new()) };
         let views = self.shown().views;
         let (mut snapshot, mut warnings) = (None, Vec::new());
@@ -202,7 +217,7 @@ impl Edge {
                 }
             }
             if let Some(first) = reasons.first() {
-                warnings.push(not_updated(&format!("\"{}\"", view.name), reasons.len(), Some(first)));
+                warnings.push(not_updated(&format!("\"{}\"", view.name), reasons.len(), with_reasons.then_some(first)));
             }
         }
         Ok(warnings)

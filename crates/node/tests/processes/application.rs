@@ -126,6 +126,29 @@ async fn application_appends_watches_and_reads_past_state() {
     daemon.stop();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn application_hears_of_left_out_events_and_names_a_row_by_an_object() {
+    let root = TempDir::new().unwrap();
+    let (_site, daemon) = served(root.path());
+    let mut app = client(daemon.port.unwrap(), "app").await;
+    let append = |event| AppendRequest { stream: "readings".into(), event: Some(event), depends_on: String::new() };
+    assert_eq!(app.append(append(event(1))).await.unwrap().into_inner().warnings, [""; 0]);
+    let unreadable = NewEvent { data: r#"{"n": "4,50"}"#.into(), ..event(0) };
+    let warnings = app.append(append(unreadable.clone())).await.unwrap().into_inner().warnings;
+    assert!(matches!(warnings.as_slice(), [one] if one.contains("sums") && one.contains("4,50")), "{warnings:?}");
+    let batch =
+        AppendBatchRequest { stream: "readings".into(), events: vec![event(2), unreadable], ..Default::default() };
+    assert_eq!(app.append_batch(batch).await.unwrap().into_inner().warnings.len(), 1);
+    for key in [r#"{"key": "k"}"#, "k"] {
+        let view = ViewRequest { key: key.into(), ..view_named("sums") };
+        let rows = app.view(view).await.unwrap().into_inner().message().await.unwrap().unwrap().rows;
+        assert_eq!(rows, [r#"{"key": "k", "total": 3}"#]);
+    }
+    let view = ViewRequest { key: r#"{"key": null}"#.into(), ..view_named("sums") };
+    assert_eq!(app.view(view).await.unwrap().into_inner().message().await.unwrap_err().code(), Code::InvalidArgument);
+    daemon.stop();
+}
+
 #[test]
 fn a_client_generated_for_python_appends_watches_and_reads_a_view() {
     let tools = Command::new("python3").args(["-c", "import grpc, grpc_tools, google.protobuf"]).output();

@@ -9,7 +9,7 @@ use crate::grpc::refusal::{Refusal, RefusalKind};
 use crate::grpc::server::ServerContext;
 use crate::grpc::wire::application_server::Application as Service;
 use crate::grpc::wire::{
-    AppendBatchRequest, AppendBatchResponse, AppendRequest, AppendResponse, Appended, Event, ReadRequest, ReadResponse,
+    AppendBatchRequest, AppendBatchResponse, AppendRequest, AppendResponse, Event, ReadRequest, ReadResponse,
     StatusRequest, StatusResponse, ViewAtRequest, ViewRequest, ViewResponse, view_at_request::At,
 };
 use prost::Message;
@@ -31,7 +31,7 @@ pub trait Application: Send + Sync + 'static {
     fn admit(&self, shown: &Credentials) -> Result<Self::Caller, Refusal>;
 
     /// Appends events in one transaction, which is durable on return.
-    fn append(&self, caller: &Self::Caller, request: AppendBatchRequest) -> Result<Vec<Appended>, Refusal>;
+    fn append(&self, caller: &Self::Caller, request: AppendBatchRequest) -> Result<AppendBatchResponse, Refusal>;
 
     /// Returns the next page of events after `request.after`: whole transactions in causal order.
     fn read(&self, caller: &Self::Caller, request: &ReadRequest) -> Result<EventPage, Refusal>;
@@ -60,7 +60,7 @@ impl Application for std::convert::Infallible {
         match *self {}
     }
 
-    fn append(&self, (): &(), _: AppendBatchRequest) -> Result<Vec<Appended>, Refusal> {
+    fn append(&self, (): &(), _: AppendBatchRequest) -> Result<AppendBatchResponse, Refusal> {
         match *self {}
     }
 
@@ -331,8 +331,9 @@ impl<A: Application> Service for ApplicationService<A> {
         let AppendRequest { stream, event, depends_on } = request.into_inner();
         let event = event.ok_or_else(|| Status::invalid_argument("the request has no event"))?;
         let request = AppendBatchRequest { stream, events: vec![event], depends_on };
-        let appended = self.work(move |application| application.append(&caller, request)).await?;
-        Ok(Response::new(AppendResponse { appended: appended.into_iter().next() }))
+        let AppendBatchResponse { appended, warnings } =
+            self.work(move |application| application.append(&caller, request)).await?;
+        Ok(Response::new(AppendResponse { appended: appended.into_iter().next(), warnings }))
     }
 
     async fn append_batch(
@@ -341,8 +342,7 @@ impl<A: Application> Service for ApplicationService<A> {
     ) -> Result<Response<AppendBatchResponse>, Status> {
         let caller = self.admit(&request).await?;
         let request = request.into_inner();
-        let appended = self.work(move |application| application.append(&caller, request)).await?;
-        Ok(Response::new(AppendBatchResponse { appended }))
+        self.work(move |application| application.append(&caller, request)).await.map(Response::new)
     }
 
     async fn read(&self, request: Request<ReadRequest>) -> Result<Response<Self::ReadStream>, Status> {

@@ -90,12 +90,13 @@ impl Application for Door {
         self.check(shown)
     }
 
-    fn append(&self, _: &(), request: wire::AppendBatchRequest) -> Result<Vec<wire::Appended>, Refusal> {
+    fn append(&self, _: &(), request: wire::AppendBatchRequest) -> Result<wire::AppendBatchResponse, Refusal> {
         if request.stream != "readings" {
             return Err(Refusal::new(RefusalKind::NotFound, format!("stream \"{}\" does not exist", request.stream)));
         }
         self.news.send_modify(|count| *count += request.events.len() as u64);
-        Ok(request.events.into_iter().map(|event| wire::Appended { id: event.id, ..Default::default() }).collect())
+        let appended = request.events.into_iter().map(|event| wire::Appended { id: event.id, ..Default::default() });
+        Ok(wire::AppendBatchResponse { appended: appended.collect(), warnings: Vec::new() })
     }
 
     fn read(&self, _: &(), request: &wire::ReadRequest) -> Result<EventPage, Refusal> {
