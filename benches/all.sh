@@ -28,7 +28,7 @@ part() {
     printf '\n=== %s, at %d s\n' "$*" "$SECONDS" >&2
     "$@" >"$out/part.log" || { tail -n 20 "$out/part.log" >&2; return 1; }
 }
-part benches/run.sh single bulk copy view storage read streams startup
+part benches/run.sh single bulk copy view storage read key streams startup
 part benches/replication.sh
 part benches/crdt.sh "$values"
 part benches/edge.sh

@@ -81,6 +81,11 @@ ROWS = [
     Row("revert() of one event among 1,200,000", "revert", unit=" ms", most=5),
     Row("storage of an event", "storage-hot", "storage-simple", "simple table", unit=" B", bar=1.5, at_most=True),
     Row("read(), pages of 1,000", "log-gundb", "log-plain", "ordered SELECT", bar=0.4),
+    # Three quarters of the 0.34 that pages reach without looking for repeated ids.
+    Row("consume(), pages of 1,000, in the server alone", "log-server-consume", "log-server-plain", "ordered SELECT",
+        bar=0.255),
+    Row("1,000 × read() of a short key among 1,000,000", "key-many", "key-few", "among 10,000", unit=" ms", bar=2,
+        at_most=True),
     Row("appends over many streams, 8 clients", "streams-many", "streams-one", "one stream", bar=0.9),
     Row("start to first append, many events", "startup-full", "startup-none", "no events", unit=" ms", bar=0.8),
     # Between two sites (replication.sh).

@@ -2,7 +2,7 @@
 # gundb beside a plain table on PostgreSQL 15, as one table of figures. `make bench-append` builds a release and calls
 # this, `make bench` among the others.
 #
-#   run.sh [ROW ...]   insert append schema lock (single is all four) · bulk copy view reducer revert storage read streams startup
+#   run.sh [ROW ...]   insert append schema lock (single is all four) · bulk copy view reducer revert storage read key streams startup
 #
 #   BENCH_ROUNDS=5     rounds of each row
 #   BENCH_SECONDS=3    of each measured run of pgbench
@@ -18,7 +18,7 @@ die() { printf 'bench: %s\n' "$@" >&2; exit 1; }
 
 usage() { sed -n '4,8s/^# *//p' "$0"; }
 
-readonly all_rows='insert append schema lock bulk copy view reducer revert storage read streams startup'
+readonly all_rows='insert append schema lock bulk copy view reducer revert storage read key streams startup'
 rows=' '
 for row in "${@:-all}"; do
     case $row in
@@ -41,10 +41,10 @@ wants() {
 }
 
 rounds=${BENCH_ROUNDS-5} seconds=${BENCH_SECONDS-3}
-bulk_events=200000 revert_events=1200000 streams=1000 events_a_stream=1000
+bulk_events=200000 revert_events=1200000 key_events=1000000 streams=1000 events_a_stream=1000
 if [[ ${BENCH_QUICK-} == 1 ]]; then
     rounds=${BENCH_ROUNDS-1} seconds=${BENCH_SECONDS-1}
-    bulk_events=20000 revert_events=20000 streams=100 events_a_stream=100
+    bulk_events=20000 revert_events=20000 key_events=20000 streams=100 events_a_stream=100
 fi
 [[ $rounds =~ ^[1-9][0-9]*$ && $seconds =~ ^[1-9][0-9]*$ ]] ||
     die "BENCH_ROUNDS and BENCH_SECONDS are whole numbers from 1 up"
@@ -354,6 +354,24 @@ reading() {
         record "$name-gundb" "$round" "$("$here/read.py" gundb "$name" "$events")"
         record "$name-server-plain" "$round" "$(events_a_second "$events" "$(statement_ms "$plain")")"
         record "$name-server-gundb" "$round" "$(events_a_second "$events" "$(statement_ms "$pages")")"
+        record "$name-server-consume" "$round" \
+            "$(events_a_second "$events" "$(statement_ms "SELECT bench.consume_pages('$name')")")"
+    done
+}
+
+# Reads a key of four events in a short stream and in a long one.
+reading_a_key() {
+    local round stream
+    say "appending $key_events events to read a key"
+    prepare -c "CALL bench.make_keyed('key_few', 10000)" -c "CALL bench.make_keyed('key_many', $key_events)" \
+        -c 'VACUUM ANALYZE key_few, key_many'
+    for stream in few many; do
+        [[ $(sql -c "SELECT bench.read_key('key_$stream')") == 4 ]] || die "gundb.read read another number of events"
+    done
+    for ((round = 1; round <= rounds; round++)); do
+        for stream in few many; do
+            record "key-$stream" "$round" "$(statement_ms "SELECT bench.read_key('key_$stream')")"
+        done
     done
 }
 
@@ -462,7 +480,7 @@ startup() {
 
 # --- all of it --------------------------------------------------------------------------------------------------------
 
-if wants insert append schema lock bulk copy view reducer revert storage read; then
+if wants insert append schema lock bulk copy view reducer revert storage read key; then
     start bench
     if wants insert append schema lock; then
         for clients in 1 8 32; do single "$clients"; done
@@ -488,6 +506,7 @@ if wants insert append schema lock bulk copy view reducer revert storage read; t
         make_log lanes 32 "$((bulk_events / 10 / 128 * 128))" 4
         reading lanes "$((bulk_events / 10 / 128 * 128))"
     fi
+    if wants key; then reading_a_key; fi
     cluster_stop bench
 fi
 if wants streams startup; then

@@ -148,7 +148,51 @@ BEGIN
 END
 $$;
 
--- Reads a plain table in order, the same way.
+-- Like read_pages, by a new consumer.
+CREATE FUNCTION bench.consume_pages(name text) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+    event record;
+    events bigint := 0;
+BEGIN
+    PERFORM gundb.create_consumer('bench', name);
+    LOOP
+        FOR event IN SELECT * FROM gundb.consume('bench', 1000) LOOP
+            events := events + 1;
+        END LOOP;
+        EXIT WHEN NOT FOUND;
+    END LOOP;
+    PERFORM gundb.drop_consumer('bench');
+    RETURN events;
+END
+$$;
+
+-- Makes a stream of this many events, in transactions of 1,000. Four events, far apart, have the key "short".
+CREATE PROCEDURE bench.make_keyed(name text, events integer) LANGUAGE plpgsql AS $$
+DECLARE
+    stream regclass := gundb.create_stream(name);
+BEGIN
+    FOR first IN 1..events BY 1000 LOOP
+        EXECUTE format('INSERT INTO %s (type, key, data)
+                        SELECT ''ItemMoved'', CASE n %% $2 WHEN 500 THEN ''short'' ELSE ''k'' || n / 4 END, bench.data()
+                          FROM generate_series($1, $1 + 999) AS n', stream) USING first, events / 4;
+        COMMIT;
+    END LOOP;
+END
+$$;
+
+-- Reads the key "short" a thousand times. Returns the number of its events.
+CREATE FUNCTION bench.read_key(name text) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+    events bigint;
+BEGIN
+    FOR round IN 1..1000 LOOP
+        SELECT count(*) INTO events FROM gundb.read(name, key => 'short');
+    END LOOP;
+    RETURN events;
+END
+$$;
+
+-- Reads a plain table in order, the same way as read_pages.
 CREATE FUNCTION bench.read_plain(twin regclass) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
     event record;

@@ -91,3 +91,12 @@ SELECT copy_of($$type = 'gundb.Reverted'$$);
 SELECT type, count(*) FROM moves WHERE key = 'c' GROUP BY 1 ORDER BY 1;
 SELECT type FROM gundb.consume('all');
 SELECT type FROM gundb.consume('skips');
+
+-- ---------------------------------------------------------------------------------------------------------------------
+-- Views get the events of a batch also if its last one is there already
+-- ---------------------------------------------------------------------------------------------------------------------
+
+SELECT gundb.create_view('counts', 'moves', '{"n": {"fold": "count"}}', types => '{Sold}');
+SELECT duplicate FROM gundb.append_batch('moves', jsonb_build_array(
+    jsonb_build_object('type', 'Sold', 'key', 'tea', 'id', id(4)), '{"type": "Sold", "key": "cup"}'::jsonb, jsonb_build_object('type', 'Sold', 'key', 'tea', 'id', id(4))));
+SELECT * FROM counts ORDER BY key;

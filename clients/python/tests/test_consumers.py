@@ -113,3 +113,14 @@ def test_a_consumer_may_read_all_streams(session: Session, shop: Shop, declared:
     (one,) = everything.consume(session)
     assert one.event == shop.Received(sku="A-1", qty=3) and one.stream == shop.Moves.__streamname__
     everything.drop(session)
+
+
+def test_consume_next_splits_a_transaction(session: Session, shop: Shop, declared: Declared) -> None:
+    mail = Consumer(declared.name("mail"), shop.Moves)
+    mail.create(session)
+    events = [shop.Sold(sku="A-1", qty=qty) for qty in (1, 2, 3)]
+    shop.Moves.append_all(session, events)
+    session.commit()
+    assert [one.event for one in mail.consume_next(session)] == events[:1]
+    assert [one.event for one in mail.consume_next(session, max=5)] == events[1:]
+    assert gundb.wait_for_flush(session, gundb.site_clock(session))

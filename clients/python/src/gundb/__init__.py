@@ -40,7 +40,7 @@ from gundb.errors import (
 from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored
 from gundb.personal import Personal
 from gundb.schema import Schema
-from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for
+from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for, wait_for_flush
 from gundb.stream import EventStream
 from gundb.tracked import Tracked
 from gundb.tracking import set_context, track
@@ -111,4 +111,5 @@ __all__ = [
     "view_at",
     "view_history",
     "wait_for",
+    "wait_for_flush",
 ]

@@ -29,6 +29,10 @@ CONSUME = text(
     f"SELECT {STORED.format(stream='stream', next='next::text')} "
     "FROM gundb.consume(:name, CAST(:max AS integer), CAST(:wait AS interval))"
 )
+CONSUME_NEXT = text(
+    f"SELECT {STORED.format(stream='stream', next='next::text')} "
+    "FROM gundb.consume_next(:name, CAST(:max AS integer), CAST(:wait AS interval))"
+)
 # NULL at sites before 0.3.1, which do not have the column.
 REVERTED = text("SELECT to_jsonb(c)->>'reverted' FROM gundb.consumer c WHERE name = :name")
 SET_REVERTED = text("SELECT gundb.set_consumer(:name, reverted => :reverted)")
@@ -111,6 +115,17 @@ class Consumer:
         """Returns the next events, in whole transactions. Waits up to ``wait`` seconds if there are none."""
         parameters = {"name": self.name, "max": max, "wait": seconds(wait)}
         return run(session, lambda session: stored(session.execute(CONSUME, parameters).all(), self._streams))
+
+    @overload
+    def consume_next(self, session: SyncSession, *, max: int = 1, wait: timedelta | float = 0) -> list[Stored]: ...
+    @overload
+    def consume_next(
+        self, session: AnyAsyncSession, *, max: int = 1, wait: timedelta | float = 0
+    ) -> Awaitable[list[Stored]]: ...
+    def consume_next(self, session: Any, *, max: int = 1, wait: timedelta | float = 0) -> Any:
+        """Like ``consume``, but returns at most ``max`` events, even if that splits a transaction."""
+        parameters = {"name": self.name, "max": max, "wait": seconds(wait)}
+        return run(session, lambda session: stored(session.execute(CONSUME_NEXT, parameters).all(), self._streams))
 
     @overload
     def seek(

@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from gundb.base import AnyAsyncSession, SyncSession
 
 WAIT_FOR = text("SELECT gundb.wait_for(CAST(:clock AS gundb.clock), CAST(:peer AS text), CAST(:timeout AS interval))")
+WAIT_FOR_FLUSH = text(
+    "SELECT gundb.wait_for_flush(CAST(:clock AS gundb.clock), CAST(:peer AS text), CAST(:timeout AS interval))"
+)
 HISTORY = text('SELECT dot::text AS dot, hlc::timestamptz AS time, type, id, "row"::text AS "row" '
                "FROM gundb.view_history(to_regclass(:view), :key)").columns(row=ExactJSON)  # fmt: skip
 
@@ -42,10 +45,25 @@ def wait_for(
 def wait_for(session: Any, clock: Clock, *, peer: str | None = None, timeout: timedelta | float = 10) -> Any:
     """Waits until this site and its views, or the given peer, have all events that a clock covers.
 
-    Returns False after ``timeout`` seconds. Cannot be called in a transaction that has appended.
+    Returns False after ``timeout`` seconds. Cannot be called in a transaction that has appended. The events may not be
+    on disk yet: see ``wait_for_flush``.
     """
     parameters = {"clock": clock, "peer": peer, "timeout": seconds(timeout)}
     return run(session, lambda session: session.execute(WAIT_FOR, parameters).scalar_one())
+
+
+@overload
+def wait_for_flush(
+    session: SyncSession, clock: Clock, *, peer: str | None = None, timeout: timedelta | float = 10
+) -> bool: ...
+@overload
+def wait_for_flush(
+    session: AnyAsyncSession, clock: Clock, *, peer: str | None = None, timeout: timedelta | float = 10
+) -> Awaitable[bool]: ...
+def wait_for_flush(session: Any, clock: Clock, *, peer: str | None = None, timeout: timedelta | float = 10) -> Any:
+    """Like ``wait_for``, but the events are also on the disk of this site, or of a peer that this site dials."""
+    parameters = {"clock": clock, "peer": peer, "timeout": seconds(timeout)}
+    return run(session, lambda session: session.execute(WAIT_FOR_FLUSH, parameters).scalar_one())
 
 
 @overload
