@@ -1,4 +1,4 @@
-//! Waits that need more than a peer's receipts.
+//! `wait_for_flush` and `sync_now`, which need more than a peer's receipts.
 //!
 //! A receipt says that a bundle was committed, but the commit does not wait for the disk, and the bundle's events may
 //! wait in `gundb.staged`. So the worker asks the peer to flush its log and to say which events its streams hold.
@@ -10,10 +10,11 @@
 use crate::catalog::{self, Flushed, Peer};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
+use crate::log::run;
 use crate::pg::call::ret;
-use crate::pg::wal;
+use crate::pg::{boundary, wal};
 use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
-use crate::replication::{compare, peer, url};
+use crate::replication::{compare, former_self, peer, url};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::Clock;
@@ -94,9 +95,39 @@ fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
     })
 }
 
+sql_function! {
+    /// `sync_now(name, timeout)`
+    fn gundb_sync_now(call) {
+        let peer = peer::named(call.required(call.text(0), "name")?)?;
+        let timeout = call.required(call.arg(1), "timeout")?;
+        let timeout_ms = interval_ms(Some(timeout), "timeout")?;
+        refuse_after_append("sync_now")?;
+        if peer.is_paused {
+            return Err(peer::is_paused(&peer.name).into());
+        }
+        former_self::refuse_held()?;
+        let database = shared::database()?;
+        let (asked, started_ms) = (database.ask_sync(), run::now_ms());
+        let mut is_done = false;
+        wait_until(timeout_ms, || {
+            is_done = catalog::was_synced_after(&peer.name, asked)?;
+            Ok(is_done || database.was_refused_after(&peer.name, asked))
+        })?;
+        let why = match is_done {
+            true => wait_until_applied(&peer, timeout_ms - run::now_ms().saturating_sub(started_ms) as i64)?,
+            false => catalog::peer_error_after(&peer.name, asked)?.map(|why| format!("last error: {why}")),
+        };
+        if let Some(why) = &why {
+            let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; {why}", peer.name));
+            boundary::report(pgrx::PgLogLevel::WARNING, warning)?;
+        }
+        Ok(ret::bool(is_done && why.is_none()))
+    }
+}
+
 /// Waits until the events that were exchanged with a peer are in the streams at both ends. Returns what they wait for
 /// if the time is over first. Only a peer that this site dials can be asked.
-pub fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
+fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
     let Some(confirmed) = known.map(|known| known.holds) else { return Ok(None) };
     let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));

@@ -8,7 +8,7 @@ use crate::monitoring::locks::{Deadline, Parts, for_reading, stream_label};
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::{boundary, relation, spi};
-use crate::replication::{flush, former_self, peer};
+use crate::replication::peer;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
@@ -298,34 +298,4 @@ pub fn is_here(clock: &Clock) -> Result<bool> {
 
 fn covers(held: &Clock, clock: &Clock) -> bool {
     clock.iter().all(|dot| held.covers(&dot))
-}
-
-sql_function! {
-    /// `sync_now(name, timeout)`
-    fn gundb_sync_now(call) {
-        let peer = peer::named(call.required(call.text(0), "name")?)?;
-        let timeout = call.required(call.arg(1), "timeout")?;
-        let timeout_ms = interval_ms(Some(timeout), "timeout")?;
-        refuse_after_append("sync_now")?;
-        if peer.is_paused {
-            return Err(peer::is_paused(&peer.name).into());
-        }
-        former_self::refuse_held()?;
-        let database = shared::database()?;
-        let (asked, started_ms) = (database.ask_sync(), run::now_ms());
-        let mut is_done = false;
-        wait_until(timeout_ms, || {
-            is_done = catalog::was_synced_after(&peer.name, asked)?;
-            Ok(is_done || database.was_refused_after(&peer.name, asked))
-        })?;
-        let why = match is_done {
-            true => flush::wait_until_applied(&peer, timeout_ms - run::now_ms().saturating_sub(started_ms) as i64)?,
-            false => catalog::peer_error_after(&peer.name, asked)?.map(|why| format!("last error: {why}")),
-        };
-        if let Some(why) = &why {
-            let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; {why}", peer.name));
-            boundary::report(pgrx::PgLogLevel::WARNING, warning)?;
-        }
-        Ok(ret::bool(is_done && why.is_none()))
-    }
 }

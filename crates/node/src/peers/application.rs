@@ -176,7 +176,7 @@ impl Counter {
     }
 }
 
-/// Parses the key of a view's row: a JSON object of exactly the key's columns, or else the values as a person types them.
+/// Parses the key of a view's row: a JSON object of exactly the key's columns, or else its values as text.
 fn key_of_request(view: &View, text: &str) -> Result<Vec<Datum>, Error> {
     let parts = &view.parsed.key.0;
     let object = match Json::parse(text, Limits::default()) {

@@ -1,4 +1,4 @@
-//! Reads for applications: whole transactions in causal order, each id once, from the streams that the application may read.
+//! Reads for applications: whole transactions in causal order, each id once, from the streams that they may read.
 
 use crate::store::{Edge, has_passed_copy};
 use gundb_core::forget::Log;
