@@ -12,7 +12,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
                     copies, clocks, adoption, rebuild, foreign_keys, standing, tables, self_check, forgotten,
-                    history, keys}'::text[])
+                    history, keys, reports}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -205,6 +205,9 @@ BEGIN
 
     WHEN 'keys' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_keys();
+
+    WHEN 'reports' THEN
+        SELECT * INTO status, message, what_to_do FROM gundb.judge_sites(check_health.name);
     END CASE;
     IF facts IS NOT NULL THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_health(json_build_object(check_health.name, facts));

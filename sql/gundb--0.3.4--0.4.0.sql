@@ -101,6 +101,8 @@ $$;
 
 -- include 260-self-check.sql
 
+-- include 205-site-checks.sql
+
 -- replace 140-health.sql
 
 -- include 106-clashes.sql

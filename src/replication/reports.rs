@@ -1,10 +1,11 @@
-//! This database's part in [reports](gundb_core::report), and `gundb.site_status`.
+//! This database's part in [reports](gundb_core::report), `gundb.site_status`, and the health checks about other
+//! sites.
 //!
 //! Must hold: a report that cannot be made or kept ends no session, least of all on a full disk.
 //!
 //! Unsafe: asks the system for the size of the disk.
 
-use crate::error::{Failure, Result};
+use crate::error::{Error, Failure, Result, state};
 use crate::log::run;
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
@@ -14,7 +15,8 @@ use crate::trust::{keyring, status};
 use crate::{admin, catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
-use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, survey};
+use gundb_core::health::Commands;
+use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, reports_finding, survey};
 use gundb_replication::reports::Reporter;
 use gundb_trust::Key;
 use pgrx::pg_sys::{self, Datum};
@@ -95,19 +97,38 @@ fn disk(path: &CStr) -> Option<Disk> {
     Some(Disk { free: bytes(found.f_bavail), total: bytes(found.f_blocks) })
 }
 
+/// Returns the reports of other sites, or an error that says who locks them.
+fn held() -> Result<Vec<HeldReport>> {
+    monitoring::ensure_readable(&["report"])?;
+    // SAFETY: reads a flag. A standby cannot read unlogged tables.
+    if unsafe { pg_sys::RecoveryInProgress() } { Ok(Vec::new()) } else { catalog::reports(None) }
+}
+
 sql_function! {
     /// `site_states()`
     fn gundb_site_states(call) {
         let rows = call.rows();
         monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
-        monitoring::ensure_readable(&["report"])?;
+        let held = held()?;
         let Some(own) = own()? else { return Ok(rows.done()) };
-        // SAFETY: reads a flag. A standby cannot read unlogged tables.
-        let held = if unsafe { pg_sys::RecoveryInProgress() } { Vec::new() } else { catalog::reports(None)? };
         let known = spi::as_owner(|| catalog::site_names(None))?.into_iter().map(|named| (named.site, named.name));
         let gone = spi::as_owner(status::gone_sites)?;
         survey(&own, &held, &known.collect(), &gone).iter().for_each(|site| rows.push(&row(site)));
         Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `judge_sites(check)`
+    fn gundb_judge_sites(call) {
+        let finding = match call.required(call.text(0), "check")? {
+            "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
+            _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be reports").into()),
+        };
+        // Other sites have written parts of the message.
+        let message = finding.message.replace('\0', "");
+        let texts = [Some(finding.status.name()), Some(message.as_str()), finding.what_to_do.as_deref()];
+        call.row(&texts.map(|text| text.map(ret::text)))
     }
 }
 

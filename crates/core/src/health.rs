@@ -81,6 +81,7 @@ impl Finding {
 pub struct Commands {
     restamp: &'static str,
     list_peers: &'static str,
+    pub(crate) list_sites: &'static str,
     resume_peer: &'static str,
     list_pending: &'static str,
     retry_pending: &'static str,
@@ -99,6 +100,7 @@ impl Commands {
     pub const SQL: Commands = Commands {
         restamp: "SELECT * FROM gundb.restamp();",
         list_peers: "SELECT * FROM gundb.peer_status;",
+        list_sites: "SELECT * FROM gundb.site_status;",
         resume_peer: "SELECT gundb.resume_peer(...);",
         list_pending: "SELECT * FROM gundb.pending;",
         retry_pending: "SELECT gundb.retry_pending();",
@@ -119,6 +121,7 @@ impl Commands {
     pub const SHELL: Commands = Commands {
         restamp: "\"gundb restamp\".",
         list_peers: "\"gundb peer list\".",
+        list_sites: "\"gundb sites --status\".",
         resume_peer: "\"gundb peer resume NAME\".",
         list_pending: "\"gundb pending\".",
         retry_pending: "\"gundb pending --retry\".",

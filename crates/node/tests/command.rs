@@ -49,8 +49,19 @@ fn health_names_a_missing_daemon_a_paused_peer_and_events_that_a_view_lacks() {
     boat.says(&["init", "--name", "boat"]);
     let table = boat.says(&["health"]);
     let well = table.lines().filter(|line| line.contains(" OK ")).filter_map(|line| line.split(' ').next());
-    let checks =
-        ["worker", "clock", "peers", "skew", "pending", "clocks", "self_check", "forgotten", "history", "keys"];
+    let checks = [
+        "worker",
+        "clock",
+        "peers",
+        "skew",
+        "pending",
+        "clocks",
+        "self_check",
+        "forgotten",
+        "history",
+        "keys",
+        "reports",
+    ];
     assert_eq!(well.collect::<Vec<_>>(), checks, "{table}");
     boat.says(&["stream", "create", "moves"]);
     boat.says(&["view", "create", "stock", "moves", r#"{"on_hand": {"fold": "sum", "value": "qty"}}"#]);

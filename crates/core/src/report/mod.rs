@@ -5,6 +5,7 @@
 //! Invariant: a report has no time but its author's clock at its making. All else is an age, so it means the same
 //! under every clock.
 
+mod findings;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::health::{Finding, Status};
 use crate::id::SiteId;
 use crate::self_check::Check;
+pub use findings::reports_finding;
 pub use survey::{SiteStatus, survey};
 
 /// Time after which a site reports again though nothing has changed.
@@ -145,6 +147,15 @@ impl Report {
             }
         }
         self
+    }
+
+    /// Returns the author's problems with itself, each with its status: a full disk, and its alerts.
+    fn problems(&self) -> impl Iterator<Item = (Status, String)> {
+        let disk = self.disk.filter(|disk| disk.status() != Status::Ok).map(|disk| {
+            let (free, total) = (disk.free / 1_000_000, disk.total / 1_000_000);
+            (disk.status(), format!("Its disk has only {free} of {total} MB free."))
+        });
+        disk.into_iter().chain(self.alerts.iter().map(|alert| (Status::named(&alert.status), alert.message.clone())))
     }
 
     /// Returns a hash of what a person or another site would act on. Figures that merely move do not count.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{CURRENT_MS, Disk, HeldReport, Link, Report};
+use super::{CURRENT_MS, HeldReport, Link, Report};
 use crate::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
 use crate::id::SiteId;
 use crate::limits::CLOCK_LEAD_MAX_MS;
@@ -253,11 +253,7 @@ impl<'a> Survey<'a> {
         if let Some(Witness { report, made_ms, .. }) = witness {
             (row.reported_ms, row.software) = (Some(*made_ms), Some(report.software.clone()));
             row.disk_free = report.disk.map(|disk| disk.free);
-            problems.extend(report.disk.filter(|disk| disk.status() != Status::Ok).map(|Disk { free, total }| {
-                let text = format!("Its disk has only {} of {} MB free.", free / 1_000_000, total / 1_000_000);
-                (Disk { free, total }.status(), text)
-            }));
-            problems.extend(report.alerts.iter().map(|alert| (Status::named(&alert.status), alert.message.clone())));
+            problems.extend(report.problems());
         }
         let is_current = witness.is_some_and(|witness| self.is_current(witness));
         if link.is_some_and(|link| link.is_courier) && row.state == "connected" && !is_current {

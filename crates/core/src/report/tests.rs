@@ -179,3 +179,22 @@ fn figures_that_move_are_no_news() {
     assert_ne!(with(link("clinic", "waiting")), before);
     assert_eq!(with(link("clinic", "waiting")), with(link("clinic", "connecting")));
 }
+
+#[test]
+fn a_critical_report_is_a_warning_here_until_the_site_is_mended_replaced_or_gone() {
+    let saying = |status: &str| {
+        let alert = Alert { check: "self_check".to_owned(), status: status.to_owned(), message: "Rows differ.".into() };
+        Report { alerts: vec![alert], ..report("clinic", Vec::new()) }
+    };
+    let finding = |held: &[HeldReport], gone: &[&str]| {
+        reports_finding(held, &gone.iter().map(|name| site(name)).collect(), &crate::health::Commands::SQL)
+    };
+    let alarm = held(&saying("CRITICAL"), 86_400_000);
+    let warning = finding(std::slice::from_ref(&alarm), &[]);
+    assert_eq!(warning.status, Status::Warning);
+    assert_eq!(warning.message, "Site \"clinic\" was CRITICAL at 2001-09-08T01:46:40Z: Rows differ.");
+    assert_eq!(finding(&[held(&saying("WARNING"), 0)], &[]).status, Status::Ok);
+    assert_eq!(finding(std::slice::from_ref(&alarm), &["clinic"]).status, Status::Ok);
+    let successor = Report { site: site("tablet"), ..report("clinic", Vec::new()) };
+    assert_eq!(finding(&[held(&successor, 0), alarm], &[]).status, Status::Ok);
+}

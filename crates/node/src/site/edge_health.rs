@@ -33,7 +33,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     Ok([daemon(peers)]
         .into_iter()
         .chain(judged)
-        .chain([walks, forgotten, history, keys(edge, peers)])
+        .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?])
         .chain(outdated_view(edge))
         .collect())
 }

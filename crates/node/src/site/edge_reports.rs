@@ -1,11 +1,12 @@
 //! An edge store's part in [reports](gundb_core::report).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::PoisonError;
 use std::time::Instant;
 
 use gundb_core::SiteId;
-use gundb_core::report::{Alert, Disk, HeldReport, Link, Report, SiteStatus, survey};
+use gundb_core::health::{Commands, Finding};
+use gundb_core::report::{Alert, Disk, HeldReport, Link, Report, SiteStatus, reports_finding, survey};
 use gundb_core::self_check::{self, in_rotation};
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
@@ -53,9 +54,18 @@ impl Reporter<StoreError> for Edge {
 impl Edge {
     /// Returns the state of all sites, given that of this one's peers.
     pub fn site_states(&self, peers: &[PeerStatus]) -> crate::error::Result<Vec<SiteStatus>> {
-        let gone = self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))?;
         let own = self.report(PeerStatus::links(peers, now_ms()));
-        Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &gone))
+        Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &self.gone_sites()?))
+    }
+
+    /// Runs the health check `reports`.
+    pub(super) fn judge_reports(&self) -> crate::error::Result<Finding> {
+        Ok(reports_finding(&self.reports(None), &self.gone_sites()?, &Commands::SHELL))
+    }
+
+    /// Returns the sites that are retired or revoked.
+    fn gone_sites(&self) -> crate::error::Result<BTreeSet<SiteId>> {
+        self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))
     }
 
     /// Returns this site's report without alerts and checks.

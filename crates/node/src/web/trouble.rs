@@ -105,6 +105,7 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
         // The peers and the pending events themselves say more.
         let is_shown_below = match alert.check.as_str() {
             "peers" => overview.has(Part::Peers),
+            "reports" => overview.has(Part::Peers) && overview.has(Part::Reports),
             "pending" => overview.has(Part::Pending),
             "skew" => {
                 let peers = overview.peers_with_states().filter_map(|(_, status)| status);

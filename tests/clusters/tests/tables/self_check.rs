@@ -60,8 +60,11 @@ const DAMAGE: &str =
 const ALARMED: &str = "SELECT coalesce(bool_or(status = 'CRITICAL' AND problems NOT LIKE '%secret%'
                                                AND problems LIKE '%Table public.t differed%'
                                                AND problems LIKE '%View public.v differed%'), false)
+                            AND (SELECT status = 'WARNING' AND message LIKE '%\"clinic\"%Table public.t differed%'
+                                   FROM gundb.health WHERE \"check\" = 'reports')
                          FROM gundb.site_status WHERE name = 'clinic'";
-const CALM: &str = "SELECT problems IS NULL FROM gundb.site_status WHERE name = 'clinic'";
+const CALM: &str = "SELECT problems IS NULL AND (gundb.check_health('reports')).status = 'OK'
+                      FROM gundb.site_status WHERE name = 'clinic'";
 
 #[tokio::test]
 async fn worker_finds_damage_and_tells_the_hub() {
