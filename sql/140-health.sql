@@ -106,19 +106,6 @@ BEGIN
           INTO status, message, what_to_do
           FROM gundb.stream s;
 
-    WHEN 'peers' THEN
-        SELECT json_build_object('peers', coalesce(json_agg(p ORDER BY p.name), '[]'),
-                                 'now_ms', (date_part('epoch', clock_timestamp()) * 1000)::bigint)
-          INTO facts
-          FROM (SELECT coalesce(s.peer, s.site::text, '') AS name, s.url IS NOT NULL AS is_dialled, s.state, s.problem,
-                       (date_part('epoch', s.since) * 1000)::bigint AS since_ms, s.last_error AS error, s.to_send,
-                       greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
-                       -- A gap may still be filled. Other refusals hold up all that depends on the event.
-                       CASE WHEN s.last_error_at > s.since AND s.last_error LIKE 'refused there, %' AND s.last_error NOT LIKE '%: a gap: %'
-                            THEN s.last_error END AS refusal
-                  FROM gundb.peer_status s
-                 WHERE s.url IS NOT NULL OR s.site IS NOT NULL AND s.state IN ('connected', 'paused') OR s.state = 'unknown') p;
-
     WHEN 'skew' THEN
         SELECT json_build_object('skew_ms', max(abs(p.skew_ms)),
                                  'ahead_max_ms', (SELECT setting::bigint * 1000 FROM pg_settings WHERE name = 'gundb.max_time_drift'))
@@ -206,7 +193,7 @@ BEGIN
     WHEN 'keys' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_keys();
 
-    WHEN 'reports' THEN
+    WHEN 'peers', 'reports' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_sites(check_health.name);
     END CASE;
     IF facts IS NOT NULL THEN

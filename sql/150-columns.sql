@@ -76,7 +76,8 @@ COMMENT ON COLUMN gundb.peer_status.state IS
     'served it has ended. unknown: another session locks one of gundb''s tables.';
 COMMENT ON COLUMN gundb.peer_status.since IS
     'When the state last changed. For a peer that this site dials and cannot reach: when the last session ended.';
-COMMENT ON COLUMN gundb.peer_status.last_contact IS 'When the peer last sent anything.';
+COMMENT ON COLUMN gundb.peer_status.last_contact IS
+    'The peer''s last sign of life: its last message in a session, or when it wrote the last hello that a courier brought.';
 COMMENT ON COLUMN gundb.peer_status.last_error IS
     'What is wrong at present, or why the peer is paused; NULL if all is well.';
 COMMENT ON COLUMN gundb.peer_status.last_error_at IS 'When the last error happened, even if it is over.';

@@ -31,8 +31,9 @@ COMMENT ON COLUMN gundb.site_status.site IS 'UUID of the site; NULL for a peer t
 COMMENT ON COLUMN gundb.site_status.through IS 'Site whose peer it is, and from which its state is known.';
 COMMENT ON COLUMN gundb.site_status.status IS 'OK, UNKNOWN, WARNING or CRITICAL: the worst of state and problems.';
 COMMENT ON COLUMN gundb.site_status.state IS
-    'here: this site. connected. stuck: connected, but events are refused or not taken. paused. away. unknown: no '
-    'chain of sessions and reports of the last 15 minutes leads to it.';
+    'here: this site. connected: a session is open, or its last parcel is at most 15 minutes old. stuck: events are '
+    'refused or not taken, or its open session is silent. paused. away: status says whether for longer than expected. '
+    'unknown: it was never heard of, or no chain of sessions and reports of the last 15 minutes leads to its hub.';
 COMMENT ON COLUMN gundb.site_status.reason IS 'Reason for the state.';
 COMMENT ON COLUMN gundb.site_status.problems IS
     'A wrong clock, a disk that is nearly full, and the warnings in its last report. This site''s own are in gundb.health.';

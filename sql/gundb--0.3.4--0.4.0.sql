@@ -101,6 +101,19 @@ $$;
 
 -- include 260-self-check.sql
 
+-- include 132-contacts.sql
+
+-- The last contact of a courier's peer was only this site's own look into the directory.
+UPDATE gundb.peer_state s SET last_contact = NULL
+  FROM gundb.peer p WHERE p.name = s.name AND s.role = '' AND p.url ~ '^(file|exec):';
+INSERT INTO gundb.contact (name, role, site, site_name, software, last_contact)
+SELECT name, role, site, site_name, software, last_contact FROM gundb.peer_state WHERE last_contact IS NOT NULL;
+
+COMMENT ON COLUMN gundb.site_status.state IS
+    'here: this site. connected: a session is open, or its last parcel is at most 15 minutes old. stuck: events are '
+    'refused or not taken, or its open session is silent. paused. away: status says whether for longer than expected. '
+    'unknown: it was never heard of, or no chain of sessions and reports of the last 15 minutes leads to its hub.';
+
 -- include 205-site-checks.sql
 
 -- replace 140-health.sql

@@ -1,7 +1,7 @@
 //! Queries of the monitoring functions on gundb's own tables.
 
 use crate::catalog::peer_states::invited_sessions;
-use crate::catalog::{keeps_sqlstates, shares_tables};
+use crate::catalog::{keeps_sqlstates, peer_records, shares_tables};
 use crate::error::Result;
 
 /// A query and its tables, which are locked first so that the query never waits for a lock.
@@ -11,6 +11,11 @@ pub struct Monitored {
 }
 
 impl Monitored {
+    /// Returns the query with the peers that `gundb.peer_state` has lost in a crash or a restore.
+    pub fn with_contacts(&self) -> Result<String> {
+        Ok(self.statement.replace("gundb.peer_state", peer_records()?))
+    }
+
     /// Returns the query for only the first columns, under these names.
     pub fn first_columns(&self, names: &[&str]) -> String {
         let names = names.join(", ");
@@ -47,7 +52,7 @@ pub const CONSUMERS: Monitored = Monitored {
 
 /// Query for the status of the peers that this site connects to, and of the roles as which others connect.
 pub const PEERS: Monitored = Monitored {
-    tables: &["peer", "peer_grant", "peer_state", "trust_note"],
+    tables: &["peer", "peer_grant", "peer_state", "contact", "trust_note"],
     statement: "
         WITH known AS (
             SELECT p.name AS peer, NULL::name AS role, p.url, p.push, p.pull, p.accept, p.paused_since, p.paused_reason, p.added,

@@ -1,6 +1,7 @@
 //! Status of peers, recorded by the worker and by sessions.
 
 use crate::catalog::argument::{clock_arg, text_array_arg};
+use crate::catalog::contacts::{keep_contact, keeps_contacts, peer_records};
 use crate::catalog::extension;
 use crate::error::{Result, internal};
 use crate::pg::datum;
@@ -39,8 +40,12 @@ pub struct PeerStatusUpdate {
     pub state: Option<&'static str>,
     /// True if the peer has just responded.
     pub is_contact: bool,
+    /// Last sign of life of a courier's peer, in milliseconds since 1970.
+    pub carried_contact_ms: Option<u64>,
     /// Current error. The next update from a working session clears it.
     pub error: Option<String>,
+    /// True if that error is a refusal for lack of an earlier event, which may still arrive.
+    pub is_gap: bool,
     /// True if the error persists until somebody changes the configuration. Not stored; see
     /// [`crate::state::shared::Database::tell_refusal`].
     pub is_refused: bool,
@@ -104,18 +109,27 @@ pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
         text_array_arg(note.filters.as_ref().map(|filters| filters.push.as_slice())),
         text_array_arg(note.filters.as_ref().map(|filters| filters.pull.as_slice())),
         arg::text_or_null(note.filters.as_ref().map(|filters| if filters.accepts_any { "any" } else { "own" })),
+        arg::of(pg_sys::INT8OID, note.carried_contact_ms.map(|ms| Datum::from(ms.cast_signed()))),
+        arg::bool(note.is_gap),
     ];
+    let is_current = keeps_contacts()?;
+    let (gap_column, gap_value, was_gap, set_gap) = match is_current {
+        true => (", is_gap", ", $23", "s.is_gap", ", is_gap = CASE WHEN $9 IS NULL THEN s.is_gap ELSE $23 END"),
+        // An extension before 0.4.0 has only the text.
+        false => ("", "", "s.last_error LIKE '%: a gap: %'", ""),
+    };
     as_owner(|| {
         spi::connect(|spi| {
             spi.run(
-                "INSERT INTO gundb.peer_state AS s
+                &format!("INSERT INTO gundb.peer_state AS s
                         (name, role, site, run, site_name, software, state, last_contact, last_error, last_error_at,
                          events_sent, bytes_sent, events_received, bytes_received, round_trip_ms, skew_ms, holds, synced, pid,
-                         lost, their_push, their_pull, their_accept)
-                 SELECT $1, $2, $3, $4, $5, $6, coalesce($7, 'new'), CASE WHEN $8 THEN pg_catalog.clock_timestamp() END, $9,
+                         lost, their_push, their_pull, their_accept{gap_column})
+                 SELECT $1, $2, $3, $4, $5, $6, coalesce($7, 'new'),
+                        CASE WHEN $8 THEN pg_catalog.clock_timestamp() ELSE pg_catalog.to_timestamp($22 / 1000.0) END, $9,
                         CASE WHEN $9 IS NOT NULL THEN pg_catalog.clock_timestamp() END, $10, $11, $12, $13, $14, $15, $16,
                         CASE WHEN $17 THEN coalesce($18, pg_catalog.clock_timestamp()) END, pg_catalog.pg_backend_pid(),
-                        CASE WHEN $7 <> 'connected' THEN pg_catalog.clock_timestamp() END, $19, $20, $21
+                        CASE WHEN $7 <> 'connected' THEN pg_catalog.clock_timestamp() END, $19, $20, $21{gap_value}
                  ON CONFLICT (name, role) DO UPDATE SET
                         site = coalesce(excluded.site, s.site),
                         run = coalesce(excluded.run, s.run),
@@ -126,7 +140,7 @@ pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
                         last_contact = coalesce(excluded.last_contact, s.last_contact),
                         -- A session that stands is no error any more, nor is what was missing there once all was exchanged.
                         last_error = CASE WHEN excluded.last_error IS NOT NULL THEN excluded.last_error
-                                          WHEN $7 = 'connected' OR $17 AND s.last_error LIKE '%: a gap: %' THEN NULL
+                                          WHEN $7 = 'connected' OR $17 AND {was_gap} THEN NULL
                                           ELSE s.last_error END,
                         last_error_at = coalesce(excluded.last_error_at, s.last_error_at),
                         events_sent = s.events_sent + excluded.events_sent,
@@ -141,14 +155,15 @@ pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
                         lost = CASE WHEN $7 IS NULL THEN s.lost WHEN $7 <> 'connected' THEN coalesce(s.lost, excluded.lost) END,
                         their_push = coalesce(excluded.their_push, s.their_push),
                         their_pull = coalesce(excluded.their_pull, s.their_pull),
-                        their_accept = coalesce(excluded.their_accept, s.their_accept)",
+                        their_accept = coalesce(excluded.their_accept, s.their_accept){set_gap}"),
                 &args,
                 Mode::Latest,
                 0,
             )
             .map(drop)
         })
-    })
+    })?;
+    if note.is_contact && is_current { keep_contact(&note.name, &note.role) } else { Ok(()) }
 }
 
 /// Events that a peer is known to hold.
@@ -268,8 +283,11 @@ pub fn inbound_peers(name: &str) -> Result<Vec<InboundPeer>> {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "SELECT name, role FROM gundb.peer_state WHERE role <> '' AND (site_name = $1 OR name = $1)
-                      ORDER BY last_contact DESC NULLS LAST",
+                    &format!(
+                        "SELECT name, role FROM {} s WHERE role <> '' AND (site_name = $1 OR name = $1)
+                          ORDER BY last_contact DESC NULLS LAST",
+                        peer_records()?
+                    ),
                     &[arg::text(name)],
                     Mode::Read,
                     0,
@@ -388,10 +406,15 @@ pub fn take_pause_of(peer: &str) -> Result<Option<String>> {
 /// Deletes the statuses of connecting sites, with the partial transactions that they have sent. Returns whether there
 /// was any.
 pub fn delete_states(condition: &str, args: &[spi::Arg]) -> Result<bool> {
+    let of_gone = "WHERE (name, role) IN (SELECT name, role FROM gone)";
+    let contacts =
+        if keeps_contacts()? { format!("contacts AS (DELETE FROM gundb.contact {of_gone}),") } else { String::new() };
     let statement = format!(
-        "WITH gone AS (DELETE FROM gundb.peer_state s WHERE {condition} RETURNING s.role, s.name),
+        "WITH gone AS (SELECT s.name, s.role FROM {} s WHERE {condition}), {contacts}
+              states AS (DELETE FROM gundb.peer_state {of_gone}),
               parts AS (DELETE FROM gundb.inbox i USING gone g WHERE i.peer = g.role || '/' || g.name)
-         SELECT FROM gone"
+         SELECT FROM gone",
+        peer_records()?
     );
     changed_state(&statement, args)
 }

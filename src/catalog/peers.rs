@@ -117,7 +117,7 @@ pub fn delete_peer(name: &str) -> Result<()> {
     super::set_peer_secret(name, None)?;
     change("DELETE FROM gundb.peer WHERE name = $1", &[arg::text(name)])?;
     change("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(name)])?;
-    change("DELETE FROM gundb.peer_state WHERE name = $1 AND role = ''", &[arg::text(name)]).map(drop)
+    peer_states::delete_states("s.name = $1 AND s.role = ''", &[arg::text(name)]).map(drop)
 }
 
 /// Pauses a peer, or resumes it if there is no reason.

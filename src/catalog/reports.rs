@@ -1,7 +1,7 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
 use super::peers::{ask, change};
-use crate::catalog::own_table;
+use crate::catalog::{keeps_contacts, own_table};
 use crate::error::{Result, internal};
 use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
@@ -42,20 +42,45 @@ pub fn put_reports(reports: &[HeldReport]) -> Result<()> {
     change(statement, &[arg::int8(KEPT_MS.cast_signed())]).map(drop)
 }
 
-/// Returns the peers, without roles as which nobody has connected yet.
+/// Tables that [`links`] reads without a function that gives up on a lock.
+pub const LINK_TABLES: &[&str] = &["peer", "expected_contact"];
+
+/// Returns the peers and the sites that are expected, without roles as which nobody has connected yet.
 pub fn links() -> Result<Vec<Link>> {
-    rows_as(
-        "SELECT coalesce(s.peer, s.site::text) AS name, s.site, s.url IS NOT NULL AS is_dialled,
-                coalesce(s.url ~ '^(file|exec):', false) AS is_courier, s.state, s.software, s.to_send,
+    let age = |time: &str| format!("abs(date_part('epoch', clock_timestamp() - {time}) * 1000)::bigint");
+    let [since, contact, known] = ["s.since", "s.last_contact", "coalesce(p.added, e.since)"].map(age);
+    let (expected, is_gap) = match keeps_contacts()? {
+        true => (
+            "gundb.expected_contact",
+            "(s.site, s.last_error) IN (SELECT t.site, t.last_error FROM gundb.peer_states() t WHERE t.is_gap)",
+        ),
+        // An extension before 0.4.0 has no intervals, and only the text of a refusal.
+        false => (
+            "(SELECT NULL::text AS name, NULL::interval AS within, NULL::timestamptz AS since WHERE false)",
+            "s.last_error LIKE '%: a gap: %'",
+        ),
+    };
+    let mut links: Vec<Link> = rows_as(&format!(
+        "SELECT coalesce(s.peer, s.site::text, e.name, '') AS name, s.site, s.url IS NOT NULL AS is_dialled,
+                coalesce(s.url ~ '^(file|exec):', false) AS is_courier, coalesce(s.url ~ '^file:', false) AS is_removable,
+                coalesce(s.state, 'new') AS state, s.software, s.to_send, s.problem,
                 coalesce(s.problem, s.last_error) AS error, (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
-                abs(date_part('epoch', clock_timestamp() - s.since) * 1000)::bigint AS since_ms,
-                abs(date_part('epoch', clock_timestamp() - s.last_contact) * 1000)::bigint AS contact_ms,
+                {since} AS since_ms, {contact} AS contact_ms, {known} AS known_ms,
+                (date_part('epoch', e.within) * 1000)::bigint AS expected_ms,
                 greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
-                -- As in gundb.health: a gap may still be filled.
-                CASE WHEN s.last_error_at > s.since AND s.last_error LIKE 'refused there, %' AND s.last_error NOT LIKE '%: a gap: %'
-                     THEN s.last_error END AS refusal
-           FROM gundb.peer_status s WHERE s.peer IS NOT NULL OR s.site IS NOT NULL",
-    )
+                -- A session begins without an error, so this one has happened in it.
+                CASE WHEN s.state = 'connected' AND ({is_gap}) IS NOT TRUE THEN s.last_error END AS refusal
+           FROM gundb.peer_status s FULL JOIN {expected} e ON e.name = s.peer
+           LEFT JOIN gundb.peer p ON p.name = s.peer AND s.url IS NOT NULL
+          WHERE s.peer IS NOT NULL OR s.site IS NOT NULL OR e.name IS NOT NULL OR s.state = 'unknown'
+          ORDER BY 1, 3"
+    ))?;
+    // While the states cannot be read, it is not known who has connected.
+    if links.iter().any(|link| link.state == "unknown") {
+        links.retain(|link| link.state != "new");
+    }
+    Link::share_contacts(&mut links);
+    Ok(links)
 }
 
 /// Returns the warnings of those health checks that are quick, and that say why a site may be stuck.

@@ -47,7 +47,7 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 15] = [
+const SESSION_TABLES: [&str; 16] = [
     "definition",
     "definer",
     "own_run",
@@ -61,6 +61,7 @@ const SESSION_TABLES: [&str; 15] = [
     "staged",
     "inbox",
     "peer_state",
+    "contact",
     "trust_note",
     "invitation",
 ];
@@ -166,9 +167,9 @@ sql_function! {
         } else {
             match lock(with_states.tables)? {
                 Ok(_readable) => {
-                    push(&rows, with_states.statement, &[])?;
+                    push(&rows, &with_states.with_contacts()?, &[])?;
                     if catalog::keeps_keys()? {
-                        push(&rows, catalog::INVITED_PEERS.statement, &[])?;
+                        push(&rows, &catalog::INVITED_PEERS.with_contacts()?, &[])?;
                     }
                     return Ok(rows.done());
                 }

@@ -109,6 +109,7 @@ sql_function! {
         }
         let theirs = call.bytes(7).map(|bytes| decode_hello(bytes, &incoming::limits()));
         let theirs = theirs.transpose().map_err(|why| malformed("hello", &why))?;
+        let carried = theirs.as_ref().map(|theirs| catalog::note_carried_hello(name, theirs, run::now_ms()));
         catalog::update_peer_status(&PeerStatusUpdate {
             name: name.clone(),
             state,
@@ -118,7 +119,7 @@ sql_function! {
             round_trip_ms: status.round_trip_ms,
             bytes_sent: bytes(4),
             bytes_received: bytes(5),
-            is_contact: theirs.is_some(),
+            carried_contact_ms: carried.transpose()?.flatten(),
             site: theirs.as_ref().map(|theirs| theirs.site),
             run: theirs.as_ref().map(|theirs| theirs.run),
             site_name: theirs.as_ref().map(|theirs| theirs.name.clone()),

@@ -49,6 +49,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     // Definitions made by this database under its old identity remain valid.
     catalog::add_definers(&[SiteId(Uuid::from_bytes(before.site))])?;
     former_self::settle(true)?;
+    catalog::delete_inbound_contacts()?;
     transaction::with(|t| t.ends_run = true);
     Ok(SiteId(Uuid::from_bytes(site)))
 }

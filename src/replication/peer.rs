@@ -2,6 +2,7 @@
 
 use crate::catalog::{self, Grant, Peer};
 use crate::error::{Error, Result, state};
+use crate::log::consumer::interval_ms;
 use crate::log::stamp;
 use crate::pg::call::Call;
 use crate::replication::url;
@@ -9,6 +10,7 @@ use crate::sql_function;
 use crate::state::transaction;
 use crate::trust::keyring;
 use gundb_core::limits::is_name;
+use gundb_core::report::EXPECTED_MS;
 use gundb_core::sync::filter::Filter;
 use gundb_trust::Expected;
 
@@ -271,10 +273,12 @@ sql_function! {
     /// `drop_peer(name)`
     fn gundb_drop_peer(call) {
         let name = call.required(call.text(0), "name")?;
+        let was_expected = catalog::delete_expected_contact(name)?;
         if catalog::find_peer(name)?.is_none() {
             // A peer that connects to this site has no row in gundb.peer, only a recorded status.
-            let mut forgotten = false;
-            for site in catalog::inbound_peers(name)? {
+            let sites = catalog::inbound_peers(name)?;
+            let mut forgotten = was_expected && sites.is_empty();
+            for site in sites {
                 forgotten |= catalog::forget_gone(&site)?;
             }
             if forgotten {
@@ -315,6 +319,27 @@ sql_function! {
         }
         let peer = named(name)?;
         catalog::set_paused(&peer.name, None)?;
+        changed();
+        Ok(call.void())
+    }
+}
+
+sql_function! {
+    /// `expect_contact(name, within)`
+    fn gundb_expect_contact(call) {
+        let name = call.required(call.text(0), "name")?;
+        let within_ms = call.arg(1).map(|within| interval_ms(Some(within), "within")).transpose()?.map(i64::unsigned_abs);
+        if within_ms.is_some_and(|ms| !EXPECTED_MS.contains(&ms)) {
+            return Err(Error::new(state::INVALID_PARAMETER, "within must be from 1 second to 100 years").into());
+        }
+        let was_expected = within_ms.is_none() && catalog::delete_expected_contact(name)?;
+        // A site that connects is also found by its UUID, but intervals go by names.
+        let connects = is_name(name) && !catalog::inbound_peers(name)?.is_empty();
+        if !was_expected && !connects && !catalog::is_invited(name)? {
+            check_name(name)?;
+            named(name)?;
+        }
+        within_ms.map(|ms| catalog::set_expected_contact(name, ms)).transpose()?;
         changed();
         Ok(call.void())
     }

@@ -16,11 +16,12 @@ use crate::{admin, catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
 use gundb_core::health::Commands;
-use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, reports_finding, survey};
+use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, peers_finding, reports_finding, survey};
 use gundb_replication::reports::Reporter;
 use gundb_trust::Key;
 use pgrx::pg_sys::{self, Datum};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
 
 /// PostgreSQL's times begin with the year 2000.
 const MS_BEFORE_2000: i64 = 946_684_800_000;
@@ -35,7 +36,7 @@ impl Reporter<Failure> for Database {
             let (alert, checks) = if_possible(self_check::results::for_report)?;
             Ok(Report { alerts: catalog::alerts()?.into_iter().chain(alert).collect(), checks, ..own })
         };
-        if_possible(|| own()?.map(with_findings).transpose())
+        if_possible(|| site_and_name()?.map(|site| with_findings(own(site)?)).transpose())
     }
 
     fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>> {
@@ -69,23 +70,19 @@ fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     })
 }
 
-/// Returns this site's report without alerts and checks; None if it is no site yet.
-fn own() -> Result<Option<Report>> {
+/// Returns this site and its name; None if it is no site yet.
+fn site_and_name() -> Result<Option<(SiteId, String)>> {
     let named = || catalog::site_if_any()?.map(|site| Ok((site, admin::name_of_site(&site)?))).transpose();
-    let Some((site, name)) = spi::as_owner(|| spi::with_latest_snapshot(named))? else { return Ok(None) };
+    spi::as_owner(|| spi::with_latest_snapshot(named))
+}
+
+/// Returns this site's report without alerts and checks.
+fn own((site, name): (SiteId, String)) -> Result<Report> {
+    monitoring::ensure_readable(catalog::LINK_TABLES)?;
     let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
     // The process works in the data directory.
     let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
-    Ok(Some(Report {
-        site,
-        name,
-        software,
-        now_ms: run::now_ms(),
-        disk,
-        alerts: Vec::new(),
-        peers,
-        checks: Vec::new(),
-    }))
+    Ok(Report { site, name, software, now_ms: run::now_ms(), disk, alerts: Vec::new(), peers, checks: Vec::new() })
 }
 
 #[allow(clippy::useless_conversion, reason = "the widths differ between systems")]
@@ -104,16 +101,21 @@ fn held() -> Result<Vec<HeldReport>> {
     if unsafe { pg_sys::RecoveryInProgress() } { Ok(Vec::new()) } else { catalog::reports(None) }
 }
 
+/// Passes the arguments of [`survey`] to `f`. A database that is no site yet has the nil UUID.
+fn surveyed<T>(f: impl FnOnce(&Report, &[HeldReport], &BTreeMap<SiteId, String>, &BTreeSet<SiteId>) -> T) -> Result<T> {
+    monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
+    let held = held()?;
+    let own = own(site_and_name()?.unwrap_or((SiteId(Uuid::nil()), String::new())))?;
+    let known = spi::as_owner(|| catalog::site_names(None))?.into_iter().map(|named| (named.site, named.name));
+    Ok(f(&own, &held, &known.collect(), &spi::as_owner(status::gone_sites)?))
+}
+
 sql_function! {
     /// `site_states()`
     fn gundb_site_states(call) {
-        let rows = call.rows();
-        monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
-        let held = held()?;
-        let Some(own) = own()? else { return Ok(rows.done()) };
-        let known = spi::as_owner(|| catalog::site_names(None))?.into_iter().map(|named| (named.site, named.name));
-        let gone = spi::as_owner(status::gone_sites)?;
-        survey(&own, &held, &known.collect(), &gone).iter().for_each(|site| rows.push(&row(site)));
+        let (rows, sites) = (call.rows(), surveyed(survey)?);
+        let is_site = |site: &&SiteStatus| site.site != Some(SiteId(Uuid::nil()));
+        sites.iter().filter(is_site).for_each(|site| rows.push(&row(site)));
         Ok(rows.done())
     }
 }
@@ -122,8 +124,9 @@ sql_function! {
     /// `judge_sites(check)`
     fn gundb_judge_sites(call) {
         let finding = match call.required(call.text(0), "check")? {
+            "peers" => surveyed(|own, held, known, gone| peers_finding(own, held, known, gone, &Commands::SQL))?,
             "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
-            _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be reports").into()),
+            _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers or reports").into()),
         };
         // Other sites have written parts of the message.
         let message = finding.message.replace('\0', "");

@@ -268,6 +268,7 @@ impl PeerSession {
     fn push(&mut self, bundle: &[u8]) -> Result<Vec<u8>> {
         let pushed = self.server.push(&Database::default(), bundle);
         let exchanged = self.server.take_exchanged();
+        self.note.is_contact = true;
         self.note.bytes_received += bundle.len() as u64;
         self.note.events_received += exchanged.received;
         for refusal in exchanged.refused_here.iter().filter(|refusal| matches!(refusal.problem, Problem::Malformed(_)))
@@ -298,6 +299,7 @@ impl PeerSession {
         if bundle.is_none() {
             self.emptied_at = asked_at();
         }
+        self.note.is_contact |= receipt.is_some();
         self.note.bytes_sent += bundle.as_ref().map_or(0, Vec::len) as u64;
         self.note.events_sent += self.server.take_exchanged().sent;
         // The peer may not call again soon.
@@ -315,7 +317,8 @@ impl PeerSession {
         }
         // Right after the hello, `holds` is already set from it.
         self.note.holds = self.note.holds.take().or_else(|| self.server.peer_has());
-        self.note.is_contact = true;
+        // `gundb run` also calls for itself, which is no sign of life of its peer.
+        self.note.is_contact |= matches!(self.kind, PeerKind::Inbound(..));
         if let Some(why) = self.server.withheld() {
             (self.note.error, self.note.is_synced) = (Some(why), false);
         }
@@ -365,6 +368,7 @@ pub fn update_served_peer(peer: &str, status: &ReportedStatus) -> Result<bool> {
     }
     with_session(|session| {
         (session.note.is_synced, session.note.synced_at) = (status.is_synced, Some(session.emptied_at));
+        session.note.is_contact |= status.is_synced;
         session.note.round_trip_ms = status.round_trip_ms;
         session.note(true)
     })?;

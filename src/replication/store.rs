@@ -129,6 +129,10 @@ impl Store for Database {
         Ok(shared::database()?.peers_generation().into())
     }
 
+    fn is_database(&self) -> bool {
+        true
+    }
+
     fn reporter(&self) -> Option<&dyn Reporter<Failure>> {
         Some(self)
     }

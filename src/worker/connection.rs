@@ -247,7 +247,7 @@ impl PeerConnection {
         self.redial.failed(lasted, settings::reconnect_max());
         let note = self.noted();
         note.state = Some("waiting");
-        note.error = Some(why.clone());
+        (note.error, note.is_gap) = (Some(why.clone()), false);
         if self.said != why {
             let name = &self.peer.name;
             crate::worker::log(format!("gundb: no session with peer \"{name}\": {why}"))?;
@@ -336,6 +336,7 @@ impl PeerConnection {
             let more = exchanged.refused_there.len() - 1;
             let more = if more > 0 { format!(", and {more} more") } else { String::new() };
             note.error = Some(format!("refused there, {}{more}", refused.reason));
+            note.is_gap = refused.is_gap;
         }
         if function == Function::Hello && self.session.peer().is_some() {
             // Recorded also before everything is exchanged, so that a site that catches up shows its progress.
@@ -437,7 +438,8 @@ impl PeerConnection {
             if at == 0 {
                 let more = refused.len() - 1;
                 let more = if more > 0 { format!(", and {more} more: see gundb.pending") } else { String::new() };
-                self.noted().error = Some(why + &more);
+                let note = self.noted();
+                (note.error, note.is_gap) = (Some(why + &more), refusal.problem.lacks_earlier());
             }
         }
         Ok(())
@@ -490,6 +492,7 @@ impl PeerConnection {
         let holds_back = session.delays();
         let refused_there = session.sender().and_then(|sender| sender.refusal());
         let refused_here = session.receiver().and_then(|receiver| receiver.refusal());
+        let is_gap = refused_there.or(refused_here).is_some_and(|refused| refused.is_gap);
         let refusal = match (refused_there, refused_here) {
             (Some(refused), _) => Some(format!("refused there, {}", refused.reason)),
             (None, Some(refused)) => Some(format!("refused {}", refused.reason)),
@@ -506,7 +509,10 @@ impl PeerConnection {
             note.is_refused |= withheld.is_some();
             note.holds = holds;
             // Somebody who waits for a complete exchange is told why it is incomplete.
-            note.error = note.error.take().or(refusal.filter(|_| is_awaited)).or(withheld);
+            if note.error.is_none() {
+                note.is_gap = is_gap && is_awaited;
+                note.error = refusal.filter(|_| is_awaited).or(withheld);
+            }
         }
     }
 

@@ -19,6 +19,7 @@
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
+//! | `probes` | signs of life of idle sessions |
 //! | `compare` | comparisons with a peer |
 //! | `former_self` | asking peers whether another copy of this site is running |
 //! | `launcher` | the process that starts a worker for each database |
@@ -41,6 +42,7 @@ pub mod launcher;
 mod notices;
 mod orders;
 mod peers;
+mod probes;
 mod reviews;
 mod revocations;
 mod self_check;
@@ -167,6 +169,7 @@ fn work(mine: &Database) -> Result<bool> {
     let mut orders = orders::Orders::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
+    let mut probes = probes::Probes::default();
     let mut waiting_tables = waiting_tables::WaitingTables::default();
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
@@ -208,6 +211,7 @@ fn work(mine: &Database) -> Result<bool> {
         let (orders_in, tidy_in) =
             (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?).min(self_check.attend()?));
         let revocations_in = revocations.attend(mine)?;
+        let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
@@ -216,7 +220,7 @@ fn work(mine: &Database) -> Result<bool> {
         let figures = event_loop::report_figures()?;
         let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
         let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(tidy_in)]);
-        if !event_loop::wait(wakes.chain([tables_in]).flatten().min(), peers.descriptor())? {
+        if !event_loop::wait(wakes.chain([tables_in, Some(probes_in)]).flatten().min(), peers.descriptor())? {
             return Ok(false);
         }
     }

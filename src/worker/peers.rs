@@ -74,6 +74,11 @@ impl Peers {
         Ok(())
     }
 
+    /// Makes a peer give a sign of life.
+    pub fn probe(&mut self, name: &str) {
+        self.connections.get_mut(name).into_iter().for_each(PeerConnection::news_there);
+    }
+
     /// Does a limited amount of work. Returns true if more is left. `is_called` says whether other work is due.
     pub fn attend(&mut self, mine: &Database, notices: &mut Notices, is_called: impl Fn() -> bool) -> Result<bool> {
         let now = Instant::now();

@@ -87,6 +87,10 @@ impl Store for Transactions {
         Ok(shared::database_if_any().map_or(0, |mine| mine.peers_generation().into()))
     }
 
+    fn is_database(&self) -> bool {
+        true
+    }
+
     fn reporter(&self) -> Option<&dyn Reporter<TransactionError>> {
         Some(self)
     }

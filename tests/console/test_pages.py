@@ -17,9 +17,10 @@ def test_a_cut_cable_is_seen_explained_and_mended(sites: Sites, browser: Browser
     sites.connect()
     sites.log_in()
     browser.shows("all exchanged")
+    sites.hub.gundb("peer", "expect", "clinic", "1s")
     sites.clinic.sql(f"ALTER ROLE {sites.role} NOLOGIN")
     sites.clinic.sql(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{sites.role}'")
-    browser.shows("clinic: no connection", "is not permitted to log in")
+    browser.shows("clinic: no contact", "is not permitted to log in")
     browser.check()
     sites.clinic.sql(f"ALTER ROLE {sites.role} LOGIN")
     assert "clinic" in browser.run("Try now")
@@ -41,6 +42,7 @@ def test_a_cut_cable_is_seen_explained_and_mended(sites: Sites, browser: Browser
 
 def test_a_site_behind_a_peer_is_shown_with_its_reason(sites: Sites, browser: Browser) -> None:
     sites.clinic.gundb("peer", "add", "van", f"postgres://nobody@{sites.clinic.server}/postgres")
+    sites.clinic.gundb("peer", "expect", "van", "1s")
     sites.clinic.answers("SELECT last_error IS NOT NULL FROM gundb.peer_status WHERE peer = 'van'", "t")
     sites.connect()
     sites.log_in()

@@ -194,6 +194,11 @@ pub enum Problem {
 }
 
 impl Problem {
+    /// Returns whether the event only lacks something earlier, so that the refusal may end by itself.
+    pub fn lacks_earlier(&self) -> bool {
+        matches!(self, Problem::Gap { .. } | Problem::Epoch(_))
+    }
+
     /// Returns whether the event itself may be valid: something before it is missing, its time has not come, or it was
     /// dismissed. Any other rejected event is kept as evidence.
     pub fn is_gap(&self) -> bool {

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::forget::Progress;
 use crate::quantity::quantity;
-use crate::timestamp::Micros;
+use crate::report::{Link, links_finding};
 
 /// Time without a session after which a dialled peer needs a look. Shorter interruptions mend themselves.
 pub const SILENCE_MAX_MS: u64 = 60_000;
@@ -80,9 +80,8 @@ impl Finding {
 #[derive(Debug, Clone, Copy)]
 pub struct Commands {
     restamp: &'static str,
-    list_peers: &'static str,
+    pub(crate) for_peers: &'static str,
     pub(crate) list_sites: &'static str,
-    resume_peer: &'static str,
     list_pending: &'static str,
     retry_pending: &'static str,
     /// Commands for an order, with ID in place of its id.
@@ -99,9 +98,10 @@ impl Commands {
     /// Commands of a PostgreSQL site.
     pub const SQL: Commands = Commands {
         restamp: "SELECT * FROM gundb.restamp();",
-        list_peers: "SELECT * FROM gundb.peer_status;",
+        for_peers: "For details, run SELECT * FROM gundb.peer_status; To resume a paused peer, run SELECT \
+                    gundb.resume_peer(...); If a site may be silent for longer, run SELECT gundb.expect_contact(...); \
+                    If it is gone for good, run SELECT gundb.retire_site(...), gundb.drop_peer(...);",
         list_sites: "SELECT * FROM gundb.site_status;",
-        resume_peer: "SELECT gundb.resume_peer(...);",
         list_pending: "SELECT * FROM gundb.pending;",
         retry_pending: "SELECT gundb.retry_pending();",
         approve: "SELECT gundb.approve_forgetting('ID');",
@@ -120,9 +120,10 @@ impl Commands {
     /// Commands of an edge node.
     pub const SHELL: Commands = Commands {
         restamp: "\"gundb restamp\".",
-        list_peers: "\"gundb peer list\".",
+        for_peers: "For details, run \"gundb peer list\". To resume a paused peer, run \"gundb peer resume NAME\". If a \
+                    site may be silent for longer, run \"gundb peer expect NAME TIME\". If it is gone for good, run \
+                    \"gundb retire NAME\".",
         list_sites: "\"gundb sites --status\".",
-        resume_peer: "\"gundb peer resume NAME\".",
         list_pending: "\"gundb pending\".",
         retry_pending: "\"gundb pending --retry\".",
         approve: "\"gundb forgotten approve ID\".",
@@ -182,7 +183,7 @@ fn literal(text: &str) -> String {
 pub enum Facts {
     /// Lead of this site's stamps over its system clock, and the lead from which events wait.
     Clock { ahead_ms: u64, ahead_max_ms: u64 },
-    /// The peers, and the time in milliseconds since 1970.
+    /// The peers, and the time in milliseconds since 1970. Only from a database with an extension before 0.4.0.
     Peers { peers: Vec<Peer>, now_ms: u64 },
     /// Greatest difference between this system clock and a peer's, and the lead from which events wait.
     Skew { skew_ms: Option<u64>, ahead_max_ms: u64 },
@@ -192,7 +193,7 @@ pub enum Facts {
     Clocks { lanes: u64, runs: u64 },
 }
 
-/// State of a peer.
+/// State of a peer in a database with an extension before 0.4.0, which does not tell its last contact.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct Peer {
     /// Name of the peer.
@@ -229,7 +230,9 @@ impl Facts {
                     commands.restamp
                 ),
             ),
-            Facts::Peers { ref peers, now_ms } => judge_peers(peers, now_ms, commands),
+            Facts::Peers { ref peers, now_ms } => {
+                links_finding(&peers.iter().map(|peer| peer.link(now_ms)).collect::<Vec<_>>(), now_ms, &[], commands)
+            }
             Facts::Skew { skew_ms, ahead_max_ms } => Finding::new(
                 "skew",
                 Status::Warning.when(skew_ms > Some(ahead_max_ms / 2)),
@@ -252,7 +255,7 @@ impl Facts {
     }
 }
 
-fn incomplete(problem: &str) -> String {
+pub(crate) fn incomplete(problem: &str) -> String {
     format!("Cannot be checked completely now: {problem}.")
 }
 
@@ -273,41 +276,14 @@ fn judge_pending(entries: u64, forks: u64, malformed: u64, problem: Option<&str>
     Finding::new("pending", status.max(Status::Unknown.when(problem.is_some())), message, &advice)
 }
 
-fn judge_peers(peers: &[Peer], now_ms: u64, commands: &Commands) -> Finding {
-    let problem = peers.iter().filter_map(|peer| peer.problem.as_deref()).min();
-    let connected = peers.iter().filter(|peer| peer.state == "connected").count();
-    let summary = match peers.len() {
-        0 => "There are no peers.".to_owned(),
-        count => format!("{}, {connected} connected.", quantity(count as u64, "peer")),
-    };
-    let sentence =
-        |peer: &Peer| Some(format!("{}: {}.", peer.name, peer.trouble(now_ms)?.trim_end_matches(['.', ';', ' '])));
-    let troubles: Vec<String> = peers.iter().filter_map(sentence).collect();
-    let status = Status::Warning.when(!troubles.is_empty()).max(Status::Unknown.when(problem.is_some()));
-    let sentences: Vec<String> = problem.map(incomplete).into_iter().chain([summary]).chain(troubles).collect();
-    let Commands { list_peers, resume_peer, .. } = commands;
-    let advice = format!("For details, run {list_peers} To resume a paused peer, run {resume_peer}");
-    Finding::new("peers", status, sentences.join(" "), &advice)
-}
-
 impl Peer {
-    /// Returns why the peer needs a look. A site that connects to this one may be absent for any time.
-    fn trouble(&self, now_ms: u64) -> Option<String> {
-        let error = self.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
-        match (self.state.as_str(), self.since_ms) {
-            ("paused", _) => Some(format!("paused{error}")),
-            _ if !self.is_dialled => None,
-            ("waiting" | "connecting" | "gone" | "new", Some(since))
-                if now_ms.saturating_sub(since) > SILENCE_MAX_MS =>
-            {
-                let since = Micros::new((since / 1_000).cast_signed().checked_mul(1_000_000)?)?;
-                Some(format!("no session since {since}{error}"))
-            }
-            _ if self.oldest_to_send_ms > Some(UNSENT_MAX_MS) => {
-                Some(format!("{} events wait to be sent", self.to_send.unwrap_or_default()))
-            }
-            _ => self.refusal.clone(),
-        }
+    fn link(&self, now_ms: u64) -> Link {
+        let Peer { name, is_dialled, state, since_ms, error, refusal, to_send, oldest_to_send_ms, problem } =
+            self.clone();
+        let since_ms = since_ms.map(|since_ms| now_ms.saturating_sub(since_ms));
+        let contact_ms = since_ms.filter(|_| state != "connected");
+        let rest = Link { since_ms, contact_ms, ..Link::default() };
+        Link { name, is_dialled, state, error, refusal, to_send, oldest_to_send_ms, problem, ..rest }
     }
 }
 

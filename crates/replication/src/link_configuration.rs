@@ -3,7 +3,7 @@
 use crate::{Store, StoreError};
 use gundb_core::bundle::WireError;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::{Accept, Hello, Mismatch, PROTOCOL, PROTOCOL_MIN};
+use gundb_core::sync::message::{Accept, Hello, Mismatch, ON_POSTGRESQL, PROTOCOL, PROTOCOL_MIN};
 use gundb_trust::{Denial, Terms};
 
 /// The configuration of a link to a peer.
@@ -42,10 +42,10 @@ impl LinkConfiguration {
 
     /// Returns the first message to the peer.
     pub fn hello<S: Store + ?Sized>(&self, store: &S, now_ms: u64) -> Result<Hello, S::Error> {
-        let own = store.identity()?;
+        let (own, host) = (store.identity()?, if store.is_database() { ON_POSTGRESQL } else { "" });
         Ok(Hello {
             protocol: (PROTOCOL_MIN, PROTOCOL),
-            software: format!("gundb {}", env!("CARGO_PKG_VERSION")),
+            software: format!("gundb {}{host}", env!("CARGO_PKG_VERSION")),
             site: own.site,
             run: own.run,
             name: own.name,

@@ -100,6 +100,11 @@ pub trait Store {
         Ok(0)
     }
 
+    /// Returns true for a PostgreSQL site, which its peers expect to hear of more often than of a device.
+    fn is_database(&self) -> bool {
+        false
+    }
+
     /// Returns the store's part in [reports](crate::reports); None if it exchanges none.
     fn reporter(&self) -> Option<&dyn Reporter<Self::Error>> {
         None

@@ -169,7 +169,8 @@ async fn sent(site: &Session, refused: &str) -> Vec<String> {
         let bundle = decode_bundle(&bytes(&bundle), &WireLimits::default()).expect("a bundle");
         let events = || bundle.transactions.iter().flat_map(|transaction| &transaction.events);
         let refusals = events().filter(|event| event.kind == refused);
-        let refusals = refusals.map(|event| Refused { dot: event.dot, reason: "a test".to_owned() }).collect();
+        let refusals =
+            refusals.map(|event| Refused { dot: event.dot, reason: "a test".to_owned(), is_gap: false }).collect();
         kinds.extend(events().map(|event| event.kind.clone()));
         let answer = Receipt { number: bundle.number, outcome: Outcome::Taken, refusals, holds: Clock::new() };
         receipt = format!("'\\x{}'", hex(&encode_receipt(&answer)));

@@ -9,14 +9,17 @@ mod findings;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod verdict;
 
 use serde::{Deserialize, Serialize};
 
 use crate::health::{Finding, Status};
 use crate::id::SiteId;
 use crate::self_check::Check;
-pub use findings::reports_finding;
+pub(crate) use findings::links_finding;
+pub use findings::{peers_finding, reports_finding};
 pub use survey::{SiteStatus, survey};
+pub use verdict::{Cause, EXPECTED_MS, PROBE_EVERY_MS, State, Verdict, judge_peer, probe_after_ms};
 
 /// Time after which a site reports again though nothing has changed.
 pub const REPEAT_MS: u64 = 300_000;
@@ -85,12 +88,20 @@ pub struct Link {
     pub is_dialled: bool,
     /// True if events go by parcels, so that `connected` only says that the last round worked.
     pub is_courier: bool,
+    /// True if the parcels lie in a directory, which may be absent while somebody carries it.
+    pub is_removable: bool,
     /// State as in `gundb.peer_status`.
     pub state: String,
     /// Age of that state.
     pub since_ms: Option<u64>,
-    /// Age of the last contact.
+    /// Age of the peer's last sign of life.
     pub contact_ms: Option<u64>,
+    /// Time for which the author has been waiting for the peer, which counts until its first sign of life.
+    pub known_ms: Option<u64>,
+    /// Time within which a sign of life is expected, if somebody has set it.
+    pub expected_ms: Option<u64>,
+    /// Reason why some of these facts could not be read.
+    pub problem: Option<String>,
     /// The present error.
     pub error: Option<String>,
     /// A refusal in this session that holds up later events.
@@ -124,7 +135,7 @@ impl Report {
     /// Encodes the report. Of too many peers, those with a problem are kept.
     pub fn encode(&self) -> Vec<u8> {
         let mut report = self.clone();
-        report.peers.sort_by_key(|link| std::cmp::Reverse(link.judge().1));
+        report.peers.sort_by_key(|link| std::cmp::Reverse(judge_peer(link).status));
         report.peers.truncate(PEERS_MAX);
         // It fails only for maps with keys that are not texts.
         serde_json::to_vec(&report.printable()).unwrap_or_default()
@@ -137,8 +148,8 @@ impl Report {
 
     /// Shortens the texts that are shown, and drops their control characters.
     fn printable(mut self) -> Report {
-        let of_peers = self.peers.iter_mut().flat_map(|Link { name, error, refusal, software, .. }| {
-            [Some(name), error.as_mut(), refusal.as_mut(), software.as_mut()].into_iter().flatten()
+        let of_peers = self.peers.iter_mut().flat_map(|Link { name, error, refusal, problem, software, .. }| {
+            [Some(name), error.as_mut(), refusal.as_mut(), problem.as_mut(), software.as_mut()].into_iter().flatten()
         });
         let of_alerts = self.alerts.iter_mut().map(|alert| &mut alert.message);
         for text in [&mut self.name, &mut self.software].into_iter().chain(of_peers).chain(of_alerts) {
@@ -161,7 +172,8 @@ impl Report {
     /// Returns a hash of what a person or another site would act on. Figures that merely move do not count.
     pub fn substance(&self) -> [u8; 32] {
         let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, &alert.status)).collect();
-        let mut peers: Vec<_> = self.peers.iter().map(|link| (&link.name, link.judge(), link.is_skewed())).collect();
+        let mut peers: Vec<_> =
+            self.peers.iter().map(|link| (&link.name, judge_peer(link), &link.error, link.is_skewed())).collect();
         peers.sort();
         let substance = (&self.name, &self.software, self.disk.map(Disk::status), alerts, peers, &self.checks);
         blake3::hash(format!("{substance:?}").as_bytes()).into()

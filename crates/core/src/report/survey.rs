@@ -1,12 +1,12 @@
 //! The state of all sites, from this site's own report and those that it holds.
 //!
 //! Invariant: silence never counts as health. A site that is no peer is well only if a chain of sessions and current
-//! reports leads to it, and ends with its own.
+//! reports leads to its hub, and its own report is no older than its hub expects.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{CURRENT_MS, HeldReport, Link, Report};
-use crate::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
+use super::{CURRENT_MS, HeldReport, Link, Report, judge_peer};
+use crate::health::Status;
 use crate::id::SiteId;
 use crate::limits::CLOCK_LEAD_MAX_MS;
 use crate::restamp::duration_text;
@@ -33,7 +33,7 @@ pub struct SiteStatus {
     pub problems: Option<String>,
     /// Beginning of the state.
     pub since_ms: Option<u64>,
-    /// Last contact with the site whose peer it is.
+    /// Its last sign of life at the site whose peer it is.
     pub contact_ms: Option<u64>,
     /// Time of its last report.
     pub reported_ms: Option<u64>,
@@ -45,6 +45,17 @@ pub struct SiteStatus {
     pub disk_free: Option<u64>,
 }
 
+impl SiteStatus {
+    /// Returns true if the verdict on the site as a peer is a warning, whatever problems it has with itself.
+    pub fn is_cut_off(&self) -> bool {
+        match self.state.as_str() {
+            "stuck" | "paused" => true,
+            "away" => self.status >= Status::Warning && (self.problems.is_none() || self.reason.is_some()),
+            _ => false,
+        }
+    }
+}
+
 /// A report with the time of its making.
 #[derive(Clone, Copy)]
 struct Witness<'a> {
@@ -54,23 +65,11 @@ struct Witness<'a> {
 }
 
 impl Link {
-    /// Returns the state of [`SiteStatus`], its status and its reason.
-    pub(super) fn judge(&self) -> (&'static str, Status, Option<String>) {
-        let is_long = self.since_ms.is_none_or(|age| age > SILENCE_MAX_MS);
-        match self.state.as_str() {
-            "paused" => ("paused", Status::Warning, self.error.clone()),
-            "connected" if self.refusal.is_some() => ("stuck", Status::Warning, self.refusal.clone()),
-            "connected" if self.oldest_to_send_ms > Some(UNSENT_MAX_MS) => (
-                "stuck",
-                Status::Warning,
-                self.error.clone().or_else(|| Some("it does not take its events".to_owned())),
-            ),
-            "connected" => ("connected", Status::Ok, None),
-            "unknown" => ("unknown", Status::Unknown, self.error.clone()),
-            // A site that connects by itself may be absent for any time.
-            _ if self.is_dialled && (self.error.is_some() || is_long) => ("away", Status::Warning, self.error.clone()),
-            _ => ("away", Status::Unknown, self.error.clone()),
-        }
+    /// Returns false for a site that is `gone` and only used to connect, so that nobody waits for it.
+    pub(super) fn is_awaited(&self, known: &BTreeMap<SiteId, String>, gone: &BTreeSet<SiteId>) -> bool {
+        let named = known.iter().filter(|(_, name)| self.site.is_none() && **name == self.name);
+        let mut sites = self.site.map(SiteId).into_iter().chain(named.map(|(site, _)| *site)).peekable();
+        self.is_dialled || self.has_session() || sites.peek().is_none() || sites.any(|site| !gone.contains(&site))
     }
 
     pub(super) fn is_skewed(&self) -> bool {
@@ -81,7 +80,7 @@ impl Link {
 impl Report {
     /// Returns the lead of all connected peers over the author, if there are several and they agree that it is wrong.
     fn common_skew_ms(&self) -> Option<i64> {
-        let measured = self.peers.iter().filter(|link| link.state == "connected" && !link.is_courier);
+        let measured = self.peers.iter().filter(|link| link.has_session());
         let skews: Vec<i64> = measured.filter_map(|link| link.skew_ms).collect();
         let (least, most) = (*skews.iter().min()?, *skews.iter().max()?);
         (skews.len() > 1
@@ -92,7 +91,7 @@ impl Report {
 }
 
 /// Returns the state of this site, of the `known` ones and of all of which a report speaks, by name. Sites that are
-/// `gone` are left out, unless they are peers of this one or still connected.
+/// `gone` are left out, unless this one dials them or they are still connected.
 pub fn survey(
     own: &Report,
     held: &[HeldReport],
@@ -119,7 +118,9 @@ pub fn survey(
     }
     let is_listed = |(row, source): &&(SiteStatus, Option<Source>)| {
         row.site.is_none_or(|site| site == own.site || !gone.contains(&site))
-            || source.is_some_and(|source| source.is_peer || source.link.state == "connected")
+            || source.is_some_and(|source| {
+                source.is_peer && source.link.is_awaited(known, gone) || source.link.has_session()
+            })
     };
     let listed = survey.rows.values().filter(is_listed);
     let mut rows: Vec<_> = listed.map(|(row, source)| survey.completed(row.clone(), *source)).collect();
@@ -179,18 +180,23 @@ impl<'a> Survey<'a> {
             for link in &witness.report.peers {
                 let (subject, row) = self.row(&witness, link);
                 // One session is enough to stay up to date, unless it only leads to sites further behind. This site's
-                // own peers are shown as it sees them.
+                // own peers are shown as it sees them, and a warning about any way to them counts, as in its health.
                 let is_better = |(old, source): &(SiteStatus, Option<Source>)| {
-                    row.state == "connected"
-                        && old.state != row.state
-                        && !subject.is_ok_and(|site| way.contains(&site))
-                        && (is_peer || !source.is_some_and(|source| source.is_peer))
+                    let rank = |row: &SiteStatus| (row.status, row.state == "connected");
+                    match source.is_some_and(|source| source.is_peer) {
+                        true => is_peer && rank(&row) > rank(old),
+                        false => {
+                            row.state == "connected"
+                                && old.state != row.state
+                                && !subject.is_ok_and(|site| way.contains(&site))
+                        }
+                    }
                 };
                 if self.rows.get(&subject).is_none_or(is_better) {
                     self.rows.insert(subject, (row, Some(Source { link, is_peer, is_by_wrong_clock })));
                 }
                 let behind = subject.ok().and_then(|site| self.witnesses.get(&site));
-                let behind = behind.filter(|behind| link.state == "connected" && self.is_current(behind));
+                let behind = behind.filter(|behind| link.is_in_contact() && self.is_current(behind));
                 if let Some(behind) = behind.filter(|behind| reached.insert(behind.report.site)) {
                     next.push_back((*behind, [&way[..], &[behind.report.site]].concat()));
                 }
@@ -220,13 +226,13 @@ impl<'a> Survey<'a> {
         let named = || self.known.iter().find(|(_, name)| **name == link.name).map(|(site, _)| *site);
         let site = link.site.map(SiteId).or_else(named);
         let name = site.and_then(|site| self.known.get(&site)).unwrap_or(&link.name);
-        let (state, status, reason) = link.judge();
+        let verdict = judge_peer(link);
         let time = |age: Option<u64>| age.map(|age| witness.made_ms.saturating_sub(age));
         let row = SiteStatus {
             through: Some(witness.report.name.clone()),
-            status,
-            state: state.to_owned(),
-            reason,
+            status: verdict.status,
+            state: verdict.state.name().to_owned(),
+            reason: verdict.reason(link, witness.made_ms),
             since_ms: time(link.since_ms),
             contact_ms: time(link.contact_ms),
             lacks: link.to_send,
@@ -255,18 +261,20 @@ impl<'a> Survey<'a> {
             row.disk_free = report.disk.map(|disk| disk.free);
             problems.extend(report.problems());
         }
-        let is_current = witness.is_some_and(|witness| self.is_current(witness));
-        if link.is_some_and(|link| link.is_courier) && row.state == "connected" && !is_current {
-            (row.status, row.state, row.since_ms) = (Status::Unknown, "unknown".to_owned(), row.reported_ms);
-            row.reason = Some("it is reached by courier, and no recent parcel has brought a report".to_owned());
-        }
-        // A hub's word alone does not make a site well, nor does an open connection to a peer that has frozen.
-        let is_frozen = witness.is_some() && link.is_some_and(|link| link.contact_ms > Some(CURRENT_MS));
-        if row.state == "connected" && !is_current && (is_frozen || !source.is_some_and(|source| source.is_peer)) {
+        // A hub's word alone does not make a site well.
+        let absence_ms = link.filter(|link| !link.has_session()).map_or(0, Link::interval_ms);
+        let is_recent = |one: &Witness| self.own.now_ms.abs_diff(one.made_ms) < CURRENT_MS.saturating_add(absence_ms);
+        if row.status == Status::Ok && source.is_some_and(|source| !source.is_peer) && !witness.is_some_and(is_recent) {
             row.status = Status::Unknown;
             row.reason =
                 Some(if witness.is_some() { "its own report is old" } else { "it does not report" }.to_owned());
-        } else if row.state == "connected" && witness.is_some_and(|witness| !witness.is_verified) {
+            if row.state == "away" {
+                row.state = "unknown".to_owned();
+            }
+        } else if row.state == "connected"
+            && row.reason.is_none()
+            && witness.is_some_and(|witness| !witness.is_verified)
+        {
             row.reason = Some("its report is not verified, since its key is not known here".to_owned());
         }
         if row.state == "here" {

@@ -55,7 +55,8 @@ fn a_site_behind_a_hub_is_shown_as_the_hub_sees_it() {
     let hub = [held(&report("hub", vec![link("paris", "connected"), away]), 7_000)];
     let clinic = row("clinic", link("hub", "connected"), &hub);
     assert_eq!((clinic.status, clinic.state.as_str(), clinic.lacks), (Status::Warning, "away", Some(12)));
-    assert_eq!((clinic.through.as_deref(), clinic.reason.as_deref()), (Some("hub"), Some("connection refused")));
+    assert_eq!(clinic.through.as_deref(), Some("hub"));
+    assert_eq!(clinic.reason.as_deref(), Some("no session since 2001-09-09T01:44:53Z: connection refused"));
     assert_eq!((clinic.since_ms, clinic.contact_ms), (Some(NOW - 107_000), Some(NOW - 7_500)));
     assert_eq!(row("paris", link("hub", "connected"), &hub).state, "here");
     assert_eq!(row("tablet", link("hub", "connected"), &hub).status, Status::Unknown);
@@ -77,9 +78,13 @@ fn silence_is_not_health() {
     }
     let frozen = Link { contact_ms: Some(CURRENT_MS + 1), ..link("hub", "connected") };
     assert_eq!(row("hub", frozen, &[held(&hub, CURRENT_MS)]).status, Status::Unknown);
-    let by_stick = Link { is_courier: true, ..link("hub", "connected") };
-    assert_eq!(row("hub", by_stick.clone(), &[held(&hub, 0)]).status, Status::Ok);
-    assert_eq!(row("hub", by_stick, &[held(&hub, CURRENT_MS)]).status, Status::Unknown);
+    // A hub's word that an absent device is in time is not enough.
+    let hub = report("hub", vec![Link { is_dialled: false, ..link("tablet", "gone") }]);
+    let status = |age_ms| {
+        let reports = [held(&hub, 0), held(&report("tablet", Vec::new()), age_ms)];
+        row("tablet", link("hub", "connected"), &reports).status
+    };
+    assert_eq!([status(3_600_000), status(2 * 86_400_000)], [Status::Ok, Status::Unknown]);
 }
 
 #[test]
@@ -197,4 +202,26 @@ fn a_critical_report_is_a_warning_here_until_the_site_is_mended_replaced_or_gone
     assert_eq!(finding(std::slice::from_ref(&alarm), &["clinic"]).status, Status::Ok);
     let successor = Report { site: site("tablet"), ..report("clinic", Vec::new()) };
     assert_eq!(finding(&[held(&successor, 0), alarm], &[]).status, Status::Ok);
+}
+
+#[test]
+fn health_warns_of_the_same_sites_as_the_survey() {
+    let silent = |name| Link { is_dialled: false, contact_ms: Some(2 * 86_400_000), ..link(name, "gone") };
+    let known: BTreeMap<_, _> = NAMES.iter().map(|name| (site(name), (*name).to_owned())).collect();
+    let hub = [held(&report("hub", vec![silent("tablet")]), 0)];
+    let own = report("paris", vec![link("hub", "connected"), link("clinic", "connected"), link("clinic", "paused")]);
+    let own_device = report("paris", vec![silent("tablet")]);
+    for (own, gone, warned) in [
+        (&own, None, &["clinic", "tablet"][..]),
+        (&own, Some("tablet"), &["clinic"]),
+        (&own_device, None, &["tablet"]),
+        (&own_device, Some("tablet"), &[]),
+    ] {
+        let gone = gone.map(site).into_iter().collect();
+        let rows = survey(own, &hub, &known, &gone).into_iter().filter(|row| row.status == Status::Warning);
+        assert_eq!(rows.map(|row| row.name).collect::<Vec<_>>(), warned);
+        let finding = peers_finding(own, &hub, &known, &gone, &crate::health::Commands::SQL);
+        assert_eq!(finding.status == Status::Ok, warned.is_empty());
+        assert!(["clinic", "tablet"].iter().all(|name| finding.message.contains(name) == warned.contains(name)));
+    }
 }

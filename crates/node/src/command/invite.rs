@@ -6,6 +6,7 @@ use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
 
 use crate::command::Context;
+use crate::command::expect::{expect, parse_interval};
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
 use crate::error::Result;
@@ -36,6 +37,9 @@ pub struct Invite {
     /// Time for which the code is valid: a number with s, min, h or d [default: 1d, for a courier 90d]
     #[arg(long, value_parser = parse_duration, value_name = "TIME")]
     valid: Option<Duration>,
+    /// Time for which the device may be silent before gundb health warns [default: as for gundb peer expect]
+    #[arg(long, value_parser = parse_interval, value_name = "TIME")]
+    expect: Option<Duration>,
     /// Print a QR code too, although the output is not a terminal
     #[arg(long)]
     qr: bool,
@@ -47,6 +51,7 @@ impl Invite {
             Some(url) => self.at_database(url)?,
             None => self.at_edge(context)?,
         };
+        self.expect.map(|within| expect(context, &self.name, Some(within))).transpose()?;
         if !context.out.is_json() && (self.qr || context.out.is_terminal()) {
             picture(&code).iter().try_for_each(|line| context.out.line(line))?;
         }

@@ -10,6 +10,7 @@ mod compare;
 mod completions;
 mod consume;
 mod event;
+mod expect;
 mod forget;
 mod health;
 mod init;

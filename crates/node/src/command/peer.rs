@@ -1,10 +1,13 @@
 //! `gundb peer`
 
+use std::time::Duration;
+
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
 use serde_json::{Value, json};
 
 use crate::command::Context;
+use crate::command::expect::{expect, parse_interval};
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
 use crate::peers::command::peer::{Existing, NewPeer};
@@ -46,6 +49,14 @@ pub enum Peer {
     Try {
         /// Name of the peer
         name: String,
+    },
+    /// Set how long a site may be silent before gundb health warns
+    Expect {
+        /// Name of a peer, of a site that connects to this one, or of an invited one
+        name: String,
+        /// A number with s, min, h or d [default: 5min for a database that lacks events, 30d by courier, else 1d]
+        #[arg(value_parser = parse_interval, value_name = "TIME")]
+        within: Option<Duration>,
     },
     /// Pause a peer
     Pause {
@@ -95,6 +106,10 @@ impl Peer {
                 nudge::leave(&context.store, &configuration, &name)?;
                 (name, "is tried now")
             }
+            Peer::Expect { name, within } => {
+                expect(context, &name, within)?;
+                (name, "has its interval")
+            }
             Peer::Pause { name } => {
                 peer::pause(&configuration, &name, true)?;
                 (name, "paused")
@@ -131,6 +146,10 @@ impl Peer {
             Peer::Try { name } => {
                 database.try_peer(&name)?.iter().for_each(|warning| context.warn(warning));
                 (name, "was tried")
+            }
+            Peer::Expect { name, within } => {
+                database.expect_contact(&name, within)?;
+                (name, "has its interval")
             }
             Peer::Pause { name } => {
                 database.pause_peer(&name, true)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gundb_core::quantity;
+use gundb_core::report::SiteStatus;
 use serde_json::{Value, json};
 
 use crate::command::progress::Counted;
@@ -11,7 +12,7 @@ use crate::command::read::clock_json;
 use crate::command::time::parse_time;
 use crate::command::{Context, output, peer};
 use crate::error::{Error, Kind, Result};
-use crate::site::Figures;
+use crate::site::{Figures, PeerStatus};
 
 /// Escape sequence that clears the screen and moves to its top.
 const CLEARED: &str = "\x1b[H\x1b[2J";
@@ -64,7 +65,13 @@ impl Status {
                 Err(error) if error.sqlstate.as_deref() == Some("42501") => Vec::new(),
                 peers => peers?,
             };
-            return context.out.bytes(prometheus(&figures, &peers).as_bytes());
+            let (mut figures, mut sites) = (figures, Vec::new());
+            match context.read()?.site_states(&PeerStatus::all(&peers)) {
+                Err(error) if error.sqlstate.as_deref() == Some("42501") => {}
+                Err(error) if error.sqlstate.as_deref() == Some("55P03") => figures.problems.push(error.message),
+                read => sites = read?,
+            }
+            return context.out.bytes(prometheus(&figures, &peers, &sites).as_bytes());
         }
         let document = json!({
             "site": figures.site.map(|site| site.to_string()),
@@ -99,10 +106,13 @@ impl Status {
 
 /// A figure of a peer, from its entry in `peer list`.
 type OfPeer = fn(&Value) -> Option<u64>;
+/// A figure of another site, from its row of `gundb.site_status`.
+type OfSite = fn(&SiteStatus) -> Option<u64>;
 
-/// Formats metrics for Prometheus: those of the site, then one sample for each peer. Unknown figures have no sample,
+/// Formats metrics for Prometheus: those of the site, then one sample for each peer, and for each site behind
+/// them. Unknown figures have no sample,
 /// and a comment gives the reason.
-fn prometheus(figures: &Figures, peers: &[Value]) -> String {
+fn prometheus(figures: &Figures, peers: &[Value], sites: &[SiteStatus]) -> String {
     let id = figures.site.map(|site| site.to_string()).unwrap_or_default();
     let site = format!("site=\"{id}\",name=\"{}\"", escaped(figures.name.as_deref().unwrap_or_default()));
     let last = figures.events.map(|_| figures.last_hlc.map_or(0, |last| last.millis()));
@@ -146,6 +156,22 @@ fn prometheus(figures: &Figures, peers: &[Value]) -> String {
             value(peer).map(|value| (labels, value))
         };
         text += &gauge(name, help, peers.iter().filter_map(sample));
+    }
+    let of_sites: [(&str, &str, OfSite); 2] = [
+        ("peer_status", "Verdict on another site: 0 OK, 1 UNKNOWN, 2 WARNING, 3 CRITICAL.", |other| {
+            Some(other.status as u64)
+        }),
+        ("peer_last_contact_milliseconds", "Its last sign of life, in milliseconds since 1970.", |other| {
+            other.contact_ms
+        }),
+    ];
+    for (name, help, value) in of_sites {
+        let sample = |other: &SiteStatus| {
+            let (id, through) = (other.site.map(|id| id.to_string()).unwrap_or_default(), other.through.as_deref()?);
+            let [name, through] = [&other.name, through].map(escaped);
+            Some((format!("{site},peer=\"{name}\",peer_site=\"{id}\",through=\"{through}\""), value(other)?))
+        };
+        text += &gauge(name, help, sites.iter().filter_map(sample));
     }
     text
 }

@@ -5,6 +5,7 @@
 //! and never ignored.
 
 use gundb_core::limits::is_name;
+use gundb_core::report::EXPECTED_MS;
 use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Accept;
 use gundb_replication::LinkConfiguration;
@@ -12,7 +13,7 @@ use gundb_replication::session::sender::BUNDLE_BYTES;
 use gundb_transport::url::{PeerUrl, UrlError, host_and_port};
 use gundb_trust::Expected;
 use serde::Deserialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -36,6 +37,8 @@ pub struct Config {
     pub reconnect_max: Option<u64>,
     /// Seconds of silence after which a connection is checked.
     pub keep_alive: Option<u64>,
+    /// Seconds within which a sign of life is expected, by the name of a peer, a grant or an invited site.
+    pub expect: BTreeMap<String, u64>,
 }
 
 /// Address and limits of the listener.
@@ -238,6 +241,12 @@ impl Config {
         for peer in &self.peers {
             peer.url()?;
             self.link_configuration(peer)?;
+        }
+        for (name, seconds) in &self.expect {
+            check_name(name)?;
+            if !EXPECTED_MS.contains(&seconds.saturating_mul(1_000)) {
+                return wrong(format!("expect: the time of \"{name}\" must be from 1 second to 100 years"));
+            }
         }
         for grant in &self.grants {
             self.link_configuration_of_grant(grant)?;

@@ -10,6 +10,7 @@ use crate::peers::findings::FindingsWatch;
 use crate::peers::import_result::{ImportError, ImportResult};
 use crate::peers::in_flight::{InFlight, content};
 use gundb_core::bundle::{Bundle, Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_hello, sealed_file};
+use gundb_core::forget::DAY_MS;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Dot, LaneKey, SiteId};
@@ -515,10 +516,10 @@ fn newcomer(mine: &Hello) -> Hello {
     Hello { site, push, pull, accept: Accept::Any, clock: Clock::new(), ..mine.clone() }
 }
 
-/// Returns true if the hello differs from the earlier one, apart from the time.
+/// Returns true if the hello differs from the earlier one apart from the time, or is due as a daily sign of life.
 fn says_more(mine: &Hello, said: &Hello) -> bool {
     let timeless = |hello: &Hello| Hello { now_ms: 0, ..hello.clone() };
-    timeless(mine) != timeless(said)
+    timeless(mine) != timeless(said) || mine.now_ms.abs_diff(said.now_ms) >= DAY_MS
 }
 
 /// Returns a name that sorts by bundle number.

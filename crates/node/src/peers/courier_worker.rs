@@ -81,7 +81,7 @@ fn note(state: &mut crate::peers::state::PeerState, courier_sync: &CourierSync, 
     state.bytes_received += round.taken_bytes;
     if let Some(word) = courier_sync.peer() {
         state.hear(word);
-        state.contact_ms = word.now_ms;
+        state.hello_ms = word.now_ms;
         state.holds = word.clock.clone();
     }
 }

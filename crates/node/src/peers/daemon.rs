@@ -238,6 +238,20 @@ impl Daemon {
         Ok(())
     }
 
+    /// Returns the configuration in force.
+    pub(super) fn config(&self) -> &Config {
+        &self.config
+    }
+
+    /// Makes a peer with an open session give a sign of life: a site that hears of news pulls.
+    pub(super) fn probe(&self, name: &str) {
+        match self.peers.get(name) {
+            Some(running) if running.peer.is_courier() => {}
+            Some(running) => running.slot.put(Event::SyncNow),
+            None => self.server.wake(),
+        }
+    }
+
     /// Syncs with a peer now.
     pub fn sync_now(&self, name: &str) {
         if let Some(running) = self.peers.get(name) {

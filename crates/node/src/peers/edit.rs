@@ -6,6 +6,7 @@ use gundb_trust::Expected;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table, value};
 
 /// A configuration file that is being changed.
@@ -78,6 +79,20 @@ impl Edit {
             peer["paused"] = value(true);
         } else {
             peer.remove("paused");
+        }
+        Ok(())
+    }
+
+    /// Sets the time within which a sign of life is expected of a site, or restores the default.
+    pub fn expect(&mut self, name: &str, within: Option<Duration>) -> Result<(), ConfigError> {
+        let wrong = || ConfigError::Wrong { why: "the file's expect is not a table".to_owned() };
+        let all = self.document.entry("expect").or_insert(toml_edit::table()).as_table_like_mut().ok_or_else(wrong)?;
+        match within {
+            Some(within) => all.insert(name, value(within.as_secs().cast_signed())),
+            None => all.remove(name),
+        };
+        if all.is_empty() {
+            self.document.remove("expect");
         }
         Ok(())
     }

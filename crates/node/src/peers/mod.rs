@@ -24,12 +24,14 @@
 //! | [`application`] | the application service |
 //! | `courier_worker` | the thread of a courier peer |
 //! | [`state`] | status of each peer |
+//! | [`contacts`] | last signs of life, which outlast the daemon |
 //! | [`command`] | the commands about peers |
 
 pub mod application;
 pub mod command;
 pub mod config;
 mod connection;
+pub mod contacts;
 pub mod courier_store;
 pub mod courier_sync;
 mod courier_worker;

@@ -43,10 +43,14 @@ impl PeerServer {
     pub(super) fn renew(&self, config: &Config) -> Result<(), ConfigError> {
         if self.grants.renew(config)? {
             self.generation.send_modify(|generation| *generation += 1);
-            // An idle peer makes no calls, so wake it to make it notice.
-            self.news.send_modify(|count| *count += 1);
+            self.wake();
         }
         Ok(())
+    }
+
+    /// Makes idle peers call, by telling them of news.
+    pub(super) fn wake(&self) {
+        self.news.send_modify(|count| *count += 1);
     }
 
     /// Returns the grant for these credentials.

@@ -250,21 +250,24 @@ impl Peer {
         }
         self.settle.quiet(Instant::now());
         let holds_back = self.session.client().delays();
-        let (waits, holds) = (self.refusal().or_else(|| self.session.withheld()), self.session.peer_has());
+        let (waits, holds) =
+            (self.refusal().or_else(|| Some((self.session.withheld()?, false))), self.session.peer_has());
+        let (waits, is_gap) = waits.unzip();
         self.worker.states.note(&self.worker.name, |state| {
             state.synced = !holds_back && waits.is_none();
-            state.waits = waits;
+            (state.waits, state.is_gap) = (waits, is_gap == Some(true));
             if let Some(holds) = holds {
                 state.holds = holds;
             }
         });
     }
 
-    /// Describes an event that either side refused in this session.
-    fn refusal(&self) -> Option<String> {
+    /// Describes an event that either side refused in this session, and says whether it only lacks an earlier one.
+    fn refusal(&self) -> Option<(String, bool)> {
         let client = self.session.client();
-        let there = client.sender().and_then(|sender| sender.refusal()).map(|refused| refusal(End::There, refused));
-        there.or_else(|| Some(refusal(End::Here, client.receiver()?.refusal()?)))
+        let there = client.sender().and_then(|sender| sender.refusal()).map(|refused| (End::There, refused));
+        let (end, refused) = there.or_else(|| Some((End::Here, client.receiver()?.refusal()?)))?;
+        Some((refusal(end, refused), refused.is_gap))
     }
 
     /// Ends the session after a malformed message or a store error.

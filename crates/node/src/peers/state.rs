@@ -1,5 +1,6 @@
 //! Status of each peer.
 
+use crate::peers::contacts::Contact;
 use crate::peers::now_ms;
 use gundb_core::sync::message::{Hello, Refused};
 use gundb_core::{Clock, Run, SiteId};
@@ -48,12 +49,20 @@ pub struct PeerState {
     pub error: Option<String>,
     /// Reason if this session cannot exchange everything.
     pub waits: Option<String>,
+    /// True if that reason is a refusal for lack of an earlier event, which may still arrive.
+    pub is_gap: bool,
     /// Site, run and name of the peer, known from its hello.
     pub site: Option<(SiteId, Run, String)>,
     /// Software version of the peer.
     pub software: String,
-    /// Time of the last contact in milliseconds since 1970, or 0 if there was none.
+    /// Time of the peer's last sign of life in milliseconds since 1970, or 0 if there was none.
     pub contact_ms: u64,
+    /// Time in the last hello that a courier has brought, by the peer's clock, or 0.
+    pub hello_ms: u64,
+    /// Time within which a sign of life is expected, if the configuration sets it.
+    pub expected_ms: Option<u64>,
+    /// Facts that outlast the daemon.
+    pub lasting: Contact,
     /// True if everything was exchanged.
     pub synced: bool,
     /// Clock that the peer is known to hold.

@@ -1,7 +1,7 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
 use gundb_core::forget::{Log, requests};
-use gundb_core::health::{Commands, Facts, Finding, Peer, Status};
+use gundb_core::health::{Commands, Facts, Finding, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::Stability;
 use gundb_core::restamp::ahead_ms;
@@ -17,8 +17,6 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     let (now_ms, ahead_max_ms) = (edge.now_ms()?, CLOCK_LEAD_MAX_MS);
     let (_, lanes, runs, _) = Figures::of(&edge.clock());
     let facts = [
-        clock_facts(edge)?,
-        Facts::Peers { peers: peers.iter().map(peer_facts).collect(), now_ms },
         Facts::Skew { skew_ms: peers.iter().filter_map(|peer| peer.skew_ms).max(), ahead_max_ms },
         pending_facts(edge)?,
         Facts::Clocks { lanes, runs },
@@ -30,7 +28,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     let interval_ms = edge.self_check_interval.as_millis() as u64;
     let walks = self_check::finding(&edge.checked()?, now_ms, interval_ms, &Commands::SHELL);
     let judged = facts.iter().map(|facts| facts.judge(&Commands::SHELL));
-    Ok([daemon(peers)]
+    Ok([daemon(peers), clock_facts(edge)?.judge(&Commands::SHELL), edge.judge_peers(peers)?]
         .into_iter()
         .chain(judged)
         .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?])
@@ -86,19 +84,4 @@ fn daemon(peers: &[PeerStatus]) -> Finding {
         _ => (Status::Warning, "No daemon is running, so no events are exchanged."),
     };
     Finding::new("worker", status, message.to_owned(), "Start it: gundb run")
-}
-
-fn peer_facts(peer: &PeerStatus) -> Peer {
-    let state = if peer.is_paused { Some("paused") } else { peer.state.as_deref() };
-    Peer {
-        name: peer.name.clone(),
-        is_dialled: peer.is_dialled,
-        state: state.unwrap_or("unknown").to_owned(),
-        since_ms: peer.since_ms,
-        error: peer.error.clone(),
-        refusal: peer.obstacle.clone(),
-        to_send: peer.to_send,
-        oldest_to_send_ms: peer.oldest_to_send_ms,
-        problem: state.is_none().then(|| "no daemon reports on the peers".to_owned()),
-    }
 }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use gundb_core::SiteId;
 use gundb_core::health::{Commands, Finding};
-use gundb_core::report::{Alert, Disk, HeldReport, Link, Report, SiteStatus, reports_finding, survey};
+use gundb_core::report::{Alert, Disk, HeldReport, Link, Report, SiteStatus, peers_finding, reports_finding, survey};
 use gundb_core::self_check::{self, in_rotation};
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
@@ -56,6 +56,12 @@ impl Edge {
     pub fn site_states(&self, peers: &[PeerStatus]) -> crate::error::Result<Vec<SiteStatus>> {
         let own = self.report(PeerStatus::links(peers, now_ms()));
         Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &self.gone_sites()?))
+    }
+
+    /// Runs the health check `peers`.
+    pub(super) fn judge_peers(&self, peers: &[PeerStatus]) -> crate::error::Result<Finding> {
+        let (own, gone) = (self.report(PeerStatus::links(peers, now_ms())), self.gone_sites()?);
+        Ok(peers_finding(&own, &self.reports(None), &self.shown().definitions.sites, &gone, &Commands::SHELL))
     }
 
     /// Runs the health check `reports`.

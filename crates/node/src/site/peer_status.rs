@@ -16,6 +16,8 @@ pub struct PeerStatus {
     pub is_dialled: bool,
     pub is_paused: bool,
     pub is_courier: bool,
+    /// True if its parcels lie in a directory.
+    pub is_removable: bool,
     /// The key that the peer must have.
     pub key: Option<Expected>,
     /// State, or None if no daemon runs that would know it.
@@ -28,6 +30,9 @@ pub struct PeerStatus {
     pub problem: Option<String>,
     pub since_ms: Option<u64>,
     pub contact_ms: Option<u64>,
+    /// Time at which an edge node began to wait for the peer, and the interval that was set for it there.
+    pub known_ms: Option<u64>,
+    pub expected_ms: Option<u64>,
     /// Difference between the system clocks, if an edge node has a session with the peer.
     pub skew_ms: Option<u64>,
     /// True if the peer's clock is the earlier one.
@@ -54,11 +59,19 @@ impl PeerStatus {
             site: peer.site.map(|site| site.0),
             is_dialled: peer.is_dialled,
             is_courier: peer.is_courier,
+            is_removable: peer.is_removable,
             state: if peer.is_paused { "paused" } else { peer.state.as_deref().unwrap_or("unknown") }.to_owned(),
             since_ms: peer.since_ms.map(|since_ms| now_ms.abs_diff(since_ms)),
             contact_ms: peer.contact_ms.map(|contact_ms| now_ms.abs_diff(contact_ms)),
-            error: peer.state.as_ref().map_or_else(|| Some("no daemon is running".to_owned()), |_| peer.error.clone()),
-            refusal: peer.obstacle.clone(),
+            known_ms: peer.known_ms.map(|known_ms| now_ms.abs_diff(known_ms)),
+            expected_ms: peer.expected_ms,
+            problem: peer.problem.clone(),
+            error: match peer.state {
+                None if !peer.is_paused => Some("no daemon is running".to_owned()),
+                _ => peer.error.clone(),
+            },
+            // The error of a round that worked concerns the parcels.
+            refusal: peer.obstacle.clone().or_else(|| peer.error.clone().filter(|_| peer.is_courier)),
             to_send: peer.to_send.or((peer.is_synced == Some(true)).then_some(0)),
             oldest_to_send_ms: peer.oldest_to_send_ms,
             skew_ms: peer
@@ -66,7 +79,13 @@ impl PeerStatus {
                 .map(|skew_ms| if peer.is_behind { -skew_ms.cast_signed() } else { skew_ms.cast_signed() }),
             software: peer.software.clone(),
         };
-        peers.iter().filter(|peer| peer.is_dialled || peer.site.is_some()).map(link).collect()
+        // Without a daemon it is not known who has connected.
+        let is_awaited = |peer: &&PeerStatus| {
+            peer.is_dialled || peer.site.is_some() || peer.expected_ms.is_some() || peer.state.is_none()
+        };
+        let mut links: Vec<Link> = peers.iter().filter(is_awaited).map(link).collect();
+        Link::share_contacts(&mut links);
+        links
     }
 
     fn of(listed: &Value) -> PeerStatus {
@@ -80,14 +99,17 @@ impl PeerStatus {
             is_courier: listed["url"]
                 .as_str()
                 .is_some_and(|url| PeerUrl::parse(url).is_ok_and(|url| !url.is_session())),
+            is_removable: listed["url"].as_str().is_some_and(|url| url.starts_with("file:")),
             key: listed["key"].as_str().and_then(|key| key.parse().ok()),
             state: text(&now["state"]),
             is_synced: now["synced"].as_bool(),
             error: text(&now["error"]),
-            obstacle: text(&now["waits"]),
+            obstacle: text(&now["waits"]).filter(|_| now["is_gap"] != true),
             problem: text(&now["problem"]),
             since_ms: now["since_ms"].as_u64(),
             contact_ms: now["contact_ms"].as_u64(),
+            known_ms: now["known_ms"].as_u64(),
+            expected_ms: now["expected_ms"].as_u64(),
             skew_ms: now["skew_ms"].as_u64(),
             is_behind: now["is_behind"] == true,
             software: text(&now["software"]),

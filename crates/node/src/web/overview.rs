@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::health::{Finding, Status};
-use gundb_core::report::SiteStatus;
+use gundb_core::report::{Report, SiteStatus, survey};
 use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
 
@@ -80,20 +80,26 @@ impl Overview {
         let now_ms = site.now_ms()?;
         let known = optional(Part::Sites, site.sites(), &mut unreadable)?;
         let peers = optional(Part::Peers, peers, &mut unreadable)?;
-        let peers = PeerStatus::all(&peers);
+        let mut peers = PeerStatus::all(&peers);
         let mut alerts = optional(Part::Health, site.health(&peers), &mut unreadable)?;
         alerts.retain(|finding| finding.status != Status::Ok);
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
         // Whatever hides the peers hides these too, and is said once.
-        let states = match unreadable.iter().any(|one| one.part == Part::Peers) {
+        let mut states = match unreadable.iter().any(|one| one.part == Part::Peers) {
             true => Vec::new(),
             false => optional(Part::Reports, site.site_states(&peers), &mut unreadable)?,
         };
+        if states.is_empty() && !peers.is_empty() {
+            states = of_peers_alone(&name, &peers, now_ms);
+        }
         let is_same = |peer: &PeerStatus, status: &SiteStatus| match peer.site {
             Some(site) => status.site == Some(site),
             None => status.name == peer.name && status.through.as_ref().is_none_or(|hub| *hub == name),
         };
+        // Nobody waits for a site that is retired or revoked.
+        peers
+            .retain(|peer| peer.is_dialled || peer.site.is_none() || states.iter().any(|status| is_same(peer, status)));
         let places = peers.iter().map(|peer| states.iter().position(|status| is_same(peer, status))).collect();
         let names: BTreeMap<SiteId, &str> = known.iter().map(|known| (known.id, known.name.as_str())).collect();
         let streams: BTreeSet<StreamId> = pending.iter().filter_map(|one| one.dot).map(|dot| dot.stream).collect();
@@ -138,6 +144,21 @@ impl Overview {
     pub fn has(&self, part: Part) -> bool {
         self.unreadable.iter().all(|unreadable| unreadable.part != part)
     }
+}
+
+/// Judges the peers of a database that has no `gundb.site_status`, or cannot show it now.
+fn of_peers_alone(name: &str, peers: &[PeerStatus], now_ms: u64) -> Vec<SiteStatus> {
+    let own = Report {
+        site: SiteId(uuid::Uuid::nil()),
+        name: name.to_owned(),
+        software: String::new(),
+        now_ms,
+        disk: None,
+        alerts: Vec::new(),
+        peers: PeerStatus::links(peers, now_ms),
+        checks: Vec::new(),
+    };
+    survey(&own, &[], &BTreeMap::new(), &BTreeSet::new())
 }
 
 /// Returns true for a missing right, a lock or a timeout, after which other parts of the site can still be read.

@@ -1,16 +1,16 @@
 //! Problems that need a person, worst first.
 //!
-//! Invariants: silence never counts as health, and whatever is not known is called unknown. Advice is text to read; the
-//! console never runs it.
+//! Invariants: sites are not judged here, their [verdicts](gundb_core::report::judge_peer) are only put into words.
+//! Whatever is not known is called unknown. Advice is text to read; the console never runs it.
 
 use std::collections::BTreeMap;
 
-use gundb_core::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
+use gundb_core::health::Status;
 use gundb_core::report::SiteStatus;
 
 use crate::site::PeerStatus;
 use crate::web::action::Action;
-use crate::web::overview::{Overview, Part, Waiting};
+use crate::web::overview::{Access, Overview, Part, Waiting};
 use crate::web::text::{age, count};
 
 /// Urgency of a problem, worst first.
@@ -126,73 +126,41 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
             });
         }
     }
-    for peer in &overview.peers {
-        let Condition { mark, what, why, what_to_do } = condition(peer, overview.now_ms);
-        if mark <= Mark::Warning {
-            troubles.push(Trouble {
-                mark,
-                site: Some(peer.name.clone()),
-                what,
-                since_ms: peer.since_ms,
-                why,
-                what_to_do: what_to_do.map(str::to_owned),
-                remedy: match peer.is_paused {
-                    true => Some(Action::Resume { peer: peer.name.clone() }),
-                    false => peer.is_dialled.then(|| Action::Try { peer: peer.name.clone() }),
-                },
-            });
-        }
-    }
-    troubles.extend(of_reports(overview));
+    troubles.extend(of_sites(overview));
     troubles.extend(of_waiting(&overview.waiting));
     troubles.sort_by_key(|trouble| (trouble.mark, trouble.since_ms.unwrap_or(u64::MAX)));
     troubles
 }
 
-/// Judges the state of a peer.
-pub fn condition(peer: &PeerStatus, now_ms: u64) -> Condition {
-    let well = |what: String| Condition { mark: Mark::Well, what, why: None, what_to_do: None };
-    let unknown = |what: &str, why: Option<&String>| Condition {
-        mark: Mark::Unknown,
-        what: what.to_owned(),
-        why: why.cloned(),
-        what_to_do: None,
+/// Describes a peer. Without a status it is a grant by which nobody has connected yet.
+pub fn condition(peer: &PeerStatus, status: Option<&SiteStatus>) -> Condition {
+    let Some(status) = status else {
+        let what = "not connected; it connects to this site".to_owned();
+        return Condition { mark: Mark::Unknown, what, why: peer.error.clone(), what_to_do: None };
     };
-    let warning = |what: String, why: Option<&String>, what_to_do| Condition {
-        mark: Mark::Warning,
-        what,
-        why: why.cloned(),
-        what_to_do: Some(what_to_do),
+    let (what, what_to_do) = match status.state.as_str() {
+        "paused" => ("paused", Some("Resume it.")),
+        "stuck" => ("not everything is exchanged", Some("See at that site what waits there: gundb pending")),
+        "away" if status.is_cut_off() => (
+            "no contact",
+            Some(
+                "Check that site, and its network or its courier. If it may be silent for longer: gundb peer expect NAME \
+                 TIME",
+            ),
+        ),
+        "away" => ("not connected, but heard of in time", None),
+        "connected" => match (peer.to_send, peer.to_receive, peer.is_synced) {
+            (Some(0), Some(0) | None, _) | (None, _, Some(true)) if status.status == Status::Ok => {
+                ("all exchanged", None)
+            }
+            (None, _, None) => ("connected", None),
+            _ if status.status != Status::Ok => ("connected", None),
+            _ => ("exchanging", None),
+        },
+        _ => ("unknown", None),
     };
-    let silence_ms = peer.since_ms.or(peer.contact_ms).map(|since| now_ms.saturating_sub(since));
-    match peer.state.as_deref() {
-        _ if peer.is_paused => warning("paused".to_owned(), peer.error.as_ref(), "Resume it."),
-        None => unknown("unknown: no daemon is running", None),
-        Some("unknown") => unknown("unknown", peer.problem.as_ref()),
-        Some("connected") if peer.obstacle.is_some() => warning(
-            "connected, but not everything is exchanged".to_owned(),
-            peer.obstacle.as_ref(),
-            "See at that site what waits there: gundb pending",
-        ),
-        Some("connected") if peer.oldest_to_send_ms.is_some_and(|age| age > UNSENT_MAX_MS) => warning(
-            format!("connected, but lacks events that are up to {} old", age(peer.oldest_to_send_ms.unwrap_or(0), 0)),
-            peer.error.as_ref(),
-            "See at that site what waits there: gundb pending",
-        ),
-        Some("connected") => well(match (peer.to_send, peer.to_receive, peer.is_synced) {
-            (Some(0), Some(0) | None, _) | (None, _, Some(true)) => "all exchanged".to_owned(),
-            (None, _, Some(false)) => "exchanging".to_owned(),
-            (None, ..) => "connected".to_owned(),
-            _ => "exchanging".to_owned(),
-        }),
-        Some(_) if !peer.is_dialled => unknown("not connected; it connects to this site", peer.error.as_ref()),
-        Some(_) if peer.error.is_some() || silence_ms.is_none_or(|silence| silence > SILENCE_MAX_MS) => warning(
-            "no connection".to_owned(),
-            peer.error.as_ref(),
-            "It is tried again at least once a minute. Check that site, its network, and the peer's URL.",
-        ),
-        Some(_) => unknown("connecting", None),
-    }
+    let why = status.reason.clone().or_else(|| peer.error.clone());
+    Condition { mark: Mark::of(status.status), what: what.to_owned(), why, what_to_do }
 }
 
 /// Describes a site that is no peer.
@@ -205,20 +173,16 @@ pub fn distant_condition(status: &SiteStatus) -> Condition {
         ("away", Some(hub)) => format!("no connection with {hub}"),
         (_, Some(hub)) => format!("unknown, behind {hub}"),
     };
-    let what_to_do = match status.state.as_str() {
-        "stuck" => Some("See at that site what waits there: gundb pending"),
-        "paused" => Some("Resume it there: gundb peer resume NAME"),
-        // A device may be absent, and have its warning only from its problems.
-        "away" if status.status >= Status::Warning && (status.problems.is_none() || status.reason.is_some()) => {
-            Some("Check that site, its network, and its URL at the hub.")
-        }
-        _ => None,
-    };
+    let what_to_do = status.is_cut_off().then_some(match status.state.as_str() {
+        "stuck" => "See at that site what waits there: gundb pending",
+        "paused" => "Resume it there: gundb peer resume NAME",
+        _ => "Check that site, its network, and its URL at the hub.",
+    });
     Condition { mark: Mark::of(status.status), what, why: status.reason.clone(), what_to_do }
 }
 
-/// Returns the troubles of sites that are no peers, and those that any site has with itself.
-fn of_reports(overview: &Overview) -> Vec<Trouble> {
+/// Returns the sites that are cut off, the peers whose state is unknown, and each site's troubles with itself.
+fn of_sites(overview: &Overview) -> Vec<Trouble> {
     let trouble = |status: &SiteStatus, what: String| Trouble {
         mark: Mark::of(status.status),
         site: Some(status.name.clone()),
@@ -228,11 +192,23 @@ fn of_reports(overview: &Overview) -> Vec<Trouble> {
         what_to_do: None,
         remedy: None,
     };
-    let links = overview.others().filter_map(|status| {
-        let Condition { what, why, what_to_do, .. } = distant_condition(status);
-        let what_to_do = Some(what_to_do?.to_owned());
-        Some(Trouble { mark: Mark::Warning, since_ms: status.since_ms, why, what_to_do, ..trouble(status, what) })
+    let of_link = |mark, status: &SiteStatus, Condition { what, why, what_to_do, .. }| {
+        let since_ms = if status.state == "away" { status.contact_ms.or(status.since_ms) } else { status.since_ms };
+        Trouble { mark, since_ms, why, what_to_do: what_to_do.map(str::to_owned), ..trouble(status, what) }
+    };
+    let near = overview.peers_with_states().filter_map(|(peer, status)| {
+        let status = status?;
+        // A missing daemon is said once.
+        let is_unknown = status.status == Status::Unknown && overview.access != Access::WithoutDaemon;
+        let mark = if status.is_cut_off() { Mark::Warning } else { is_unknown.then_some(Mark::Unknown)? };
+        let remedy = match peer.is_paused {
+            true => Some(Action::Resume { peer: peer.name.clone() }),
+            false => peer.is_dialled.then(|| Action::Try { peer: peer.name.clone() }),
+        };
+        Some(Trouble { site: Some(peer.name.clone()), remedy, ..of_link(mark, status, condition(peer, Some(status))) })
     });
+    let distant = overview.others().filter(|status| status.is_cut_off());
+    let links = near.chain(distant.map(|status| of_link(Mark::Warning, status, distant_condition(status))));
     let problems = overview.states.iter().filter_map(|status| {
         let reported = status.reported_ms.filter(|_| status.state != "here");
         let as_of = reported.map(|at_ms| format!(" Its last report is {} old.", age(overview.now_ms, at_ms)));
@@ -353,48 +329,28 @@ mod tests {
 
     const NOW: u64 = 1_000_000_000;
 
-    fn peer(state: &str) -> PeerStatus {
-        let since_ms = Some(NOW - 3_600_000);
-        PeerStatus {
-            name: "clinic".to_owned(),
-            is_dialled: true,
-            state: Some(state.to_owned()),
-            since_ms,
-            ..PeerStatus::default()
-        }
-    }
-
-    #[test]
-    fn silence_is_not_health() {
-        let mark = |peer: &PeerStatus| condition(peer, NOW).mark;
-        assert_eq!(mark(&PeerStatus { to_send: Some(0), to_receive: Some(0), ..peer("connected") }), Mark::Well);
-        assert_eq!(mark(&PeerStatus { oldest_to_send_ms: Some(400_000), ..peer("connected") }), Mark::Warning);
-        assert_eq!(mark(&PeerStatus { obstacle: Some("refused".to_owned()), ..peer("connected") }), Mark::Warning);
-        assert_eq!(mark(&PeerStatus { is_paused: true, ..peer("connected") }), Mark::Warning);
-        assert_eq!(mark(&peer("waiting")), Mark::Warning);
-        assert_eq!(mark(&PeerStatus { since_ms: None, ..peer("gone") }), Mark::Warning);
-        assert_eq!(mark(&PeerStatus { since_ms: Some(NOW - 1_000), ..peer("connecting") }), Mark::Unknown);
-        assert_eq!(mark(&PeerStatus { is_dialled: false, ..peer("gone") }), Mark::Unknown);
-        assert_eq!(mark(&PeerStatus { state: None, ..peer("") }), Mark::Unknown);
-    }
-
-    #[test]
-    fn an_absent_device_is_in_trouble_only_for_its_problems() {
-        let device = SiteStatus {
-            name: "tablet".to_owned(),
+    fn status(name: &str, state: &str, status: Status) -> SiteStatus {
+        SiteStatus {
+            name: name.to_owned(),
             site: None,
             through: Some("hub".to_owned()),
-            status: Status::Warning,
-            state: "away".to_owned(),
+            status,
+            state: state.to_owned(),
             reason: None,
-            problems: Some("Its disk is full.".to_owned()),
+            problems: None,
             since_ms: None,
             contact_ms: None,
             reported_ms: None,
             lacks: None,
             software: None,
             disk_free: None,
-        };
+        }
+    }
+
+    #[test]
+    fn an_absent_device_is_in_trouble_only_for_its_problems() {
+        let problems = Some("Its disk is full.".to_owned());
+        let device = SiteStatus { problems, ..status("tablet", "away", Status::Warning) };
         let found = troubles(&Overview { states: vec![device], ..Overview::default() });
         assert_eq!(found.iter().map(|trouble| &trouble.what).collect::<Vec<_>>(), ["Its disk is full."]);
     }
@@ -418,9 +374,9 @@ mod tests {
         let alert = |check: &str| Finding::new(check, Status::Warning, check.to_owned(), "");
         let overview = Overview {
             now_ms: NOW,
-            peers: vec![
-                PeerStatus { name: "away".to_owned(), since_ms: Some(5), ..peer("waiting") },
-                peer("connected"),
+            states: vec![
+                SiteStatus { since_ms: Some(5), ..status("away", "away", Status::Warning) },
+                status("clinic", "connected", Status::Ok),
             ],
             alerts: vec![alert("worker"), alert("pending")],
             waiting: vec![

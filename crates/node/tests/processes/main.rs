@@ -8,5 +8,6 @@ mod daemons;
 #[path = "../program/mod.rs"]
 mod program;
 mod reports;
+mod silence;
 mod site;
 mod trust;

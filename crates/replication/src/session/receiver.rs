@@ -193,7 +193,7 @@ impl Receiver {
             let first = self.first_missing(&transaction.events, &pending.content, &pending.holds);
             pending.content.extend(transaction.events.iter().map(|event| event.dot));
             match self.forbids(&transaction, &closed) {
-                Some(why) => self.refuse(&mut pending, &transaction.id, first, &why),
+                Some(why) => self.refuse(&mut pending, &transaction.id, first, &why, false),
                 None => {
                     pending.delivered.push((transaction.id, first));
                     delivery.transactions.push(transaction);
@@ -235,7 +235,8 @@ impl Receiver {
             if let Verdict::Refuse(refusal) = verdict {
                 let id = by_dot.get_or_init(|| ids.iter().copied().collect()).get(&refusal.dot);
                 let event = id.map_or("a large transaction".to_owned(), |id| format!("event {id}"));
-                self.refuse(&mut pending, &transaction, first, &format!("{event}: {}", refusal.problem));
+                let (reason, is_gap) = (format!("{event}: {}", refusal.problem), refusal.problem.lacks_earlier());
+                self.refuse(&mut pending, &transaction, first, &reason, is_gap);
             }
         }
         Some(self.taken(pending))
@@ -279,9 +280,16 @@ impl Receiver {
         news
     }
 
-    fn refuse(&mut self, pending: &mut Pending, transaction: &TransactionId, first: Vec<Dot>, reason: &str) {
+    fn refuse(
+        &mut self,
+        pending: &mut Pending,
+        transaction: &TransactionId,
+        first: Vec<Dot>,
+        reason: &str,
+        is_gap: bool,
+    ) {
         for dot in &first {
-            let refused = Refused { dot: *dot, reason: reason.to_owned() };
+            let refused = Refused { dot: *dot, reason: reason.to_owned(), is_gap };
             let lane = LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane };
             let has_room = self.refusals.len() < REFUSALS_MAX;
             if self.refusals.get(&lane).map_or(has_room, |earlier| dot.seq < earlier.dot.seq) {
@@ -371,7 +379,7 @@ impl Receiver {
         pending.content = if part.is_last { parts.content.clone() } else { Clock::new() };
         let is_forbidden = parts.forbidden.is_some();
         match (part.is_last, parts.forbidden.clone()) {
-            (true, Some(why)) => self.refuse(&mut pending, &id, parts.first, &why),
+            (true, Some(why)) => self.refuse(&mut pending, &id, parts.first, &why, false),
             (true, None) => pending.delivered.push((id, parts.first)),
             (false, _) => self.parts = Some(parts),
         }

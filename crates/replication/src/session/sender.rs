@@ -309,7 +309,7 @@ impl Sender {
 
     /// Returns the first event that is [withheld] from the receiver, with the reason.
     pub fn withheld(&self) -> Option<Refused> {
-        self.withheld.map(|dot| Refused { dot, reason: withheld::reason(&self.theirs) })
+        self.withheld.map(|dot| Refused { dot, reason: withheld::reason(&self.theirs), is_gap: false })
     }
 
     /// Returns whether events are held back, since the receiver probably gets them from another peer.

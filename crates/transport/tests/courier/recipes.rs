@@ -176,6 +176,7 @@ fn large(bytes: usize) -> Vec<u8> {
         .map(|seq| Refused {
             dot: Dot::new(SiteId(uuid::Uuid::from_u128(1)), StreamId::of_name("s"), lane, seq).unwrap(),
             reason: (0..1_000).map(|_| next()).collect(),
+            is_gap: false,
         })
         .collect();
     encode_receipt(&Receipt { number: 1, outcome: Outcome::Taken, refusals, holds: Clock::new() })

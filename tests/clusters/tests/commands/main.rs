@@ -6,6 +6,7 @@ mod console;
 mod files;
 mod postgres;
 mod script;
+mod silence;
 mod sites;
 
 use std::io::Write;

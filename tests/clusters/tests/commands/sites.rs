@@ -118,6 +118,7 @@ async fn it_is_plain_which_of_ten_sites_is_stuck_and_why() {
     let _gateway = Daemon::start(&url(near.home(), "postgres", "shop"), &[]);
     dial(&paris, &far, "north").await;
 
+    north.run("SELECT gundb.expect_contact('stopped', '1 s'), gundb.expect_contact('locked', '1 s')").await;
     remote.stop(Stop::Fast);
     north.run("SELECT gundb.pause_peer('paused', 'a storm')").await;
     others[2].run("BEGIN; LOCK TABLE moves").await;

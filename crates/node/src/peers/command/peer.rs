@@ -3,6 +3,7 @@
 
 use crate::peers::command::{CommandError, report};
 use crate::peers::config::{Config, ConfigError, check_name};
+use crate::peers::contacts;
 use crate::peers::edit::Edit;
 use crate::peers::state::Phase;
 use gundb_core::sync::filter::Filter;
@@ -10,7 +11,9 @@ use gundb_transport::file::prepare;
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Duration;
 
 /// Adds a peer, and prepares the directory of a courier. Returns a description for the user.
 pub fn add(
@@ -105,6 +108,15 @@ pub fn set_key(configuration: &Path, name: &str, key: Expected) -> Result<(), Co
 pub fn drop_peer(configuration: &Path, name: &str) -> Result<(), CommandError> {
     let mut edit = Edit::open(configuration)?;
     edit.drop_peer(name)?;
+    edit.expect(name, None)?;
+    edit.save()?;
+    Ok(())
+}
+
+/// Sets the time within which a sign of life is expected of a site, or restores the default.
+pub fn expect(configuration: &Path, name: &str, within: Option<Duration>) -> Result<(), CommandError> {
+    let mut edit = Edit::open(configuration)?;
+    edit.expect(name, within)?;
     edit.save()?;
     Ok(())
 }
@@ -146,9 +158,15 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<Value>, CommandEr
             "now": now,
         })
     });
-    // Invited sites need no grant. They are known here once they have connected.
+    // Invited sites need no grant. They are known here once they have connected, or are expected to.
     let states = told.as_ref().and_then(|told| told.get("peers")?.as_object()).into_iter().flatten();
-    let invited = states.filter(|(name, now)| config.link_configuration_of(name).is_none() && now["site"].is_string());
-    let invited = invited.map(|(name, now)| json!({ "name": name, "invited": true, "peer": true, "now": now }));
+    let met = states.filter(|(_, now)| now["site"].is_string()).map(|(name, _)| name.clone());
+    let earlier =
+        contacts::read(report).into_iter().filter(|(_, contact)| contact.is_invited && contact.site.is_some());
+    let mut invited: BTreeSet<String> =
+        met.chain(earlier.map(|(name, _)| name)).chain(config.expect.keys().cloned()).collect();
+    invited.retain(|name| config.link_configuration_of(name).is_none());
+    let invited =
+        invited.iter().map(|name| json!({ "name": name, "invited": true, "peer": true, "now": state_of(name) }));
     Ok(peers.chain(grants).chain(invited).collect())
 }

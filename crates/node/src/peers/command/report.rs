@@ -35,20 +35,24 @@ fn peer(state: &PeerState, to_send_max: Option<u64>) -> Value {
     // Only the dialling side knows whether everything was exchanged.
     let dials_in = state.url.is_empty();
     let is_courier = matches!(PeerUrl::parse(&state.url), Ok(PeerUrl::File(_) | PeerUrl::Exec(_)));
+    let software = [&state.software, &state.lasting.software].into_iter().find(|software| !software.is_empty());
     json!({
         "url": state.url,
         "state": state.phase.name(),
         "synced": (!dials_in).then_some(state.synced),
         "error": state.error,
         "waits": state.waits,
+        "is_gap": state.is_gap,
         "since_ms": state.since_ms,
+        "known_ms": Some(state.lasting.known_ms).filter(|at| *at > 0),
+        "expected_ms": state.expected_ms,
         // A courier's hello is as old as its way was long.
         "skew_ms": (site.is_some() && !is_courier).then_some(state.ahead_ms.unsigned_abs()),
         "is_behind": state.ahead_ms > 0,
         "to_send_max": to_send_max,
-        "site": site.map(|(site, ..)| site.to_string()),
+        "site": site.map(|(site, ..)| site.0).or(state.lasting.site),
         "site_name": site.map(|(.., name)| name.clone()),
-        "software": Some(&state.software).filter(|software| !software.is_empty()),
+        "software": software,
         "contact_ms": Some(state.contact_ms).filter(|at| *at > 0),
         "bytes_sent": state.bytes_sent,
         "bytes_received": state.bytes_received,

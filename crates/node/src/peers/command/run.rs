@@ -5,6 +5,7 @@
 
 use crate::peers::command::{CommandError, nudge, report};
 use crate::peers::config::Config;
+use crate::peers::contacts::Contacts;
 use crate::peers::daemon::{Daemon, DaemonError};
 use gundb_core::bundle::WireLimits;
 use gundb_replication::SharedStore;
@@ -95,12 +96,13 @@ pub fn run<A: Application>(
     let application = serve(&daemon);
     daemon.listen(application)?;
     ready(&daemon);
-    let (mut left, mut has_failed) = (None, false);
+    let (mut left, mut has_failed, mut contacts) = (None, false, Contacts::open(report));
     loop {
         // An outdated status file does not affect the peers.
-        let told = tell(&daemon, report, &mut left);
+        contacts.update(&daemon);
+        let told = tell(&daemon, report, &mut left).and_then(|()| contacts.save(false));
         if let Some(error) = told.as_ref().err().filter(|_| !has_failed) {
-            eprintln!("gundb: cannot write {}: {error}", report.display());
+            eprintln!("gundb: cannot write {} or the contacts beside it: {error}", report.display());
         }
         has_failed = told.is_err();
         match signals.next() {
@@ -121,6 +123,8 @@ pub fn run<A: Application>(
             return Err(CommandError::Deaf { why });
         }
     }
+    contacts.update(&daemon);
+    let _ = contacts.save(true);
     daemon.stop();
     let _ = std::fs::remove_file(report);
     Ok(())

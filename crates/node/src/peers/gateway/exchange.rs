@@ -26,6 +26,7 @@ use tokio::sync::{Notify, mpsc};
 const CALLS_MAX: usize = 64;
 /// Minimum interval between reports that everything was exchanged, unless a sync was requested.
 const NOTE_EVERY: Duration = Duration::from_secs(1);
+const PROBE_EVERY: Duration = Duration::from_millis(gundb_core::report::PROBE_EVERY_MS);
 
 /// Reason for the end of a session.
 pub(super) enum Ended {
@@ -94,10 +95,16 @@ impl Exchange<'_> {
         let mut bridge = if has_reports { Bridge::new(limits).with_reports() } else { Bridge::new(limits) };
         let mut progress = Progress::new();
         let mut noting: Option<Noting> = None;
+        // Without reports, nothing else would make an idle peer give a sign of life.
+        let mut probe_at = (!has_reports).then(|| Instant::now() + PROBE_EVERY);
         loop {
             let now = Instant::now();
             if bridge.is_to_retry(now_ms()) {
                 return Ended::Anew;
+            }
+            if let Some(at) = probe_at.as_mut().filter(|at| now >= **at) {
+                *at = now + PROBE_EVERY;
+                bridge.news(End::There);
             }
             if progress.settle.take_due(now) {
                 bridge.news(End::There);
@@ -141,7 +148,7 @@ impl Exchange<'_> {
                 let left_ms = at_ms.saturating_sub(now_ms());
                 now + Duration::from_millis(if left_ms == 0 { 100 } else { left_ms })
             });
-            let until = due.into_iter().chain(progress.moments()).min();
+            let until = due.into_iter().chain(progress.moments()).chain(probe_at).min();
             tokio::select! {
                 Some((end, what)) = told.recv() => match what {
                     Told::News => {

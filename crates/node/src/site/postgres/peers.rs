@@ -1,5 +1,7 @@
 //! Peers of a database, managed with `gundb.add_peer` and related functions.
 
+use std::time::Duration;
+
 use gundb_trust::Expected;
 use serde_json::{Value as Json, json};
 
@@ -52,6 +54,13 @@ impl Database {
         self.connection.row(&format!("SELECT {function}($1)"), &[Value::Text(name)]).map(|_| ())
     }
 
+    /// Sets the time within which a sign of life is expected of a site, or restores the default.
+    pub fn expect_contact(&self, name: &str, within: Option<Duration>) -> Result<()> {
+        let within = within.map(|within| format!("{} s", within.as_secs()));
+        let values = [Value::Text(name), Value::Maybe(within.as_deref())];
+        self.connection.row("SELECT gundb.expect_contact($1, $2::interval)", &values).map(|_| ())
+    }
+
     /// Drops a peer. Its events remain.
     pub fn drop_peer(&self, name: &str) -> Result<()> {
         self.connection.row("SELECT gundb.drop_peer($1)", &[Value::Text(name)]).map(|_| ())
@@ -68,7 +77,7 @@ impl Database {
                                 (s.state = 'connected' AND s.to_send = 0 AND s.to_receive = 0)::text, s.last_error,
                                 s.to_send::text, s.to_receive::text, pg_catalog.to_jsonb(s)->>'problem', s.site::text,
                                 s.software, {contact}, {since}, {oldest},
-                                -- As in gundb.health: a gap may still be filled.
+                                -- Judged only for an extension before 0.3.4, which has no gundb.site_status.
                                 CASE WHEN s.state = 'connected' AND s.last_error_at > s.since
                                       AND s.last_error LIKE 'refused there, %' AND s.last_error NOT LIKE '%: a gap: %'
                                      THEN s.last_error END

@@ -32,17 +32,11 @@ pub fn page(viewer: &Viewer, query: &str) -> Markup {
 
 /// Returns all other sites, worst first.
 fn listed(overview: &Overview) -> Vec<Listed<'_>> {
-    let peers = overview.peers_with_states().map(|(peer, status)| {
-        let mut condition = condition(peer, overview.now_ms);
-        match status {
-            Some(status) if status.problems.is_some() => condition.mark = condition.mark.min(Mark::of(status.status)),
-            // A courier's round, or an open connection, says nothing about the site at its other end.
-            Some(status) if condition.mark == Mark::Well && Mark::of(status.status) == Mark::Unknown => {
-                (condition.mark, condition.why) = (Mark::Unknown, status.reason.clone());
-            }
-            _ => {}
-        }
-        Listed { name: &peer.name, condition, peer: Some(peer), status }
+    let peers = overview.peers_with_states().map(|(peer, status)| Listed {
+        name: &peer.name,
+        condition: condition(peer, status),
+        peer: Some(peer),
+        status,
     });
     let others = overview.others().map(|status| Listed {
         name: &status.name,
@@ -163,7 +157,7 @@ fn row(viewer: &Viewer, &Listed { name: site, ref condition, peer, status }: &Li
         (None, None) => "unknown".to_owned(),
     };
     let (to_send, to_send_max, contact_ms) = match peer {
-        Some(peer) => (peer.to_send, peer.to_send_max, peer.contact_ms),
+        Some(peer) => (peer.to_send, peer.to_send_max, status.map_or(peer.contact_ms, |status| status.contact_ms)),
         None => (status.and_then(|status| status.lacks), None, status.and_then(|status| status.contact_ms)),
     };
     html! {

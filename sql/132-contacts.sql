@@ -1,0 +1,44 @@
+-- ====================================================================================================================
+-- gundb: when peers last gave a sign of life, and how soon the next one is expected
+-- ====================================================================================================================
+
+-- Logged and dumped, unlike gundb.peer_state: a crash or a restore must not make this site forget who is silent.
+CREATE TABLE gundb.contact (
+    name         text        NOT NULL,
+    role         text        NOT NULL,
+    site         uuid,
+    site_name    text,
+    software     text,
+    last_contact timestamptz NOT NULL,
+    hello_ms     bigint,
+    PRIMARY KEY (name, role)
+);
+COMMENT ON TABLE gundb.contact IS
+    'The part of gundb.peer_state that survives a crash and a dump. last_contact may be ten minutes behind. To read it, '
+    'query gundb.peer_status.';
+COMMENT ON COLUMN gundb.contact.hello_ms IS
+    'Time in the last hello that a courier has brought, by the peer''s clock. Reading it again is no sign of life.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.contact', '');
+
+CREATE TABLE gundb.expected_contact (
+    name   text        PRIMARY KEY,
+    within interval    NOT NULL,
+    since  timestamptz NOT NULL DEFAULT now()
+);
+COMMENT ON TABLE gundb.expected_contact IS
+    'The intervals that gundb.expect_contact has set. since: when the first was set for the name.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.expected_contact', '');
+GRANT SELECT ON gundb.expected_contact TO pg_monitor;
+
+CREATE FUNCTION gundb.expect_contact(name text, within interval) RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_expect_contact';
+COMMENT ON FUNCTION gundb.expect_contact(text, interval) IS
+    'Sets how long a site may be silent before gundb.health warns. name: a peer, a site that connects to this one, or '
+    'one that gundb.invite has invited. within: from a second to a hundred years. NULL restores the default: 5 minutes '
+    'for a PostgreSQL site that lacks events, 30 days by courier, else a day; and a minute for a peer that this site '
+    'fails to reach.';
+REVOKE ALL ON FUNCTION gundb.expect_contact(text, interval) FROM PUBLIC;
+
+ALTER TABLE gundb.peer_state ADD COLUMN is_gap boolean NOT NULL DEFAULT false;
+COMMENT ON COLUMN gundb.peer_state.is_gap IS
+    'Whether last_error is a refusal for lack of an earlier event, which may still arrive.';
