@@ -40,6 +40,12 @@ pub enum Deed {
         values: [Option<String>; 2],
         actor: String,
     },
+    /// Accepts a row of a tracked table as it is.
+    Close {
+        table: String,
+        key: String,
+        actor: String,
+    },
     Invite(Wish),
     Revoke {
         site: String,
@@ -66,6 +72,11 @@ fn literal(text: &str) -> String {
     });
     let escaped: String = escaped.collect();
     format!("{}'{escaped}'", if escaped.contains('\\') { "E" } else { "" })
+}
+
+/// Returns the value of `gundb.context` that names a person, as a literal.
+fn context(actor: &str) -> String {
+    literal(&serde_json::json!({ "actor": actor }).to_string())
 }
 
 /// Quotes a text for a shell, if necessary.
@@ -103,7 +114,7 @@ impl Deed {
                 format!("SELECT gundb.append({stream}, {kind}, {data}{rest});")
             }
             Deed::Update { table, key, column, values, actor } => {
-                let context = literal(&serde_json::json!({ "actor": actor }).to_string());
+                let context = context(actor);
                 let [old, new] =
                     values.each_ref().map(|value| value.as_deref().map_or_else(|| "NULL".to_owned(), literal));
                 let key = key.iter().map(|(column, value)| format!("{} = {}", quoted(column), literal(value)));
@@ -111,6 +122,12 @@ impl Deed {
                 format!(
                     "BEGIN;\nSET LOCAL gundb.context = {context};\nUPDATE {table} SET {column} = {new}\n \
                      WHERE {key} AND {column} IS NOT DISTINCT FROM {old} RETURNING true;\nCOMMIT;"
+                )
+            }
+            Deed::Close { table, key, actor } => {
+                let [context, table, key] = [context(actor), literal(table), literal(key)];
+                format!(
+                    "BEGIN; SET LOCAL gundb.context = {context}; SELECT gundb.close_conflicts({table}, {key}); COMMIT;"
                 )
             }
             Deed::Invite(Wish { name, address, push, pull, valid, .. }) => {
@@ -142,7 +159,7 @@ impl Deed {
                 format!("gundb append {} {}{}", word(stream), word(kind), given(all, option))
             }
             // Only databases have tracked tables.
-            Deed::Update { .. } => self.sql(),
+            Deed::Update { .. } | Deed::Close { .. } => self.sql(),
             Deed::Invite(Wish { name, address, push, pull, valid, .. }) => {
                 let [push, pull] = [push, pull].map(|all| all.as_ref().map(|all| all.join(",")));
                 let valid = valid.map(|valid| format!("{}d", valid.as_secs() / 86_400));
@@ -206,7 +223,9 @@ impl Deed {
             Deed::Declare(stream) => drop(edge.create_stream(stream, false)?),
             Deed::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
             Deed::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
-            Deed::Update { .. } => return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables")),
+            Deed::Update { .. } | Deed::Close { .. } => {
+                return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables"));
+            }
             Deed::Invite(wish) => outcome.code = Some(invite(edge, configuration, wish)?),
             Deed::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
         }

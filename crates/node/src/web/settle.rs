@@ -1,7 +1,8 @@
 //! Plans the end of a conflict.
 //!
-//! The chosen value is written again, by an author who has seen both. Where that is impossible, or would change
-//! anything else, the event that was not chosen is reverted instead.
+//! The chosen value is written again, by an author who has seen both; a tracked table that has it already only gets the
+//! conflict closed. Where that is impossible, or would change anything else, the event that was not chosen is reverted
+//! instead.
 
 use std::slice;
 
@@ -40,8 +41,8 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     // Counted before the row is read, so that the append fails if an event arrives in between.
     let version = chosen_event.key.as_deref().map(|key| site.version(&table.stream, key)).transpose()?;
     let basis = site.history(&table, &choice.key)?.into_iter().map(|step| step.id).collect();
-    let mut conflicts = site.conflicts(&table, Some(&choice.key))?;
-    conflicts.retain(|one| {
+    let of_row = site.conflicts(&table, Some(&choice.key))?;
+    let (conflicts, of_others): (Vec<_>, Vec<_>) = of_row.into_iter().partition(|one| {
         let ids = [one.winner.id, one.other.id];
         ids == [choice.chosen, choice.other] || ids == [choice.other, choice.chosen]
     });
@@ -51,11 +52,15 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
             .hint("Nothing was written. Look at the row again.")
     })?;
     let chosen = if conflict.winner.id == choice.chosen { &conflict.winner } else { &conflict.other };
+    let title = format!("Settle {} / {}", plain(&table.name), plain(&choice.key));
+    if table.tracked_key.is_some() && chosen.id == conflict.winner.id {
+        let others = conflicts.iter().filter(|one| !is_it(one)).chain(&of_others);
+        let notes = ["The row stays as it is, at all sites.".to_owned()].into_iter().chain(others.map(also_closed));
+        let deed = Deed::Close { table: table.name.clone(), key: choice.key.clone(), actor: actor.to_owned() };
+        return Ok(Plan { title, notes: notes.collect(), deed, basis });
+    }
     let rewrite = match (&conflict.column, &table.tracked_key) {
         (None, _) => Err("The conflict concerns the whole row.".to_owned()),
-        (Some(_), Some(_)) if chosen.id == conflict.winner.id => {
-            Err("The table has this value, so writing it again would make no event.".to_owned())
-        }
         (Some(column), Some(key_columns)) => Ok(Deed::Update {
             table: table.name.clone(),
             key: key_of(key_columns, &choice.key)?,
@@ -65,7 +70,6 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
         }),
         (Some(column), None) => repeat(site, &table, (column, chosen), chosen_event, version, actor)?,
     };
-    let title = format!("Settle {} / {}", plain(&table.name), plain(&choice.key));
     Ok(match rewrite {
         Ok(deed) => {
             let (column, value) = (plain(&choice.column), chosen.value.as_deref().unwrap_or("null"));
@@ -82,6 +86,14 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
             Plan { title, notes, deed: Deed::Revert { stream: table.stream, id: choice.other }, basis }
         }
     })
+}
+
+/// Describes another conflict of the row, since a row's conflicts can only be closed together.
+fn also_closed(conflict: &Conflict) -> String {
+    let (column, lost) = (conflict.column.as_deref(), conflict.other.value.as_deref());
+    let what = column
+        .map_or_else(|| "the whole row".to_owned(), |column| format!("{} = {}", plain(column), lost.unwrap_or("null")));
+    format!("This also closes the conflict about {what}. To take that write instead, do so first.")
 }
 
 /// Returns the columns of a tracked table's key with their values. Several values come as a JSON array.
