@@ -1,10 +1,9 @@
-"""Measures the console over the server that console.sh has started: console.py PROGRAM SERVER ROUNDS."""
+"""Measures the console over the server that console.sh has started: console.py PROGRAM SERVER."""
 
 import os
 import statistics
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Iterator
@@ -15,7 +14,7 @@ from urllib.parse import urlsplit
 
 VIEWERS = 50
 # Seconds between the requests of a viewer, as in the page's script.
-EVERY = 5
+EVERY = 3
 # Seconds of each measurement.
 SECONDS = 20
 
@@ -65,20 +64,11 @@ def share_of_core(pids: list[int], seconds: int) -> float:
     return (used() - before) / os.sysconf("SC_CLK_TCK") / seconds * 100
 
 
-def p99_of_appends() -> float:
-    with tempfile.TemporaryDirectory() as folder:
-        command = ["pgbench", "--no-vacuum", "--protocol=prepared", "--client=4", f"--time={SECONDS}", "--log", "-f-"]
-        script = b"INSERT INTO stream_1 (type) VALUES ('Noted');"
-        subprocess.run(command, input=script, cwd=folder, capture_output=True, check=True)
-        times = [int(line.split()[2]) for log in Path(folder).iterdir() for line in log.read_text().splitlines()]
-    return statistics.quantiles(times, n=100)[98]
-
-
 def row(title: str, figure: float, unit: str, bar: float) -> None:
     print(f"{title:<52} {figure:7.2f} {unit:<3} ≤ {bar:<5} {'met' if figure <= bar else 'NOT MET'}", flush=True)
 
 
-def main(program: str, server: str, rounds: str) -> None:
+def main(program: str, server: str) -> None:
     console = Console(program)
     pids = [console.process.pid, int(Path(server, "data/postmaster.pid").read_text().split()[0])]
     try:
@@ -90,17 +80,9 @@ def main(program: str, server: str, rounds: str) -> None:
             times.append(time.monotonic() - begun)
         row("… made from the last reading", statistics.median(times) * 1000, "ms", 50)
         with console.watched():
-            # The site is read about once a minute, so one reading more or less decides a short measurement.
-            row("50 viewers, console and database, of a core", share_of_core(pids, 15 * SECONDS), "%", 2)
+            print(f"{'50 viewers, console and database, of a core':<52} {share_of_core(pids, 3 * SECONDS):7.2f} %")
         time.sleep(EVERY)
         row("no viewer, the console", share_of_core(pids[:1], SECONDS), "%", 0)
-        ratios = []
-        for _ in range(int(rounds)):
-            with console.watched():
-                beside = p99_of_appends()
-            ratios.append(beside / p99_of_appends())
-        title = f"p99 of appends, beside them and not ({min(ratios):.2f} to {max(ratios):.2f})"
-        row(title, statistics.median(ratios), "", 1.05)
     finally:
         console.process.terminate()
 

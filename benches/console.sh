@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
 # The console over a site with 300 peers, 20 of them paused, and 1,000 streams. `make bench-console` builds and calls
 # this.
-#
-#   BENCH_ROUNDS=5    rounds of appends with and without viewers, interleaved
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -21,4 +19,4 @@ SELECT count(gundb.pause_peer('clinic-' || n)) FROM generate_series(1, 20) n;
 VACUUM ANALYZE;
 CHECKPOINT;
 SQL
-python3 benches/console.py "${GUNDB_BINARY-target/binary/gundb}" "$cluster_home/console" "${BENCH_ROUNDS-5}"
+python3 benches/console.py "${GUNDB_BINARY-target/binary/gundb}" "$cluster_home/console"

@@ -36,7 +36,7 @@ def test_a_cut_cable_is_seen_explained_and_mended(sites: Sites, browser: Browser
 
     sites.stop()
     if not browser.is_plain:
-        browser.shows("cannot be brought up to date", "all exchanged")
+        browser.shows("cannot be brought up to date", "Old reading", "all exchanged")
         assert not browser.driver.find_elements(By.CSS_SELECTOR, "a.button[href]")
 
 

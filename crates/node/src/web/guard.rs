@@ -3,6 +3,7 @@
 //! Invariants: the request's host is a configured one, so that no website can reach the pages by a name that it points
 //! to this machine. A change comes from the pages themselves. A refusal contains no name or number of the site.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
@@ -95,6 +96,18 @@ fn is_same_origin(headers: &HeaderMap) -> bool {
     let Some(origin) = text(ORIGIN) else { return true };
     let host = text(HOST).unwrap_or_default();
     origin.split_once("://").is_some_and(|(_, origin)| origin.eq_ignore_ascii_case(host))
+}
+
+/// Returns the attributes of the login cookie. It is `Secure` behind a proxy, unless the proxy says that it has no TLS.
+pub fn cookie_attributes(headers: &HeaderMap) -> &'static str {
+    let text = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let (host, scheme) = (host_of(text("host")), text("x-forwarded-proto"));
+    let is_local =
+        host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
+    match scheme.eq_ignore_ascii_case("http") || scheme.is_empty() && is_local {
+        true => "Path=/; HttpOnly; SameSite=Strict",
+        false => "Path=/; HttpOnly; SameSite=Strict; Secure",
+    }
 }
 
 /// Returns the value of a cookie.

@@ -11,9 +11,9 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use crate::error::{Error, Kind, Result};
 use crate::peers::config::ConsoleRights;
 use crate::web::action::Action;
+use crate::web::age::Age;
 use crate::web::login::Person;
 use crate::web::overview::{Access, Overview};
-use crate::web::reader::Reading;
 use crate::web::text::{name, number, plain, sentence, time_of_day};
 
 pub const STYLE_PATH: &str = "/style.css";
@@ -36,8 +36,8 @@ const fn version(file: &str) -> u32 {
 pub struct Viewer {
     pub person: Person,
     pub overview: Arc<Overview>,
-    /// False if the overview is old because the site does not answer.
-    is_answering: bool,
+    /// Age of the overview.
+    pub age: Age,
 }
 
 impl Viewer {
@@ -45,7 +45,7 @@ impl Viewer {
     pub fn hindrance(&self, action: &Action) -> Option<&'static str> {
         match self.overview.access {
             _ if self.person.rights < action.rights() => Some(TOO_FEW_RIGHTS),
-            _ if !self.is_answering => Some(NO_ANSWER),
+            _ if self.age.is_superseded => Some(NO_ANSWER),
             Access::BesideDaemon if !action.writes_to_store() => None,
             Access::WithoutDaemon if !matches!(action, Action::Try { .. }) => None,
             access => limit(access),
@@ -67,9 +67,12 @@ impl Viewer {
     /// Returns the reasons why some buttons are off.
     fn limits(&self) -> impl Iterator<Item = &'static str> {
         let rights = (self.person.rights < ConsoleRights::Administer).then_some(TOO_FEW_RIGHTS);
-        [rights, (!self.is_answering).then_some(NO_ANSWER), limit(self.overview.access)].into_iter().flatten()
+        [rights, self.age.is_superseded.then_some(NO_ANSWER), limit(self.overview.access)].into_iter().flatten()
     }
 }
+
+/// The part of a query that makes a page read the site again.
+const REFRESH: &str = "refresh=1";
 
 const TOO_FEW_RIGHTS: &str = "Your rights do not include every action.";
 const NO_ANSWER: &str = "The site does not answer.";
@@ -87,11 +90,17 @@ fn limit(access: Access) -> Option<&'static str> {
 pub async fn page<F: Future<Output = Result<Markup>>>(
     person: Person,
     title: &str,
+    query: &str,
     content: impl FnOnce(Viewer) -> F,
 ) -> Response {
-    let Reading { value: overview, error } = person.site.overview.look().await;
-    let is_answering = error.is_none();
-    let viewer = overview.clone().map(|overview| Viewer { person: person.clone(), overview, is_answering });
+    let (refresh, mut fields): (Vec<_>, Vec<_>) = query.split_terminator('&').partition(|field| *field == REFRESH);
+    if !refresh.is_empty() {
+        person.site.outdate();
+    }
+    fields.push(REFRESH);
+    let reading = person.site.overview.look().await;
+    let viewer = reading.last().map(|(overview, age)| Viewer { person: person.clone(), overview, age });
+    let (overview, error) = (viewer.as_ref().map(|viewer| Arc::clone(&viewer.overview)), reading.error);
     let limits: Vec<&str> = viewer.iter().flat_map(Viewer::limits).collect();
     let (status, content) = match viewer {
         Some(viewer) => content(viewer).await.map_or_else(|error| problem(&error), |page| (StatusCode::OK, page)),
@@ -121,7 +130,7 @@ pub async fn page<F: Future<Output = Result<Markup>>>(
         footer {
             div #state {
                 @if !limits.is_empty() { p { "Some buttons are off. " (limits.join(" ")) } }
-                p { @if let Some(overview) = &overview { "As of " (time_of_day(overview.now_ms)) ". " } a href="" { "Refresh" } }
+                p { @if let Some(overview) = &overview { "As of " (time_of_day(overview.now_ms)) ". " } a href={ "?" (fields.join("&")) } { "Refresh" } }
             }
         }
     };

@@ -15,6 +15,7 @@
 //! | `source` | the site that the pages show |
 //! | `overview` | one reading of the site |
 //! | `reader` | readings that all viewers share |
+//! | `age` | the age of a reading, as pages show it |
 //! | `trouble` | what needs a person, worst first |
 //! | `action` | the list of what buttons can do, and who may press them |
 //! | `plan`, `settle` | what an action would do now |
@@ -25,6 +26,7 @@
 //! | `text` | names, times and numbers for people |
 
 mod action;
+mod age;
 mod deed;
 mod form;
 mod guard;

@@ -1,7 +1,7 @@
 //! Readings of the site that all viewers share.
 //!
 //! Invariants: at most one reading runs at a time, and none without a viewer. A site that does not answer delays a page
-//! only briefly, and the last reading stays visible.
+//! only briefly, and the last reading stays visible, with its [age](Age).
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,15 +11,17 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
-use crate::web::overview::{Overview, concerns_a_part};
+use crate::web::age::Age;
+use crate::web::overview::Overview;
 use crate::web::pages::{conflicts, streams};
 use crate::web::source::Source;
 use crate::web::text::sentence;
 
-/// Minimum age at which a reading is replaced.
-const FRESH: Duration = Duration::from_secs(2);
-/// A reading is replaced after this many times its duration, so that readings and pages take at most 2 % of a core.
+/// The pause after a reading is this many times its duration, within these limits. With the three seconds between
+/// the requests of a page, they keep what it shows younger than ten seconds.
 const REST: u32 = 100;
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+const PAUSE_MAX: Duration = Duration::from_secs(4);
 /// Maximum time that a page waits for a reading.
 const PATIENCE: Duration = Duration::from_secs(4);
 /// Maximum pages and actions that use the site at the same time, besides the shared readings.
@@ -46,14 +48,14 @@ struct State<T> {
     next: Option<Instant>,
     /// The current reading, whose end closes the channel.
     running: Option<watch::Receiver<()>>,
-    /// True if the site was changed after the last reading began.
+    /// True if the site was changed, or a person asked for a reading, after the last one began.
     is_outdated: bool,
 }
 
 /// The newest reading.
 pub struct Reading<T> {
-    /// The last successful reading.
-    pub value: Option<Arc<T>>,
+    /// The last successful reading, and the time at which it began.
+    value: Option<(Arc<T>, Instant)>,
     /// Reason why there is no newer one.
     pub error: Option<Error>,
 }
@@ -84,7 +86,7 @@ impl Readers {
         answer.await.map_err(|why| Error::new(Kind::Storage, why.to_string()))?
     }
 
-    /// Makes the next pages show what an action has changed.
+    /// Makes the next pages read the site again.
     pub fn outdate(&self) {
         self.overview.lock().is_outdated = true;
         self.streams.lock().is_outdated = true;
@@ -93,11 +95,17 @@ impl Readers {
 }
 
 impl<T> Reading<T> {
+    /// Returns the last successful reading with its age.
+    pub fn last(&self) -> Option<(Arc<T>, Age)> {
+        let (value, begun) = self.value.clone()?;
+        Some((value, Age { elapsed: begun.elapsed(), is_superseded: self.error.is_some() }))
+    }
+
     /// Shows the last successful reading, with the reason if there should be a newer one.
-    pub fn shown(self, show: impl FnOnce(&T) -> Markup) -> Result<Markup> {
-        match (self.value, self.error) {
-            (Some(value), error) => Ok(html! {
-                (show(&value))
+    pub fn shown(self, show: impl FnOnce(&T, Age) -> Markup) -> Result<Markup> {
+        match (self.last(), self.error) {
+            (Some((value, age)), error) => Ok(html! {
+                (show(&value, age))
                 div #earlier { @if let Some(error) = error { p.trouble { "This is an earlier state: " (sentence(&error.message)) } } }
             }),
             (None, Some(error)) if error != no_answer() => Err(error),
@@ -120,12 +128,16 @@ impl<T: Send + Sync + 'static> Reader<T> {
 
     /// Returns the newest reading. Reads the site first if the last reading is too old.
     pub async fn look(self: &Arc<Self>) -> Reading<T> {
-        let Some(mut ended) = self.begin() else { return self.lock().reading() };
-        // The sender never sends, so the channel only closes.
-        match tokio::time::timeout(PATIENCE, ended.changed()).await {
-            Ok(_) => self.lock().reading(),
-            Err(_) => Reading { error: Some(no_answer()), ..self.lock().reading() },
+        let deadline = tokio::time::Instant::now() + PATIENCE;
+        // A reading that is under way may have begun before the site was changed. Then the next one counts.
+        for _ in 0..2 {
+            let Some(mut ended) = self.begin() else { break };
+            // The sender never sends, so the channel only closes.
+            if tokio::time::timeout_at(deadline, ended.changed()).await.is_err() {
+                return Reading { error: Some(no_answer()), ..self.lock().reading() };
+            }
         }
+        self.lock().reading()
     }
 
     /// Begins a reading if one is due. Returns the channel that closes at its end, or None if the last one is fresh.
@@ -143,25 +155,19 @@ impl<T: Send + Sync + 'static> Reader<T> {
         tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
             let read = catch_corruption(|| (reader.read)(&reader.source));
-            reader.finish(read, begun.elapsed());
+            reader.finish(read, begun);
             drop(ends);
         });
         Some(ended)
     }
 
-    fn finish(&self, read: Result<T>, took: Duration) {
-        let mut state = self.lock();
+    fn finish(&self, read: Result<T>, begun: Instant) {
+        let (mut state, took) = (self.lock(), begun.elapsed());
         state.running = None;
-        state.next = Some(Instant::now() + FRESH.max(took * REST));
+        state.next = Some(Instant::now() + (took * REST).clamp(PAUSE_MIN, PAUSE_MAX));
         match read {
-            Ok(value) => state.last = Reading { value: Some(Arc::new(value)), error: None },
-            Err(error) => {
-                // A lost connection says nothing about the duration of the next reading, but a timeout does.
-                if !concerns_a_part(&error) {
-                    state.next = Some(Instant::now() + FRESH);
-                }
-                state.last.error = Some(error);
-            }
+            Ok(value) => state.last = Reading { value: Some((Arc::new(value), begun)), error: None },
+            Err(error) => state.last.error = Some(error),
         }
     }
 

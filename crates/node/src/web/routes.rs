@@ -16,7 +16,7 @@ use maud::Markup;
 use crate::error::Result;
 use crate::site::inspect::Inspect;
 use crate::web::form::field;
-use crate::web::guard::{cookie, guard};
+use crate::web::guard::{cookie, cookie_attributes, guard};
 use crate::web::layout::{self, Viewer};
 use crate::web::login::Person;
 use crate::web::pages::{confirm, conflicts, devices, events, row, rows, sites, streams, waiting};
@@ -52,34 +52,33 @@ pub fn routes(app: Arc<App>) -> Router {
 /// Serves a page that shows only the shared overview.
 fn of_overview(title: &'static str, page: fn(&Viewer, &str) -> Markup) -> MethodRouter<Arc<App>> {
     get(async move |Extension(person): Extension<Person>, RawQuery(query): RawQuery| {
-        let content = async |viewer: Viewer| Ok(page(&viewer, &query.unwrap_or_default()));
-        layout::page(person, title, content).await
+        let query = query.unwrap_or_default();
+        layout::page(person, title, &query, async |viewer: Viewer| Ok(page(&viewer, &query))).await
     })
 }
 
 /// Serves a page that asks the site itself.
 fn of_site(title: &'static str, page: fn(&Viewer, &dyn Inspect, &str) -> Result<Markup>) -> MethodRouter<Arc<App>> {
     get(async move |Extension(person): Extension<Person>, RawQuery(query): RawQuery| {
-        let site = Arc::clone(&person.site);
-        let content = async |viewer: Viewer| {
-            site.ask(move |source| source.inspect(|site| page(&viewer, site, &query.unwrap_or_default()))).await
-        };
-        layout::page(person, title, content).await
+        let (site, query) = (Arc::clone(&person.site), query.unwrap_or_default());
+        let asked = query.clone();
+        let content =
+            async |viewer: Viewer| site.ask(move |source| source.inspect(|site| page(&viewer, site, &asked))).await;
+        layout::page(person, title, &query, content).await
     })
 }
 
 async fn streams_page(Extension(person): Extension<Person>, RawQuery(query): RawQuery) -> Response {
-    let reader = Arc::clone(&person.site.streams);
-    let content = async |_| reader.look().await.shown(|all| streams::page(all, &query.unwrap_or_default()));
-    layout::page(person, "Streams", content).await
+    let (reader, query) = (Arc::clone(&person.site.streams), query.unwrap_or_default());
+    let content = async |_| reader.look().await.shown(|all, age| streams::page(all, age, &query));
+    layout::page(person, "Streams", &query, content).await
 }
 
 async fn conflicts_page(Extension(person): Extension<Person>, RawQuery(query): RawQuery) -> Response {
-    let reader = Arc::clone(&person.site.conflicts);
-    let content = async |viewer: Viewer| {
-        reader.look().await.shown(|found| conflicts::page(&viewer, found, &query.unwrap_or_default()))
-    };
-    layout::page(person, "Conflicts", content).await
+    let (reader, query) = (Arc::clone(&person.site.conflicts), query.unwrap_or_default());
+    let content =
+        async |viewer: Viewer| reader.look().await.shown(|found, age| conflicts::page(&viewer, found, age, &query));
+    layout::page(person, "Conflicts", &query, content).await
 }
 
 /// Serves a file whose address changes with its content.
@@ -91,10 +90,10 @@ async fn login_page(State(app): State<Arc<App>>) -> Response {
     layout::login(app.people.is_some())
 }
 
-async fn login_by_token(State(app): State<Arc<App>>, form: Bytes) -> Response {
+async fn login_by_token(State(app): State<Arc<App>>, headers: HeaderMap, form: Bytes) -> Response {
     let token = field(&String::from_utf8_lossy(&form), "token").as_deref().and_then(Token::of_text);
     match token.and_then(|token| app.people.as_ref()?.person(&token)) {
-        Some(person) => begin(&app, person),
+        Some(person) => begin(&app, person, &headers),
         None => {
             tokio::time::sleep(AFTER_WRONG_TOKEN).await;
             layout::refused("No person has this token.")
@@ -103,10 +102,10 @@ async fn login_by_token(State(app): State<Arc<App>>, form: Bytes) -> Response {
 }
 
 /// Begins a session, and leads on to the pages.
-fn begin(app: &App, person: Person) -> Response {
+fn begin(app: &App, person: Person, headers: &HeaderMap) -> Response {
     match app.logins.begin(person) {
         Ok(secret) => {
-            let cookie = format!("{}={secret}; Path=/; HttpOnly; SameSite=Strict", app.cookie);
+            let cookie = format!("{}={secret}; {}", app.cookie, cookie_attributes(headers));
             ([(SET_COOKIE, cookie)], layout::welcome()).into_response()
         }
         Err(error) => layout::failed(&error),
@@ -126,7 +125,7 @@ async fn login(
         return layout::login(app.people.is_some());
     }
     match app.logins.accept(&secret) {
-        Some(invited) => begin(&app, invited),
+        Some(invited) => begin(&app, invited, &headers),
         // Reloading the page, or a restart of the browser.
         None if person.is_some() => (StatusCode::SEE_OTHER, [(LOCATION, "/")]).into_response(),
         None => {
@@ -139,6 +138,6 @@ async fn logout(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
     if let Some(secret) = cookie(&headers, &app.cookie) {
         app.logins.end(secret);
     }
-    let cookie = format!("{}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict", app.cookie);
+    let cookie = format!("{}=; Max-Age=0; {}", app.cookie, cookie_attributes(&headers));
     (StatusCode::SEE_OTHER, [(SET_COOKIE, cookie.as_str()), (LOCATION, "/login")]).into_response()
 }

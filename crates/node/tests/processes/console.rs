@@ -147,6 +147,18 @@ fn configured_hosts_are_served() {
 }
 
 #[test]
+fn the_cookie_is_secure_behind_a_proxy_unless_that_has_no_tls() {
+    let (proxied, scheme) = (("Host", "console.example"), |scheme| ("X-Forwarded-Proto", scheme));
+    let cases: [(&[_], bool); 4] =
+        [(&[], false), (&[proxied], true), (&[scheme("https")], true), (&[proxied, scheme("http")], false)];
+    for (headers, is_secure) in cases {
+        let console = Console::start("boat", |_| {});
+        let response = console.browser.send("GET", &console.link, headers, "");
+        assert_eq!(response.headers.contains("samesite=strict; secure"), is_secure, "{headers:?}");
+    }
+}
+
+#[test]
 fn pages_are_not_served_to_other_machines() {
     let root = TempDir::new().unwrap();
     let site = Site::new(root.path(), "boat", &[]);

@@ -4,10 +4,12 @@ use crate::Store;
 use crate::browser::{Browser, button};
 use crate::postgres::Going;
 use gundb_clusters::machine::Machine;
+use gundb_clusters::proxy::until;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 /// Starts `gundb web` as a role, and logs in. Returns the cookie too.
 pub fn log_in(cluster: &Cluster, role: &str) -> (Going, Browser, String) {
@@ -137,4 +139,63 @@ async fn events_from_the_future_are_taken_by_a_button() {
     assert!(page.contains("1 transaction from the future") && session.number("SELECT count(*) FROM moves").await == 0);
     assert_eq!(browser.run(&button(&page, "Take them"), &cookie).status, 200);
     assert_eq!(session.number("SELECT count(*) FROM moves").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_reading_shows_nothing_as_well_and_refresh_reads() {
+    let durable = ["fsync", "full_page_writes", "synchronous_commit"].map(|name| (name, "on"));
+    let cluster = Cluster::start(&Postgres::fifteen(), &durable);
+    let (session, ship) = (cluster.database("shop").await, cluster.database("ship").await);
+    ship.run("CREATE ROLE shop LOGIN; SELECT gundb.grant_peer('shop')").await;
+    session.run(&format!("SELECT gundb.add_peer('ship', '{}')", url(cluster.home(), "shop", "ship"))).await;
+    assert_eq!(session.value("SELECT gundb.sync_now('ship', '60 s')").await, "t");
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let comes_to = async |path: &str, text: &str| {
+        until(Duration::from_secs(30), async || browser.page(path, &cookie).contains(text), || text.to_owned()).await;
+    };
+    comes_to("/", "Nothing needs a look").await;
+    comes_to("/conflicts", "No conflicts").await;
+    for (change, heading) in [("pause_peer", "1 thing needs a look"), ("resume_peer", "Nothing needs a look")] {
+        let refresh = format!("/{}", button(&browser.page("/", &cookie), "Refresh"));
+        session.run(&format!("SELECT gundb.{change}('ship')")).await;
+        let page = browser.page(&refresh, &cookie);
+        assert_eq!(page.contains("<bdi>paused</bdi>"), change == "pause_peer", "{page}");
+        comes_to("/", heading).await;
+    }
+
+    // New connections wait for this lock, so no reading ends.
+    session.run("BEGIN; LOCK pg_catalog.pg_db_role_setting").await;
+    for (path, good_news) in [("/", "Nothing needs"), ("/waiting", "Nothing waits"), ("/conflicts", "No conflicts")] {
+        let page = browser.page(&format!("{path}?refresh=1"), &cookie);
+        assert!(page.contains("<h1>Old reading") && !page.contains(good_news) && !page.contains("mark well"), "{page}");
+    }
+    session.run("SELECT gundb.pause_peer('ship'); COMMIT").await;
+    comes_to("/", "\">1 thing needs a look").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keeping_a_value_leaves_the_other_columns_of_the_other_write() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let (shop, ship) = (cluster.database("shop").await, cluster.database("ship").await);
+    let carry = async |from: &gundb_clusters::Session, to: &gundb_clusters::Session| {
+        for bundle in from.rows("SELECT gundb.export_bundle()").await.concat() {
+            to.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+        }
+    };
+    let table = "CREATE TABLE crew (id int PRIMARY KEY, rank text, cabin text)";
+    shop.run(&format!("{table}; INSERT INTO crew VALUES (1, 'cook', 'A'); SELECT gundb.track_table('crew')")).await;
+    carry(&shop, &ship).await;
+    let track = format!("{table}; SELECT gundb.track_table('crew')");
+    until(Duration::from_secs(30), async || ship.try_run(&track).await.is_ok(), || "the stream".to_owned()).await;
+    ship.run("UPDATE crew SET rank = 'mate', cabin = 'B'").await;
+    shop.run("SELECT pg_sleep(0.01); UPDATE crew SET rank = 'purser'").await;
+    carry(&ship, &shop).await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let keep = button(&browser.page("/row?table=crew&key=1", &cookie), "Keep this");
+    assert_eq!(browser.run(&keep, &cookie).status, 200);
+    carry(&shop, &ship).await;
+    for site in [&shop, &ship] {
+        assert_eq!(site.rows("SELECT rank, cabin FROM crew").await, [["purser", "B"]]);
+        assert_eq!(site.number("SELECT count(*) FROM gundb.table_conflicts('crew')").await, 0);
+    }
 }

@@ -44,7 +44,7 @@ async fn respond(person: Person, query: &str, seen: Option<String>) -> Response 
         let site = viewer.person.site.clone();
         site.ask(move |source| step(&viewer.person, source, &action, seen.as_deref())).await
     };
-    layout::page(person, "Action", content).await
+    layout::page(person, "Action", query, content).await
 }
 
 fn step(person: &Person, source: &Source, action: &Action, seen: Option<&str>) -> Result<Markup> {

@@ -10,6 +10,7 @@ use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table};
 use crate::web::action::Action;
+use crate::web::age::Age;
 use crate::web::form::address;
 use crate::web::layout::Viewer;
 use crate::web::overview::concerns_a_part;
@@ -55,18 +56,17 @@ impl Found {
     }
 }
 
-pub fn page(viewer: &Viewer, found: &Found, query: &str) -> Markup {
+pub fn page(viewer: &Viewer, found: &Found, age: Age, query: &str) -> Markup {
     let paging = Paging::of(query, found.conflicts.len(), CONFLICTS_MAX);
+    let heading = match (found.conflicts.len() as u64, found.left_out.is_empty()) {
+        (0, true) => "No conflicts".to_owned(),
+        (0, false) => "No conflicts were found".to_owned(),
+        (conflicts, true) => count(conflicts, "conflict"),
+        (conflicts, false) => format!("At least {}", count(conflicts, "conflict")),
+    };
     html! {
         div #live {
-            h1 {
-                @match (found.conflicts.len() as u64, found.left_out.is_empty()) {
-                    (0, true) => "No conflicts",
-                    (0, false) => "No conflicts were found",
-                    (conflicts, true) => (count(conflicts, "conflict")),
-                    (conflicts, false) => { "At least " (count(conflicts, "conflict")) },
-                }
-            }
+            (age.heading(&heading, found.conflicts.is_empty()))
             p {
                 "A conflict is a write that lost against another, although neither author had seen the other's. Searched at "
                 (time_of_day(found.searched_ms)) "."

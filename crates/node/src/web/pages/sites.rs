@@ -30,8 +30,8 @@ pub fn page(viewer: &Viewer, query: &str) -> Markup {
     html! { div #live { (content(viewer, query)) } }
 }
 
-/// Returns all other sites, worst first.
-fn listed(overview: &Overview) -> Vec<Listed<'_>> {
+/// Returns all other sites, worst first. By an old reading, no site is well.
+fn listed(overview: &Overview, is_old: bool) -> Vec<Listed<'_>> {
     let peers = overview.peers_with_states().map(|(peer, status)| Listed {
         name: &peer.name,
         condition: condition(peer, status),
@@ -45,16 +45,19 @@ fn listed(overview: &Overview) -> Vec<Listed<'_>> {
         status: Some(status),
     });
     let mut sites: Vec<Listed> = peers.chain(others).collect();
+    for Listed { condition, .. } in sites.iter_mut().filter(|site| is_old && site.condition.mark == Mark::Well) {
+        (condition.mark, condition.what) = (Mark::Unknown, format!("unknown; then: {}", condition.what));
+    }
     sites.sort_by_key(|site| (site.condition.mark, site.name));
     sites
 }
 
 fn content(viewer: &Viewer, query: &str) -> Markup {
-    let (overview, sites) = (&viewer.overview, listed(&viewer.overview));
+    let (overview, sites) = (&viewer.overview, listed(&viewer.overview, viewer.age.is_old()));
     let paging = Paging::of(query, sites.len(), SITES_MAX);
     html! {
         @if paging.is_first() { (summary(viewer, &sites)) }
-        @else { h1 { "Sites" } }
+        @else { (viewer.age.heading("Sites", false)) }
         h2 { "All sites" }
         @if !overview.has(Part::Peers) {
             p { "The peers are unknown, because they cannot be read." }
@@ -83,14 +86,15 @@ fn summary(viewer: &Viewer, sites: &[Listed]) -> Markup {
     let counted = |mark| sites.iter().filter(|site| site.condition.mark == mark).count() as u64;
     let (well, unknown) = (counted(Mark::Well), counted(Mark::Unknown));
     let is = |count: u64| if count == 1 { " is " } else { " are " };
+    let has_unknown = sites.iter().any(|site| site.condition.mark == Mark::Unknown && site.status.is_some());
+    let heading = match troubles.len() {
+        0 if has_unknown => "No problem is known".to_owned(),
+        0 => "Nothing needs a look".to_owned(),
+        1 => "1 thing needs a look".to_owned(),
+        found => format!("{} things need a look", number(found as u64)),
+    };
     html! {
-        h1 {
-            @match troubles.len() {
-                0 => "Nothing needs a look",
-                1 => "1 thing needs a look",
-                found => { (number(found as u64)) " things need a look" },
-            }
-        }
+        (viewer.age.heading(&heading, troubles.is_empty()))
         @for trouble in troubles.iter().take(TROUBLES_MAX) { (shown(viewer, trouble)) }
         @if troubles.len() > TROUBLES_MAX {
             p { "These are the first " (TROUBLES_MAX) " of " (number(troubles.len() as u64)) "." }

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use crate::error::Result;
 use crate::site::inspect::{Consumer, Inspect, StreamSize, Table};
+use crate::web::age::Age;
 use crate::web::form::{address, encoded, filled};
 use crate::web::pages::table;
 use crate::web::paging::Paging;
@@ -27,14 +28,14 @@ impl Listed {
     }
 }
 
-pub fn page(listed: &Listed, query: &str) -> Markup {
+pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
     let part = filled(query, "name").unwrap_or_default();
     let chosen: Vec<&StreamSize> = listed.streams.iter().filter(|stream| stream.name.contains(&part)).collect();
     let paging = Paging::of(query, chosen.len(), STREAMS_MAX);
     let rows = paging.entries(&chosen).iter().map(|stream| row(stream, listed));
     html! {
         div #live {
-            h1 { (count(listed.streams.len() as u64, "stream")) }
+            (age.heading(&count(listed.streams.len() as u64, "stream"), false))
             @if listed.streams.is_empty() { p { "To create one: " code { "gundb stream create NAME" } } }
             @else if chosen.is_empty() { p { "No stream has this in its name." } }
             @else { (table(&["Stream", "Events", "Size", "Growth a day", "Rows", "Consumers"], rows)) }

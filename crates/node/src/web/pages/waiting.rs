@@ -41,18 +41,19 @@ fn content(viewer: &Viewer, query: &str) -> Markup {
     let rest = [("kind", &kind), ("site", &site)];
     let rest = rest
         .map(|(name, value)| value.as_ref().map_or_else(String::new, |value| format!("{name}={}&", encoded(value))));
+    let heading = match all.len() as u64 {
+        _ if !overview.has(Part::Pending) => "It is unknown what waits".to_owned(),
+        0 => "Nothing waits".to_owned(),
+        entries => format!("Waiting: {}", number(entries)),
+    };
     html! {
-        h1 {
-            @if !overview.has(Part::Pending) { "It is unknown what waits" }
-            @else if all.is_empty() { "Nothing waits" }
-            @else { "Waiting: " (number(all.len() as u64)) }
-        }
+        (viewer.age.heading(&heading, all.is_empty()))
         // Without the right to read the site's health, a role sees only what concerns its own streams.
         @if !overview.has(Part::Health) { p { "Only what you may read is shown." } }
         @if !overview.has(Part::Pending) {
             p { "It cannot be read now. The page " a href="/" { "Sites" } " says why." }
         } @else if all.is_empty() {
-            p { "Every event that has arrived was applied." }
+            @if !viewer.age.is_old() { p { "Every event that has arrived was applied." } }
         } @else {
             (filter(&overview.waiting, kind.as_deref(), site.as_deref()))
             @if chosen.is_empty() { p { "No entry matches this selection." } }
