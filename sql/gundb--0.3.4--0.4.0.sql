@@ -126,6 +126,8 @@ COMMENT ON COLUMN gundb.site_status.state IS
 
 -- include 150-columns.sql
 
+-- include 191-lost-events.sql
+
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
 DELETE FROM gundb.contested_search WHERE view = 0;
 

@@ -6,9 +6,10 @@
 use crate::admin::{object_access, settings};
 use crate::catalog::{self, Definition};
 use crate::error::{Error, Result, state};
-use crate::log::{run, stamp};
+use crate::log::{heads, run, stamp};
 use crate::pg::boundary;
 use crate::pg::call::ret;
+use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner, as_table_owner};
 use crate::state::{preload, shared, stream, transaction};
 use crate::types::stream_name;
@@ -130,6 +131,7 @@ sql_function! {
             // Prevents dots of the dropped stream from being issued again, if a stream of the same name is declared
             // later.
             shared::database()?.raise_lane_floor();
+            note_removal(name)?;
             object_access::allowed(|| catalog::drop_table(table))
         })?;
         leave(name)?;
@@ -147,11 +149,19 @@ sql_function! {
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();
+            note_removal(name)?;
             object_access::allowed(|| catalog::detach_table(table))
         })?;
         leave(name)?;
         Ok(Datum::from(table))
     }
+}
+
+/// Notes that the events of a locked stream are about to be removed on purpose.
+fn note_removal(name: &str) -> Result<()> {
+    let streams = catalog::streams()?;
+    let Some(stream) = streams.iter().find(|stream| stream.name == name) else { return Ok(()) };
+    catalog::note_removal(&heads::clock(Some(stream), Visibility::Latest)?)
 }
 
 /// Excludes a stream that was dropped or detached, and makes sessions with peers begin again.

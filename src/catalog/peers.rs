@@ -302,6 +302,7 @@ pub fn leave_strange_streams(site: &gundb_core::SiteId, names: &[String]) -> Res
           WHERE NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = s.name)
             AND NOT EXISTS (SELECT FROM gundb.left_stream l WHERE l.name = s.name)
             AND NOT {is_declared}
+            AND $2 NOT IN (SELECT r.site FROM gundb.own_run r)
           LIMIT greatest($3 - (SELECT count(*) FROM gundb.left_stream l WHERE l.declared_by IS NOT NULL), 0)
          ON CONFLICT DO NOTHING"
     );

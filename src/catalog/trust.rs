@@ -1,10 +1,11 @@
 //! Notes about the keys of sites, invitations, and the roles that invitations make.
 
 use super::peers::{ask, change};
-use crate::catalog::{keeps_keys, quote_identifier, quote_literal, text_array_arg};
+use crate::catalog::{has_peered, keeps_keys, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
-use gundb_trust::{Fingerprint, Invitation, Terms};
+use gundb_core::Clock;
+use gundb_trust::{Fingerprint, Invitation, Terms, lost};
 
 fn texts(statement: &str, argument: &str) -> Result<Vec<String>> {
     ask(|spi| {
@@ -28,6 +29,15 @@ pub fn set_trust_note(name: &str, note: Option<&str>) -> Result<()> {
         Some(note) => change(upsert, &[arg::text(name), arg::text(note)]).map(drop),
         None => change("DELETE FROM gundb.trust_note WHERE name = $1", &[arg::text(name)]).map(drop),
     }
+}
+
+/// Notes that this site removes these events on purpose, so that its own among them never count as lost.
+pub fn note_removal(events: &Clock) -> Result<()> {
+    if !keeps_keys()? || !has_peered()? {
+        return Ok(());
+    }
+    let note = site_if_any()?.and_then(|own| lost::given_up_note(own, events));
+    note.map_or(Ok(()), |(name, note)| set_trust_note(&name, Some(&note)))
 }
 
 pub fn invitation(fingerprint: Fingerprint) -> Result<Option<Invitation>> {

@@ -36,6 +36,10 @@ pub fn apply_trusting(accept: Accept, delivery: Delivery) -> Result<Vec<Outcome>
     let system = system_stream();
     let defines = |event: &&Event| event.dot.stream == system || gundb_core::forget::is_order(event);
     let definitions = transactions.flat_map(|transaction| &transaction.events).filter(defines);
+    // Open sessions must not wait for the worker to tell them of a revocation.
+    if definitions.clone().any(gundb_trust::revocation::is_revocation) {
+        transaction::with(|t| t.peers_changed = true);
+    }
     match accept {
         Accept::Any => {
             let definers = definitions.map(|event| event.dot.site).collect::<BTreeSet<SiteId>>();

@@ -58,6 +58,7 @@ fn restamp_all() -> Result<(usize, usize)> {
         return Ok((0, 0));
     }
 
+    let held = heads::clock(None, Visibility::Latest)?;
     let ends = catalog::spans_ahead(bound)?;
     let events = ahead.iter().map(take_out).collect::<Result<Vec<_>>>()?;
     let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
@@ -66,6 +67,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     let mut last = Hlc::MIN;
     heads::each(None, Visibility::Latest, |_, _, _, head| last = last.max(head.hlc))?;
     let kept = heads::clock(None, Visibility::Latest)?;
+    catalog::note_removal(&held.difference(&kept))?;
 
     let (mine, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|transaction| transaction.id.site == own);
     let new = Run::new(run::random_run()?).ok_or_else(|| internal("a run without a number"))?;

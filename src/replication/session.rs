@@ -144,7 +144,7 @@ impl PeerSession {
         let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
-        let mine = configuration.hello(&Database::default(), run::now_ms())?;
+        let mine = arrival.greet(configuration.hello(&Database::default(), run::now_ms())?);
         let name = theirs.site.0.to_string();
         if let Some(why) = catalog::begin_session_of(&name, &role_name)? {
             return Err(Error::new(state::WRONG_STATE, format!("this site has paused peer \"{}\"", theirs.name))
@@ -410,9 +410,10 @@ fn greet(call: Call, is_signed: bool) -> Result<Datum> {
         link_configuration::of_peer(&peer)
     })?;
     let mine = configuration.hello(&Database::default(), run::now_ms())?;
-    let (bytes, dialled) = match is_signed {
-        true => Dialled::offer(&Database::default(), encode_hello(&mine)).map_err(|why| failure("hello", why))?,
-        false => (encode_hello(&mine), Dialled::unsigned()),
+    let (mine, mut dialled) = Dialled::greet(&Database::default(), &peer.name, mine)?;
+    let bytes = match is_signed {
+        true => dialled.sign(&Database::default(), encode_hello(&mine)).map_err(|why| failure("hello", why))?,
+        false => encode_hello(&mine),
     };
     // SAFETY: reads who has connected.
     let role = unsafe { pg_sys::GetSessionUserId() };

@@ -14,12 +14,13 @@ use crate::state::shared;
 use crate::trust::keyring;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
+use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
-use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, Recipient, Visitor};
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, Recipient, Recovery, Visitor, lost};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -123,6 +124,13 @@ impl Store for Database {
 
     fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<core::result::Result<Recipient, Denial>> {
         keyring::read(|keys| gundb_trust::recipient(keys, peer, expected))
+    }
+
+    fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery> {
+        if !catalog::keeps_keys()? {
+            return Ok(Recovery::None);
+        }
+        keyring::read(|keys| lost::recovery(keys, peer, accept == Accept::Any))
     }
 
     fn trust_generation(&self) -> Result<u64> {

@@ -21,6 +21,7 @@ use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, revocation};
 use pgrx::pg_sys;
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// This database, through the active snapshot.
@@ -105,6 +106,10 @@ impl Keyring for Keys {
         self.log()?.clock()
     }
 
+    fn dropped_streams(&self) -> Result<BTreeSet<StreamId>> {
+        Ok(catalog::left_streams()?.iter().map(|name| StreamId::of_name(name)).collect())
+    }
+
     fn definitions(&self) -> Result<Vec<Event>> {
         self.log()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
     }
@@ -151,6 +156,10 @@ pub fn apply(changes: Vec<Change>) -> Result<()> {
         Change::Password { role, verifier } => catalog::set_invited_password(&role, &verifier),
         Change::Login { role, is_allowed } => set_login(&role, is_allowed),
         Change::Revert(stream, reverts) => revert(stream, reverts),
+        Change::ReviewSessions => {
+            transaction::with(|t| t.peers_changed = true);
+            Ok(())
+        }
     })
 }
 

@@ -62,7 +62,12 @@ sql_function! {
     fn gundb_courier_addressing(call) {
         with_envelope(call, |envelope| {
             let addressing = envelope.addressing()?;
-            let state = addressing.is_awaited.then_some("awaited").or(addressing.is_invited.then_some("invited"));
+            let states = [
+                (addressing.is_withholding, "withholding"),
+                (addressing.is_awaited, "awaited"),
+                (addressing.is_invited, "invited"),
+            ];
+            let state = states.into_iter().find_map(|(is_so, state)| is_so.then_some(state));
             Ok((Some(addressing.keys.into_bytes()), state))
         })
     }

@@ -6,12 +6,13 @@ use crate::state::shared;
 use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
 use gundb_core::report::{HeldReport, Report};
+use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Identity, Origin, Store, StoreError};
-use gundb_trust::{Admitted, Denial, Key, OwnKeys, Visitor};
+use gundb_trust::{Admitted, Denial, Key, OwnKeys, Recovery, Visitor};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -81,6 +82,10 @@ impl Store for Transactions {
 
     fn admit(&self, visitor: &Visitor) -> Result<Result<Admitted, Denial>, TransactionError> {
         with_keys(|| Database::default().admit(visitor))
+    }
+
+    fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, TransactionError> {
+        transaction(|| Database::default().recovery(peer, accept))
     }
 
     fn trust_generation(&self) -> Result<u64, TransactionError> {

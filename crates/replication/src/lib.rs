@@ -11,6 +11,7 @@
 //! | [`scope`] | the lanes and transactions that a link carries |
 //! | `page_reader` | pages of events to send, read from a snapshot |
 //! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
+//! | [`recovery`] | exchange with devices while this site lacks events of its own |
 //! | `epoch_deltas` | epochs encoded as differences |
 //! | `apply_plan` | the plan of what to write when transactions arrive |
 //! | [`session`] | exchange over a connection |
@@ -27,6 +28,7 @@ mod epoch_deltas;
 mod link_configuration;
 pub mod memory;
 mod page_reader;
+pub mod recovery;
 pub mod reports;
 pub mod scope;
 pub mod session;

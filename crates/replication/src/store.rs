@@ -14,7 +14,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId, StreamId};
-use gundb_trust::{Admitted, Denial, Expected, OwnKeys, Recipient, Visitor};
+use gundb_trust::{Admitted, Denial, Expected, OwnKeys, Recipient, Recovery, Visitor};
 
 /// The site that a store belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,7 +95,12 @@ pub trait Store {
         Ok(Ok(Recipient::Unknown))
     }
 
-    /// Returns a number that changes when a site that was let in may have been revoked. It must be cheap.
+    /// Returns the treatment of a peer while this site lacks events of its own ([`gundb_trust::lost::recovery`]).
+    fn recovery(&self, _peer: &str, _: Accept) -> Result<Recovery, Self::Error> {
+        Ok(Recovery::None)
+    }
+
+    /// Returns a number that changes when [`Store::admit`] may decide otherwise. It must be cheap.
     fn trust_generation(&self) -> Result<u64, Self::Error> {
         Ok(0)
     }

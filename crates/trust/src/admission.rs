@@ -3,14 +3,15 @@
 //! Invariants: a site's first key is pinned. It is replaced only by a key for which it vouches, by an admission, or by
 //! the peer's configuration. Nothing is taken from a site that has a key here and does not prove it.
 
-use gundb_core::SiteId;
 use gundb_core::limits::is_name;
+use gundb_core::{Clock, SiteId};
 
 use crate::credentials::Request;
 use crate::invitation::enrol;
 use crate::keyring::{json, peer_note};
+use crate::lost::Lost;
 use crate::register::{Known, Register, site_of_peer};
-use crate::{Change, Decided, Denial, DenialKind, Expected, Key, Keyring, Proof, Terms};
+use crate::{Change, Decided, Denial, DenialKind, Expected, Key, Keyring, Proof, Recovery, Terms};
 
 /// Start of the ways that are grants.
 pub(crate) const GRANT: &str = "grant/";
@@ -31,6 +32,8 @@ pub struct Visitor {
     pub accepts_any: bool,
     /// The key that the peer's configuration demands.
     pub expected: Option<Expected>,
+    /// The events of this site that its hello says it holds.
+    pub holds: Clock,
 }
 
 /// The key that a site has shown.
@@ -68,6 +71,8 @@ pub struct Admitted {
     pub is_unannounced: bool,
     /// The terms of its invitation, if it has come by its key.
     pub terms: Option<Terms>,
+    /// Its treatment while this site lacks events of its own.
+    pub recovery: Recovery,
 }
 
 /// The form of parcels for a peer.
@@ -111,7 +116,7 @@ impl Recipient {
     }
 }
 
-/// Decides whether a visitor is let in, and notes its key.
+/// Decides whether a visitor is let in. Notes its key, and the lost events that it shows.
 pub fn admit<K: Keyring>(keyring: &K, visitor: &Visitor) -> Decided<Result<Admitted, Denial>, K> {
     let register = Register::read(keyring)?;
     let before = register.known.get(&visitor.site).cloned().unwrap_or_else(|| Known::new(visitor.site));
@@ -129,11 +134,20 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &Visitor) -> Decided<Result<Admit
         visitor,
         changes: Vec::new(),
     };
-    let admitted = match case.decide(keyring)? {
-        Ok(admitted) if visitor.site != register.own && !case.is_courier_bundle() => admitted,
-        other => return Ok((other, Vec::new())),
+    let mut admitted = match case.decide(keyring)? {
+        Ok(admitted) => admitted,
+        denied => return Ok((denied, Vec::new())),
     };
+    let lost = match admitted.only_receives {
+        true => Lost::read(keyring)?,
+        false => Lost::with_hello(keyring, visitor.site, &visitor.holds)?,
+    };
+    admitted.recovery = lost.recovery(&register, Some(visitor.site), visitor.accepts_any && visitor.way != Way::Key);
+    if visitor.site == register.own || case.is_courier_bundle() {
+        return Ok((Ok(admitted), Vec::new()));
+    }
     let Case { mut known, mut changes, way, present, .. } = case;
+    changes.extend(lost.changes());
     known.name = visitor.name.clone().filter(|name| is_name(name)).or(known.name);
     let was_keyless = before.key.is_none();
     known.ways.insert(way.clone());
@@ -175,7 +189,7 @@ impl Case<'_> {
     }
 
     fn decide<K: Keyring>(&mut self, keyring: &K) -> Result<Result<Admitted, Denial>, K::Error> {
-        if self.visitor.site != self.register.own && self.register.is_revoked(self.visitor.site) {
+        if self.visitor.site != self.register.own && self.register.refuses(self.visitor.site) {
             return Ok(Err(Denial::denied(format!("site \"{}\" is revoked", self.name))));
         }
         let Claim::Proven(proof) = &self.visitor.claim else { return Ok(self.without_key()) };
@@ -347,7 +361,7 @@ pub fn recipient<K: Keyring>(
         expected.is_none_or(|expected| register.all_keys().any(|(owner, key)| owner == *site && expected.matches(&key)))
     };
     let site = register.admitted_as(peer).into_iter().chain(site_of_peer(keyring, peer)?).find(fits);
-    if site.is_some_and(|site| register.is_revoked(site)) {
+    if site.is_some_and(|site| register.refuses(site)) {
         return Ok(
             Err(Denial::denied(format!("site \"{peer}\" is revoked")).hint("Drop the peer, or invite another.")),
         );

@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use gundb_core::SiteId;
 use gundb_core::health::{Finding, Status};
+use gundb_core::{SiteId, quantity};
 
+use crate::lost::Lost;
 use crate::own::Secrets;
 use crate::register::Register;
 use crate::{Expected, Keyring, Recipient, recipient, revocation};
@@ -40,11 +41,47 @@ impl Tool {
     fn revoke(self, name: &str) -> String {
         self.command("revoke_site", "revoke", name)
     }
+
+    fn give_up(self) -> &'static str {
+        match self {
+            Tool::Sql => "SELECT gundb.give_up_events();",
+            Tool::Shell => "\"gundb take-back --give-up\".",
+        }
+    }
 }
 
 fn names(names: &[String]) -> String {
     let more = names.len().checked_sub(NAMES_MAX).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
     names.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ") + &more.unwrap_or_default()
+}
+
+/// Returns the message and the advice if other sites hold events that this one has lost.
+fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Result<Option<(String, String)>, K::Error> {
+    let lost = Lost::read(keyring)?;
+    let mut holders: Vec<_> = lost.holders().collect();
+    if holders.is_empty() {
+        return Ok(None);
+    }
+    holders.sort_by_key(|(_, count)| Reverse(*count));
+    let holder = |(site, count)| register.name_of(keyring, site).map(|name| format!("{name} ({count})"));
+    let holders = holders.into_iter().map(holder).collect::<Result<Vec<_>, _>>()?;
+    let mut message = format!(
+        "This site has lost {} of its own, perhaps revocations or orders to forget, so it sends nothing to devices. \
+         Held by: {}.",
+        quantity(lost.total(), "event"),
+        names(&holders)
+    );
+    let sources = lost.sources().map(|site| register.name_of(keyring, site)).collect::<Result<Vec<_>, _>>()?;
+    if !sources.is_empty() {
+        message += &format!(" The next exchange takes them back from {}.", names(&sources));
+    }
+    let advice = format!(
+        "To take them back from a site that is in the right hands, run {} If there is none, revoke and forget again \
+         what was revoked and forgotten after the backup, then run {}",
+        tool.command("take_back_events", "take-back", "NAME"),
+        tool.give_up()
+    );
+    Ok(Some((message, advice)))
 }
 
 /// Runs the check. `couriers` are the peers that are reached by courier, with their configured keys.
@@ -62,6 +99,7 @@ pub fn finding<K: Keyring>(
         let advice = format!("With the recovery code, or a code that a peer makes by inviting \"{own}\", run {join}");
         found.push((Status::Critical, message, advice));
     }
+    found.extend(lost_events(keyring, &register, tool)?.map(|(message, advice)| (Status::Critical, message, advice)));
     let mut keyless = Vec::new();
     let is_present = |site: SiteId| site != register.own && !register.is_revoked(site) && !retired.contains(&site);
     for known in register.known.values().filter(|known| is_present(known.site)) {

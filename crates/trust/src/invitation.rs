@@ -45,6 +45,11 @@ impl Terms {
         Terms { name: name.to_owned(), push: patterns.clone(), pull: patterns, accepts_any: false }
     }
 
+    /// Returns false if the code only gives a key to a site that has another way here.
+    pub(crate) fn has_way(&self) -> bool {
+        !(self.push.is_empty() && self.pull.is_empty())
+    }
+
     /// Returns these terms with the given changes.
     pub fn with(self, push: Option<Vec<String>>, pull: Option<Vec<String>>, accepts_any: Option<bool>) -> Terms {
         let (push, pull) = (push.unwrap_or(self.push), pull.unwrap_or(self.pull));
@@ -57,8 +62,8 @@ impl Terms {
 /// key.
 pub fn usual_terms<K: Keyring>(keyring: &K, name: &str, has_address: bool) -> Result<(Terms, bool), K::Error> {
     let register = Register::read(keyring)?;
-    let has_way = |terms: &&Terms| !(terms.push.is_empty() && terms.pull.is_empty());
-    if let Some(terms) = register.admitted_as(name).and_then(|site| register.terms_of(site)).filter(has_way) {
+    let admitted = register.admitted_as(name).and_then(|site| register.terms_of(site));
+    if let Some(terms) = admitted.filter(|terms| terms.has_way()) {
         return Ok((terms.clone(), false));
     }
     let is_peer = |known: &Known| known.name.as_deref() == Some(name) && !register.is_revoked(known.site);

@@ -1,5 +1,7 @@
 //! The interface of a site: its secrets, its notes about other sites, its invitations and its events.
 
+use std::collections::BTreeSet;
+
 use gundb_core::forget::NewEvent;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use serde::Serialize;
@@ -36,6 +38,10 @@ pub trait Keyring {
     fn sites_named(&self, name: &str) -> Result<Vec<SiteId>, Self::Error>;
     /// Returns the clock of all events held.
     fn clock(&self) -> Result<Clock, Self::Error>;
+    /// Returns the streams that this site has dropped.
+    fn dropped_streams(&self) -> Result<BTreeSet<StreamId>, Self::Error> {
+        Ok(BTreeSet::new())
+    }
     /// Returns the events of the system stream with the key [`DEFINITIONS_KEY`], in any order.
     fn definitions(&self) -> Result<Vec<Event>, Self::Error>;
     /// Returns the event at a dot.
@@ -73,6 +79,8 @@ pub enum Change {
     },
     /// Append reverts to a stream.
     Revert(StreamId, Vec<NewEvent>),
+    /// Make open sessions ask again how their peers are to be treated.
+    ReviewSessions,
 }
 
 /// The result of an operation, which holds once its changes are made.

@@ -20,6 +20,7 @@
 //! | `invitation` | invite and join |
 //! | [`revocation`] | revoke, and who has heard of it |
 //! | [`late`] | events that a revocation does not name, and their reverts |
+//! | [`lost`] | events of this site that only others hold after a restore |
 //! | `health` | the health check `keys` |
 //! | `denial` | the error type |
 #![forbid(unsafe_code)]
@@ -37,6 +38,7 @@ mod key;
 mod keyring;
 pub mod late;
 pub mod line;
+pub mod lost;
 mod own;
 pub mod parcel;
 mod register;
@@ -51,5 +53,6 @@ pub use health::{Tool, finding};
 pub use invitation::{Invitation, Terms, invite, join, password_verifier, usual_terms};
 pub use key::{Expected, Fingerprint, Key, Secret};
 pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, forget_peer};
+pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::known_keys;

@@ -108,6 +108,8 @@ pub(crate) struct Revoked {
 pub(crate) struct Reference {
     #[serde(with = "as_text")]
     pub revocation: Dot,
+    /// UUID of the revoked site. Releases before 0.4.0 leave it out.
+    pub site: Option<String>,
 }
 
 /// An event of the system stream with its data.
@@ -222,6 +224,13 @@ impl Register {
 
     pub fn is_revoked(&self, site: SiteId) -> bool {
         self.in_force(site).next().is_some()
+    }
+
+    /// Returns true if a site is revoked, or if this site has heard so and has lost the revocation in a restore.
+    pub fn refuses(&self, site: SiteId) -> bool {
+        let is_held = |dot: Dot| self.revocations.iter().chain(&self.withdrawn).any(|one| one.dot == dot);
+        let mut own = self.heard.iter().filter(|heard| heard.dot.site == self.own).map(|heard| &heard.data);
+        self.is_revoked(site) || own.any(|heard| !is_held(heard.revocation) && heard.site == Some(site.to_string()))
     }
 
     /// Returns false if an event's author is revoked, and no revocation names the event.

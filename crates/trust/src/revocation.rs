@@ -82,12 +82,12 @@ pub fn withdraw<K: Keyring>(keyring: &K, name: &str) -> Decided<Vec<String>, K> 
             .fold(denial, |denial, other| denial.hint(format!("Take it back at \"{other}\".")))
             .into());
     }
-    let withdrawals = own.iter().map(|revocation| refer(WITHDRAWN, revocation.dot));
+    let withdrawals = own.iter().map(|revocation| refer(WITHDRAWN, revocation));
     Ok((others, withdrawals.chain(login(keyring, &register, site, true)?).collect()))
 }
 
-fn refer(kind: &'static str, revocation: Dot) -> Change {
-    Change::Define(kind, json(&Reference { revocation }))
+fn refer(kind: &'static str, revocation: &Defined<Revoked>) -> Change {
+    Change::Define(kind, json(&Reference { revocation: revocation.dot, site: Some(revocation.data.site.to_string()) }))
 }
 
 /// Tells the other sites which revocations have newly come to count here.
@@ -97,7 +97,7 @@ pub fn acknowledge<K: Keyring>(keyring: &K) -> Decided<(), K> {
         let is_own = [revocation.dot.site, revocation.data.site].contains(&register.own);
         revocation.counts && !is_own && !register.who_heard(revocation.dot).any(|site| site == register.own)
     };
-    Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(HEARD, revocation.dot)).collect()))
+    Ok(((), register.revocations.iter().filter(is_new).map(|revocation| refer(HEARD, revocation)).collect()))
 }
 
 /// Takes the trust from orders to forget that are late events, so that they destroy nothing without approval.

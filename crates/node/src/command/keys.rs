@@ -1,4 +1,4 @@
-//! `gundb key`, `gundb sites`, `gundb revoke` and `gundb revoked`
+//! `gundb key`, `gundb sites`, `gundb revoke`, `gundb revoked` and `gundb take-back`
 
 use bech32::{Bech32, Hrp};
 use gundb_core::quantity;
@@ -53,6 +53,16 @@ pub struct Revoked {
     ids: Option<Vec<Uuid>>,
 }
 
+#[derive(Debug, clap::Args)]
+pub struct TakeBack {
+    /// Name or UUID of the peer that is to bring the events; it must be in the right hands
+    #[arg(required_unless_present = "give_up")]
+    site: Option<String>,
+    /// Do without the events instead, and send to devices again
+    #[arg(long, conflicts_with = "site")]
+    give_up: bool,
+}
+
 impl Key {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = open(context, Context::open_beside_daemon)?;
@@ -102,6 +112,17 @@ impl Revoked {
                 context.out.tell(json!({ "events": events }), format!("{} brought back", quantity(events, "event")))
             }
         }
+    }
+}
+
+impl TakeBack {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let site = open(context, Context::open)?;
+        let (events, outcome) = match &self.site {
+            Some(peer) => (site.take_back_events(peer)?, format!("will come back with the next exchange with {peer}")),
+            None => (site.give_up_events()?, "given up".to_owned()),
+        };
+        context.out.tell(json!({ "events": events }), format!("{} {outcome}", quantity(events, "event")))
     }
 }
 

@@ -145,6 +145,8 @@ enum Command {
     Revoke(keys::Revoke),
     /// List revoked sites and who has not heard; list or bring back their reverted events
     Revoked(keys::Revoked),
+    /// After a restore, take this site's lost events back from a peer, or give them up
+    TakeBack(keys::TakeBack),
     /// Print this site's public key, or its recovery code
     Key(keys::Key),
     /// List the known sites with the fingerprints of their keys, or with their states
@@ -241,6 +243,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Join(command) => command.run(context),
         Command::Revoke(command) => command.run(context),
         Command::Revoked(command) => command.run(context),
+        Command::TakeBack(command) => command.run(context),
         Command::Key(command) => command.run(context),
         Command::Sites(command) => command.run(context),
         Command::Web(command) => command.run(context),

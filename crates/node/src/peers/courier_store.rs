@@ -7,6 +7,7 @@ use gundb_replication::courier::envelope::{Addressing, Envelope, Sent};
 use gundb_replication::scope::ReplicationSet;
 use gundb_replication::{
     Counts, Export, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, import_bundle, open_buffered,
+    recovery,
 };
 use gundb_trust::Expected;
 use std::collections::BTreeMap;
@@ -101,7 +102,8 @@ impl<'a> LocalCourierStore<'a> {
 
 impl CourierStore for LocalCourierStore<'_> {
     fn hello(&self, now_ms: u64) -> Result<Hello, StoreError> {
-        self.configuration.hello(self.store, now_ms)
+        let recovery = self.store.recovery(&self.origin.peer, self.origin.accept)?;
+        Ok(recovery::announce(self.configuration.hello(self.store, now_ms)?, recovery))
     }
 
     fn last_hello(&self) -> Result<Option<Hello>, StoreError> {

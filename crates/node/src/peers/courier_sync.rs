@@ -16,7 +16,7 @@ use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Dot, LaneKey, SiteId};
 use gundb_replication::courier::envelope::{Addressing, Sent};
 use gundb_replication::courier::peer_hello::PeerHello;
-use gundb_replication::{Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, withheld};
+use gundb_replication::{Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, recovery, withheld};
 use gundb_transport::courier::{Courier, CourierFault, Parcel};
 use gundb_trust::Expected;
 use std::collections::{HashMap, HashSet};
@@ -327,7 +327,9 @@ impl CourierSync {
             return Ok(ImportResult::Hello);
         }
         let bundle = decode_bundle(bytes, &self.limits)?;
-        self.check(store, mine, &bundle)?;
+        // The round's hello accepts too much once the lost events that it asks for have arrived.
+        let present = recovery::announced(mine).map(|_| store.hello(mine.now_ms)).transpose()?;
+        self.check(store, present.as_ref().unwrap_or(mine), &bundle)?;
         let counts = store.import_bundle(bytes)?;
         round.counts.new += counts.new;
         round.counts.known += counts.known;
@@ -378,7 +380,7 @@ impl CourierSync {
         };
         let holds = theirs.as_ref().map(|theirs| theirs.clock.clone()).unwrap_or_default();
         let (presumed, confirmed) = self.presumed(store, &holds, &mine.clock, ships, now_ms, round)?;
-        let result = match self.addressing.is_awaited {
+        let result = match self.addressing.is_awaited || self.addressing.is_withholding {
             true => Ok(presumed),
             false => self.put_bundles(store, theirs.as_ref(), presumed, now_ms, round),
         };
@@ -394,7 +396,10 @@ impl CourierSync {
         let mine = if round.withheld.is_some() { withheld::with_notice(mine) } else { mine };
         if self.addressing.is_awaited {
             round.withheld = Some("no events were written, since no hello with the peer's key has arrived".to_owned());
+        } else if self.addressing.is_withholding {
+            round.withheld = Some(recovery::WITHHOLDING.to_owned());
         }
+        round.withheld = round.withheld.take().or_else(|| self.peer_hello.last().and_then(recovery::announced));
         if self.findings.has_news(store, &mine, &self.limits, now_ms) {
             self.said = None;
         }

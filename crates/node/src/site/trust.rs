@@ -4,7 +4,7 @@ use gundb_core::timestamp::Micros;
 use gundb_core::{Clock, Hlc};
 use gundb_replication::Counts;
 use gundb_replication::courier::envelope::open_imported;
-use gundb_trust::{Denial, Expected, Key, late, parcel, revocation};
+use gundb_trust::{Denial, Expected, Key, late, lost, parcel, revocation};
 use uuid::Uuid;
 
 use crate::error::Result;
@@ -33,6 +33,8 @@ pub trait Trust {
     fn revocations(&self) -> Result<Rows>;
     fn revoked_events(&self, name: &str) -> Result<Rows>;
     fn restore_revoked(&self, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Result<u64>;
+    fn take_back_events(&self, name: &str) -> Result<u64>;
+    fn give_up_events(&self) -> Result<u64>;
     fn export_sealed(
         &self,
         receiver: &str,
@@ -104,6 +106,14 @@ impl Trust for Edge {
         self.decide(|keys| late::restore(keys, name, before_ms, ids))
     }
 
+    fn take_back_events(&self, name: &str) -> Result<u64> {
+        self.decide(|keys| lost::take_back(keys, name))
+    }
+
+    fn give_up_events(&self) -> Result<u64> {
+        self.decide(|keys| lost::give_up(keys))
+    }
+
     fn export_sealed(
         &self,
         receiver: &str,
@@ -173,6 +183,14 @@ impl Trust for Connection {
         let (before, ids) = (before_ms.map(time), ids.map(|ids| ids.iter().map(Uuid::to_string).collect::<Vec<_>>()));
         let values = [Value::Text(name), Value::Maybe(before.as_deref()), Value::Texts(ids.as_deref())];
         self.value("SELECT gundb.restore_revoked($1, $2::timestamptz, $3::uuid[])::text", &values)
+    }
+
+    fn take_back_events(&self, name: &str) -> Result<u64> {
+        self.value("SELECT gundb.take_back_events($1)::text", &[Value::Text(name)])
+    }
+
+    fn give_up_events(&self) -> Result<u64> {
+        self.value("SELECT gundb.give_up_events()::text", &[])
     }
 
     fn export_sealed(

@@ -9,12 +9,13 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
 
 use gundb_core::forget::{Log, NewEvent, Record};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{
-    Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, late, revocation,
+    Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, late, lost, revocation,
 };
 use uuid::Uuid;
 
@@ -144,9 +145,11 @@ impl Edge {
                 _ => {}
             }
         }
+        let reviews = u64::from(changes.contains(&Change::ReviewSessions));
         if !changes.is_empty() {
             self.writer.call(true, move |writing| apply(writing, changes.clone()))?;
         }
+        self.session_reviews.fetch_add(reviews, Ordering::AcqRel);
         Ok(value)
     }
 
@@ -215,9 +218,17 @@ fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>) -> Result
             };
             append::append_reverts(writing, reverts.into_iter().map(new).collect()).map(drop)
         }
-        // Files are written before the transaction, and an edge node has no roles.
-        Change::Secrets(_) | Change::Invite(_) | Change::Password { .. } | Change::Login { .. } => Ok(()),
+        // Files are written before the transaction, and sessions are told after it.
+        Change::Secrets(_) | Change::Invite(_) | Change::ReviewSessions => Ok(()),
+        // An edge node has no roles.
+        Change::Password { .. } | Change::Login { .. } => Ok(()),
     })
+}
+
+/// Notes that this site removes these events on purpose, so that its own among them never count as lost.
+pub(super) fn note_removal(writing: &mut StoreTransaction<'_, '_>, events: &Clock) -> Result<()> {
+    let note = lost::given_up_note(writing.state.site, events);
+    apply(writing, Vec::from_iter(note.map(|(name, note)| Change::Note(name, Some(note)))))
 }
 
 /// Returns the records of orders to forget, of which those that are late events are not trusted.

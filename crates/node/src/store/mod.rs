@@ -51,6 +51,7 @@ mod writer;
 pub mod writer_state;
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
@@ -113,6 +114,8 @@ pub struct Edge {
     file: Option<PathBuf>,
     /// Held by the operation that may change keys.
     deciding: Mutex<()>,
+    /// Number of decisions after which open sessions must ask again how their peers are to be treated.
+    session_reviews: AtomicU64,
     /// Source of the peers in this site's reports.
     links: Mutex<Option<Weak<Links>>>,
     /// The alerts in these reports, and the time until which they are used.
@@ -128,8 +131,9 @@ impl Edge {
         file: Option<PathBuf>,
         options: Options,
     ) -> Edge {
-        let (deciding, links, alerts) = Default::default();
-        Edge { shared, writer, thread, file, deciding, links, alerts, self_check_interval: options.self_check_interval }
+        let (deciding, session_reviews, links, alerts) = Default::default();
+        let self_check_interval = options.self_check_interval;
+        Edge { shared, writer, thread, file, deciding, session_reviews, links, alerts, self_check_interval }
     }
 
     /// Creates a store for a new site. Creates the directory too if it is missing.

@@ -20,7 +20,7 @@ use crate::progress::Progress;
 use crate::store::reader::{Reader, head_bytes};
 use crate::store::tables::{Place, hash, id_bytes, keyed_bytes, lane_bytes, transaction_bytes};
 use crate::store::transaction::{StoreTransaction, now_ms, random_run};
-use crate::store::{Edge, apply, consume, meta_keys};
+use crate::store::{Edge, apply, consume, keys, meta_keys};
 use crate::view::fold_anew;
 
 /// Result of [`Edge::restamp`].
@@ -185,6 +185,7 @@ fn restamp_all(writing: &mut StoreTransaction<'_, '_>) -> Result<Restamped> {
     writing.change();
     let mut ends = BTreeMap::new();
     let streams: BTreeSet<_> = lanes.iter().map(|ahead| ahead.lane.stream).collect();
+    keys::note_removal(writing, &lanes.iter().flat_map(|ahead| &ahead.events).map(|event| event.dot).collect())?;
     for event in lanes.iter().flat_map(|ahead| &ahead.events) {
         let transaction = event.transaction();
         if let Some(greatest) = writing.tables.span_of(&transaction)? {

@@ -1,12 +1,13 @@
 //! The store's interface for sessions and couriers.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::sync::{PoisonError, Weak};
 
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
-use gundb_core::sync::message::Hello;
+use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
@@ -14,7 +15,7 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
 };
-use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, Recipient, Visitor};
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, Recipient, Recovery, Visitor, lost};
 
 use crate::error::{Error, Result};
 use crate::store::reader::Reader;
@@ -85,8 +86,12 @@ impl Store for Edge {
         Ok(self.read_keys(|keys| gundb_trust::recipient(keys, peer, expected))?)
     }
 
+    fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, StoreError> {
+        Ok(self.read_keys(|keys| lost::recovery(keys, peer, accept == Accept::Any))?)
+    }
+
     fn trust_generation(&self) -> Result<u64, StoreError> {
-        Ok(self.shown().definitions.trust_events)
+        Ok(self.shown().definitions.trust_events + self.session_reviews.load(Ordering::Acquire))
     }
 
     fn reporter(&self) -> Option<&dyn Reporter<StoreError>> {

@@ -1,19 +1,22 @@
 //! Parcels between a store and one courier peer: sealed if the peer's key is known, else signed.
 //!
 //! Invariants: nothing goes in clear to a peer whose key is known or awaited, except the signed hello that asks for it.
-//! A sealed parcel that this site cannot open is never given up for removal.
+//! A sealed parcel that this site cannot open is never given up for removal. No bundle is sealed for a device while
+//! this site lacks events of its own.
 
-use gundb_core::SiteId;
-use gundb_core::bundle::{Frame, Kind, WireLimits, decode_bundle, decode_hello, reports_of, sealed_file, with_reports};
+use gundb_core::bundle::{
+    Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_bundle, reports_of, sealed_file, with_reports,
+};
 use gundb_core::report::CURRENT_MS;
 use gundb_core::sync::message::Accept;
+use gundb_core::{Clock, SiteId};
 use gundb_trust::parcel::{self, Opened};
-use gundb_trust::{Claim, Denial, Expected, Recipient, Visitor, Way};
+use gundb_trust::{Claim, Denial, Expected, Recipient, Recovery, Visitor, Way};
 use uuid::Uuid;
 
 use crate::reports::{Peer, Told};
 use crate::session::handshake::claim;
-use crate::{SessionError, Store};
+use crate::{SessionError, Store, recovery};
 
 /// The keys between a store and one courier peer.
 #[derive(Debug)]
@@ -39,6 +42,8 @@ pub struct Addressing {
     pub is_awaited: bool,
     /// True if the peer was invited and has not answered. It will take the events of all sites.
     pub is_invited: bool,
+    /// True if nothing but a hello may go, since this site lacks events of its own.
+    pub is_withholding: bool,
 }
 
 /// A parcel that this site has put for the peer earlier, or that lies in its place.
@@ -59,6 +64,10 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
         Ok(self.store.recipient(self.peer, self.expected).map_err(SessionError::Store)??)
     }
 
+    fn is_withholding(&self) -> Result<bool, SessionError<S::Error>> {
+        Ok(self.store.recovery(self.peer, self.accept).map_err(SessionError::Store)? != Recovery::None)
+    }
+
     /// Returns the form in which parcels go now.
     pub fn addressing(&self) -> Result<Addressing, SessionError<S::Error>> {
         let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(Addressing::default()) };
@@ -70,21 +79,27 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
             keys: format!("{:?} {recipient:?}", own.shown()),
             is_awaited: recipient == Recipient::Awaited,
             is_invited: matches!(recipient, Recipient::Invited(_)),
+            is_withholding: self.is_withholding()?,
         })
     }
 
     /// Returns the parcel for a framed hello or bundle. A sealed hello also gets this site's reports.
     pub fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
         let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(message.to_vec()) };
+        // This is asked first, since the lost events that end it may revoke the recipient.
+        let (is_withholding, is_hello) = (self.is_withholding()?, Frame::read(message)?.kind == Kind::Hello);
+        if is_withholding && !is_hello {
+            return Err(Denial::denied(recovery::WITHHOLDING).into());
+        }
         Ok(match self.recipient()? {
-            Recipient::Known(key) if self.accept == Accept::Any && Frame::read(message)?.kind == Kind::Hello => {
+            Recipient::Known(key) if self.accept == Accept::Any && is_hello && !is_withholding => {
                 // The peer's hello is not at hand, so it gets all, and drops what it does not accept.
                 let peer = Peer { site: SiteId(Uuid::nil()), accept: Accept::Any };
                 let reports = Told::default().news(self.store, self.accept, peer).map_err(SessionError::Store)?;
                 parcel::seal(&own, &key, &with_reports(message, reports, &self.limits)?)?
             }
             Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(&own, &key, message)?,
-            Recipient::Awaited if Frame::read(message)?.kind != Kind::Hello => {
+            Recipient::Awaited if !is_hello => {
                 return Err(Denial::denied("the peer's key has not arrived").into());
             }
             _ if own.key().is_none() => message.to_vec(),
@@ -92,11 +107,13 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
         })
     }
 
-    /// Returns the message in a parcel from the peer; None for a bundle that must wait for its sender's hello.
+    /// Returns the message in a parcel from the peer; None for a bundle that must wait: for its sender's hello, or
+    /// until this site has taken its lost events back.
     pub fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
         let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(Some(parcel.to_vec())) };
         let opened = parcel::receive(&own, parcel, &self.limits)?;
-        let visitor = visitor(&opened, Way::Courier(self.peer.to_owned()), self.accept, self.expected, &self.limits)?;
+        let way = Way::Courier(self.peer.to_owned());
+        let visitor = visitor(self.store, &opened, way, self.accept, self.expected, &self.limits)?;
         let admitted = self.store.admit(&visitor).map_err(SessionError::Store)??;
         let is_hello = visitor.name.is_some() && opened.receiver.is_some();
         if let Some(reporter) = self.store.reporter().filter(|_| is_hello && !admitted.only_receives) {
@@ -108,7 +125,15 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
                 .take(self.store, (visitor.site, self.accept), reports, way_ms)
                 .map_err(SessionError::Store)?;
         }
-        Ok((!admitted.is_unannounced).then_some(opened.message))
+        if admitted.is_unannounced {
+            return Ok(None);
+        }
+        if visitor.name.is_none() && admitted.recovery == Recovery::TakingBack {
+            let own = self.store.identity().map_err(SessionError::Store)?.site;
+            let bundle = recovery::own_bundle(decode_bundle(&opened.message, &self.limits)?, own);
+            return Ok(bundle.map(|bundle| encode_bundle(&bundle, 1)));
+        }
+        Ok(Some(opened.message))
     }
 
     /// Examines a parcel that lies where this site puts its own.
@@ -129,19 +154,23 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
     }
 }
 
-fn visitor<E>(
+fn visitor<S: Store + ?Sized>(
+    store: &S,
     opened: &Opened,
     way: Way,
     accept: Accept,
     expected: Option<Expected>,
     limits: &WireLimits,
-) -> Result<Visitor, SessionError<E>> {
-    let (site, name) = match Frame::read(&opened.message)?.kind {
-        Kind::Hello => decode_hello(&opened.message, limits).map(|hello| (hello.site, Some(hello.name)))?,
-        _ => (decode_bundle(&opened.message, limits)?.site, None),
+) -> Result<Visitor, SessionError<S::Error>> {
+    let (site, holds, name) = match Frame::read(&opened.message)?.kind {
+        Kind::Hello => {
+            let hello = decode_hello(&opened.message, limits)?;
+            (hello.site, recovery::own_events(store, &hello).map_err(SessionError::Store)?, Some(hello.name))
+        }
+        _ => (decode_bundle(&opened.message, limits)?.site, Clock::new(), None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
-    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected })
+    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected, holds })
 }
 
 /// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.
@@ -153,7 +182,7 @@ pub fn open_imported<S: Store + ?Sized>(
 ) -> Result<Vec<u8>, SessionError<S::Error>> {
     let own = store.own_keys().map_err(SessionError::Store)?;
     let opened = parcel::receive(&own.ok_or_else(|| Denial::denied("this site has no key"))?, bytes, limits)?;
-    let visitor = visitor(&opened, Way::Import, Accept::Own, expected, limits)?;
+    let visitor = visitor(store, &opened, Way::Import, Accept::Own, expected, limits)?;
     if opened.receiver.is_none() || !matches!(visitor.claim, Claim::Proven(_)) {
         return Err(Denial::denied("the bundle is not sealed").into());
     }

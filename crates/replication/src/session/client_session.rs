@@ -205,18 +205,22 @@ impl ClientSession {
                 Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(store, what)?))),
                 Some(Action::Greet) => {
                     self.reporting = Reporting::default();
-                    let mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
+                    let mut mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
+                    if let Some(keys) = &mut self.keys {
+                        let greeted = Dialled::greet(store, &self.origin.peer, mine).map_err(SessionError::Store)?;
+                        (mine, keys.dialled) = (greeted.0, Some(greeted.1));
+                    }
                     self.spoke_as = Some((mine.site, mine.run));
                     self.client.greet(mine);
                     continue;
                 }
                 Some(Action::Read(_)) if self.guard.is_mute() => Ok(Outcome::Read(Page::nothing())),
                 Some(Action::Read(query)) => store.read(&query).map(Outcome::Read),
-                Some(Action::Apply(delivery)) => store.apply(&self.origin, delivery).map(|verdicts| {
+                Some(Action::Apply(delivery)) => self.guard.apply(store, &self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
                     Outcome::Applied(verdicts)
                 }),
-                Some(Action::Stage(stage)) => store.stage(&self.origin, stage).map(|()| Outcome::Staged),
+                Some(Action::Stage(stage)) => self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged),
             };
             self.outcome = Some(outcome.map_err(SessionError::Store)?);
             return Ok(None);
@@ -327,7 +331,7 @@ impl ClientSession {
         self.client.sender().map(|sender| sender.receiver_has())
     }
 
-    /// Returns the reason why events are [withheld](crate::withheld), or held up by a lost key, if any are.
+    /// Returns the reason why events are [withheld](crate::withheld), or held up after a restore, if any are.
     pub fn withheld(&self) -> Option<String> {
         self.client.sender()?.withheld().map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
     }
@@ -356,9 +360,8 @@ impl ClientSession {
         Ok(match (call, &mut self.keys) {
             (Call::Hello(hello), None) => Request::Hello(encode_hello(&hello)),
             (Call::Hello(hello), Some(keys)) => {
-                let (bytes, dialled) = Dialled::offer(store, encode_hello(&hello))?;
-                keys.dialled = Some(dialled);
-                Request::Hello(bytes)
+                let dialled = keys.dialled.as_mut().ok_or(SessionError::NoSession)?;
+                Request::Hello(dialled.sign(store, encode_hello(&hello))?)
             }
             (Call::Push(bundle), _) => {
                 self.exchanged.sent += bundle.event_count();

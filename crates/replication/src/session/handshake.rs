@@ -1,14 +1,17 @@
 //! The keys in the hellos of a session, and the guard that they leave for the rest of it.
 //!
 //! Invariants: a hello has no effect before its sender is let in. A site that has lost its key sends no events, and
-//! none are taken from it. A site that is revoked during a session is refused at its next message.
+//! none are taken from it. A site that is revoked during a session is refused at its next message. A session
+//! begins anew when the peer's [`Recovery`] is no longer the one that this site's hello has announced.
 
+use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, WireError, WireLimits, decode_hello};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_trust::line::{self, Line, Offer};
-use gundb_trust::{Admitted, Claim, Denial, Expected, Key, OwnKeys, Secret, Signer, Terms, Visitor, Way};
+use gundb_trust::{Admitted, Claim, Denial, Expected, Key, OwnKeys, Recovery, Secret, Signer, Terms, Visitor, Way};
 
-use crate::{SessionError, Store};
+use crate::session::receiver::{Delivery, Stage};
+use crate::{Origin, SessionError, Store, recovery};
 
 /// The state that protects one session. The default lets everything through in clear.
 #[derive(Debug, Default)]
@@ -18,14 +21,21 @@ pub struct Guard {
     visitor: Option<(Visitor, u64)>,
     admitted: Admitted,
     /// True if this site has lost its key, and the peer knows of keys.
-    is_mute: bool,
+    has_lost_key: bool,
     /// The keys that this site's hello has shown, if it was signed.
     shown: Option<Vec<Key>>,
+    /// The treatment of the peer that this site's hello has announced.
+    announced: Recovery,
+    /// The reason in the peer's hello why it sends nothing.
+    peer_withholds: Option<String>,
 }
 
 /// A hello of the site that dials, before its answer.
 #[derive(Debug)]
-pub struct Dialled(Option<(Offer, OwnKeys)>);
+pub struct Dialled {
+    keys: Option<(Offer, OwnKeys)>,
+    announced: Recovery,
+}
 
 /// A hello of a site that has dialled this one and was let in, before its answer.
 #[derive(Debug)]
@@ -43,16 +53,18 @@ pub(crate) fn claim(signer: Option<&Signer>, site: gundb_core::SiteId) -> Result
 }
 
 impl Dialled {
-    /// Signs this site's hello, if the store has keys.
-    pub fn offer<S: Store + ?Sized>(store: &S, hello: Vec<u8>) -> Result<(Vec<u8>, Dialled), SessionError<S::Error>> {
-        let Some(own) = store.own_keys().map_err(SessionError::Store)? else { return Ok((hello, Dialled(None))) };
-        let (signed, offer) = line::offer(&own, &hello)?;
-        Ok((signed, Dialled(Some((offer, own)))))
+    /// Returns this site's hello for a peer, and the state after it.
+    pub fn greet<S: Store + ?Sized>(store: &S, peer: &str, mine: Hello) -> Result<(Hello, Dialled), S::Error> {
+        let announced = store.recovery(peer, mine.accept)?;
+        Ok((recovery::announce(mine, announced), Dialled { keys: None, announced }))
     }
 
-    /// Returns the state after a hello that was not signed.
-    pub fn unsigned() -> Dialled {
-        Dialled(None)
+    /// Signs that hello, if the store has keys.
+    pub fn sign<S: Store + ?Sized>(&mut self, store: &S, hello: Vec<u8>) -> Result<Vec<u8>, SessionError<S::Error>> {
+        let Some(own) = store.own_keys().map_err(SessionError::Store)? else { return Ok(hello) };
+        let (signed, offer) = line::offer(&own, &hello)?;
+        self.keys = Some((offer, own));
+        Ok(signed)
     }
 
     /// Verifies the answer of a peer, and lets the peer in.
@@ -64,10 +76,10 @@ impl Dialled {
         limits: &WireLimits,
     ) -> Result<(Hello, Guard), SessionError<S::Error>> {
         let hello = decode_hello(answer, limits)?;
-        let (offer, own) = self.0.unzip();
+        let (offer, own) = self.keys.unzip();
         let (signer, line) = offer.map(|offer| offer.answered(answer, limits)).transpose()?.flatten().unzip();
         let guard = Guard::admit(store, &hello, signer.as_ref(), Way::Dialled(peer.to_owned()), accept, expected)?;
-        Ok((hello, guard.secured(own.zip(line))))
+        Ok((hello, Guard { announced: self.announced, ..guard }.secured(own.zip(line))))
     }
 }
 
@@ -86,12 +98,18 @@ impl<'a> Arrival<'a> {
         if way == Way::Key && guard.admitted.terms.is_none() {
             return Err(Denial::denied("this site has invited nobody").into());
         }
+        let guard = Guard { announced: guard.admitted.recovery, ..guard };
         Ok(Arrival { hello, bytes, keys: own.zip(signer), guard })
     }
 
     /// Returns the terms of the site's invitation, if it has come with nothing but its key.
     pub fn terms(&self) -> Option<&Terms> {
         self.guard.admitted.terms.as_ref()
+    }
+
+    /// Returns this site's hello for the site that has dialled.
+    pub fn greet(&self, mine: Hello) -> Hello {
+        recovery::announce(mine, self.guard.announced)
     }
 
     /// Signs this site's answer.
@@ -112,22 +130,28 @@ impl Guard {
         expected: Option<Expected>,
     ) -> Result<Guard, SessionError<S::Error>> {
         let (site, name, accepts_any) = (hello.site, Some(hello.name.clone()), accept == Accept::Any);
-        let visitor = Visitor { site, name, claim: claim(signer, site)?, way, accepts_any, expected };
+        let holds = recovery::own_events(store, hello).map_err(SessionError::Store)?;
+        let visitor = Visitor { site, name, claim: claim(signer, site)?, way, accepts_any, expected, holds };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
         let admitted = store.admit(&visitor).map_err(SessionError::Store)??;
-        Ok(Guard { visitor: Some((visitor, generation)), admitted, ..Guard::default() })
+        let peer_withholds = recovery::announced(hello);
+        Ok(Guard { visitor: Some((visitor, generation)), admitted, peer_withholds, ..Guard::default() })
     }
 
     fn secured(self, keys: Option<(OwnKeys, Line)>) -> Guard {
         let Some((own, line)) = keys else { return self };
-        Guard { line: Some(line), is_mute: own.key().is_none(), shown: Some(own.shown()), ..self }
+        Guard { line: Some(line), has_lost_key: own.key().is_none(), shown: Some(own.shown()), ..self }
     }
 
     /// Returns an error if the peer is no longer let in, or if the session needs new hellos.
     pub fn check<S: Store + ?Sized>(&mut self, store: &S) -> Result<(), SessionError<S::Error>> {
+        if self.announced != self.admitted.recovery {
+            return Err(SessionError::NoSession);
+        }
         let Some((visitor, known)) = &mut self.visitor else { return Ok(()) };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
-        if std::mem::replace(known, generation) == generation {
+        // Lost events arrive without a new generation.
+        if std::mem::replace(known, generation) == generation && self.announced == Recovery::None {
             return Ok(());
         }
         let admitted = store.admit(visitor).map_err(SessionError::Store)??;
@@ -145,20 +169,48 @@ impl Guard {
         Ok(())
     }
 
-    /// Returns true if both sites have proven their keys.
+    /// Applies a delivery of the peer.
+    pub(crate) fn apply<S: Store + ?Sized>(
+        &self,
+        store: &S,
+        origin: &Origin,
+        delivery: Delivery,
+    ) -> Result<Vec<Verdict>, S::Error> {
+        match self.announced {
+            Recovery::TakingBack => recovery::apply(store, origin, delivery),
+            Recovery::None | Recovery::Withholding => store.apply(origin, delivery),
+        }
+    }
+
+    /// Stores a part of a transaction from the peer.
+    pub(crate) fn stage<S: Store + ?Sized>(&self, store: &S, origin: &Origin, stage: Stage) -> Result<(), S::Error> {
+        match self.announced {
+            Recovery::TakingBack => recovery::stage(store, origin, stage),
+            Recovery::None | Recovery::Withholding => store.stage(origin, stage),
+        }
+    }
+
+    /// Returns true if both sites have proven their keys, and events flow both ways.
     pub(crate) fn is_proven(&self) -> bool {
         self.shown.is_some() && self.obstacle().is_none()
     }
 
+    /// Returns true if the peer is sent no events.
     pub(crate) fn is_mute(&self) -> bool {
-        self.is_mute
+        self.has_lost_key || self.admitted.recovery != Recovery::None
     }
 
     /// Returns the reason why events do not flow both ways, if they do not.
     pub(crate) fn obstacle(&self) -> Option<String> {
-        let theirs =
-            || "the peer was restored without its key, so nothing is taken from it. Invite it again.".to_owned();
-        self.is_mute.then(|| Denial::lost_key().told()).or_else(|| self.admitted.only_receives.then(theirs))
+        if self.has_lost_key {
+            Some(Denial::lost_key().told())
+        } else if self.admitted.recovery != Recovery::None {
+            Some(recovery::WITHHOLDING.to_owned())
+        } else if self.admitted.only_receives {
+            Some("the peer was restored without its key, so nothing is taken from it. Invite it again.".to_owned())
+        } else {
+            self.peer_withholds.clone()
+        }
     }
 
     /// Leaves the encryption to the process that carries the messages. Returns the secret for [`Line::new`].

@@ -136,7 +136,7 @@ impl ServerSession {
             self.origin = Origin { peer: terms.name.clone(), accept: self.configuration.accept };
         }
         let theirs = arrival.hello.clone();
-        let mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
+        let mine = arrival.greet(self.configuration.hello(store, now_ms).map_err(SessionError::Store)?);
         // Two sites may connect under one name.
         let origin = Origin { peer: format!("{}/{}", self.origin.peer, theirs.site), ..self.origin.clone() };
         self.begin_as(origin, &mine, theirs)?;
@@ -180,7 +180,7 @@ impl ServerSession {
         let bundle = decode_bundle(&self.guard.open(bundle.to_vec())?, &self.limits)?;
         self.guard.allow(&bundle)?;
         self.exchanged.received += bundle.event_count();
-        let mut receipt = session.push(store, bundle, &mut self.exchanged)?;
+        let mut receipt = session.push(store, &self.guard, bundle, &mut self.exchanged)?;
         // The client lacks that event, so refusing it stops nothing; but the client shows the reason.
         receipt.refusals.extend(session.server.sender().withheld());
         self.session = Some(session);
@@ -231,7 +231,7 @@ impl ServerSession {
         self.session.as_ref().map(|session| session.server.sender().receiver_has())
     }
 
-    /// Returns the reason why events are [withheld] from the client, or held up by a lost key, if any are.
+    /// Returns the reason why events are [withheld] from the client, or held up after a restore, if any are.
     pub fn withheld(&self) -> Option<String> {
         let withheld = self.session.as_ref()?.server.sender().withheld();
         withheld.map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
@@ -247,6 +247,7 @@ impl OpenSession {
     fn push<S: Store + ?Sized>(
         &mut self,
         store: &S,
+        guard: &Guard,
         bundle: Bundle,
         exchanged: &mut Exchanged,
     ) -> Result<Receipt, SessionError<S::Error>> {
@@ -256,11 +257,11 @@ impl OpenSession {
         let receipt = match check {
             Check::Answer(receipt) => Some(receipt),
             Check::Stage(stage) => {
-                store.stage(&self.origin, stage).map_err(SessionError::Store)?;
+                guard.stage(store, &self.origin, stage).map_err(SessionError::Store)?;
                 self.server.staged()
             }
             Check::Apply(delivery) => {
-                let verdicts = store.apply(&self.origin, delivery).map_err(SessionError::Store)?;
+                let verdicts = guard.apply(store, &self.origin, delivery).map_err(SessionError::Store)?;
                 exchanged.judged(&verdicts);
                 self.server.applied(&verdicts)
             }

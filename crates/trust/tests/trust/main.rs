@@ -2,5 +2,6 @@
 
 mod admission;
 mod formats;
+mod lost;
 mod revocation;
 mod site;

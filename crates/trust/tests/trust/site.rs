@@ -83,7 +83,7 @@ impl Site {
                     self.append(system_stream(), event);
                 }
                 Change::Revert(stream, reverts) => reverts.into_iter().for_each(|revert| self.append(stream, revert)),
-                Change::Name(_) | Change::Password { .. } | Change::Login { .. } => {}
+                Change::Name(_) | Change::Password { .. } | Change::Login { .. } | Change::ReviewSessions => {}
             }
         }
     }
@@ -141,7 +141,8 @@ impl Site {
         let (hello, _) = line::offer(&self.decide(gundb_trust::own_keys).unwrap(), &self.hello()).unwrap();
         let signer = line::verify_offer(&hello, &WireLimits::default()).unwrap().unwrap();
         let claim = signer.proof(self.id).unwrap().map_or(Claim::Lost, Claim::Proven);
-        Visitor { site: self.id, name: Some(self.name.clone()), claim, way, accepts_any: false, expected: None }
+        let (site, name, holds) = (self.id, Some(self.name.clone()), Clock::new());
+        Visitor { site, name, claim, way, accepts_any: false, expected: None, holds }
     }
 
     pub fn admit(&mut self, visitor: &Visitor) -> Result<Admitted, Denial> {

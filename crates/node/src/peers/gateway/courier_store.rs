@@ -92,7 +92,8 @@ impl CourierStore for DatabaseCourierStore {
     fn addressing(&self) -> Result<Addressing, SessionError> {
         let Enveloped { result, state, .. } = self.envelope(EnvelopeStep::Address)?.unwrap_or_default();
         let (keys, is) = (String::from_utf8(result.unwrap_or_default()), |word| state.as_deref() == Some(word));
-        Ok(Addressing { keys: keys.map_err(broken)?, is_awaited: is("awaited"), is_invited: is("invited") })
+        let [is_awaited, is_invited, is_withholding] = ["awaited", "invited", "withholding"].map(is);
+        Ok(Addressing { keys: keys.map_err(broken)?, is_awaited, is_invited, is_withholding })
     }
 
     fn seal(&self, message: &[u8]) -> Result<Vec<u8>, SessionError> {

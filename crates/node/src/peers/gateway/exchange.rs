@@ -6,6 +6,7 @@
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
 use gundb_core::bundle::{WireLimits, decode_hello};
+use gundb_replication::recovery;
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
 use gundb_transport::fault::Fault;
@@ -54,6 +55,8 @@ pub(super) struct Begun {
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
+    /// Reason why one of the ends sends nothing.
+    withheld: Option<String>,
 }
 
 /// Progress of a session.
@@ -76,7 +79,7 @@ impl Exchange<'_> {
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
         let Exchange { peer, database, there, begun, limits, keep_alive, sync_now } = self;
-        let Begun { mut line, round_trip_ms, has_reports } = begun;
+        let Begun { mut line, round_trip_ms, has_reports, withheld } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -184,7 +187,7 @@ impl Exchange<'_> {
                     if let Err(fault) = noted {
                         return ended_at(End::Here, Err(fault));
                     }
-                    tell(progress.is_quiet && bridge.refusal().is_none(), None);
+                    tell(progress.is_quiet && bridge.refusal().is_none() && withheld.is_none(), withheld.clone());
                 }
                 () = sync_now.notified() => {
                     bridge.news(End::Here);
@@ -292,6 +295,9 @@ pub(super) async fn begin(
     let theirs = there.caller().call(Function::Hello, Some(mine)).await.map_err(at(End::There))?;
     let round_trip_ms = begun.elapsed().as_secs_f64() * 1_000.0;
     let hellos = own.zip(theirs.as_ref().and_then(|theirs| decode_hello(theirs, limits).ok()));
+    let withheld = hellos.as_ref().and_then(|(own, theirs)| {
+        recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned()).or_else(|| recovery::announced(theirs))
+    });
     let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
     let secret = match is_signed {
         true => database.caller.accept(&theirs.unwrap_or_default()).await,
@@ -299,5 +305,6 @@ pub(super) async fn begin(
     };
     let secret = secret.map_err(at(End::Here))?.map(<[u8; 32]>::try_from).transpose();
     let secret = secret.map_err(|_| Ended::Failed(End::Here, rubbish("a secret of another length")))?;
-    Ok(Begun { line: secret.map(|secret| Line::new(Secret::new(secret), true)), round_trip_ms, has_reports })
+    let line = secret.map(|secret| Line::new(Secret::new(secret), true));
+    Ok(Begun { line, round_trip_ms, has_reports, withheld })
 }
