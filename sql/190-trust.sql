@@ -71,7 +71,8 @@ CREATE FUNCTION gundb.revoke_site(name text, undo boolean DEFAULT false) RETURNS
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_revoke_site';
 COMMENT ON FUNCTION gundb.revoke_site(text, boolean) IS
     'Shuts a site out wherever the word arrives, and reverts its events that reach this site afterwards. name: its '
-    'name or UUID. undo: takes this site''s revocation back, with its reverts.';
+    'name or UUID. A name also withdraws the code that is open for it. undo: takes this site''s revocation back, with '
+    'its reverts.';
 
 CREATE FUNCTION gundb.revocations()
     RETURNS TABLE (site uuid, name text, revoked_by text, revoked gundb.hlc, counts boolean, not_heard text[])
@@ -150,8 +151,8 @@ CREATE FUNCTION gundb.courier_addressing(peer text, OUT result bytea, OUT state 
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_courier_addressing';
 COMMENT ON FUNCTION gundb.courier_addressing(text) IS
     'Says how parcels go to a peer. result: changes with the keys of both sites. state: awaited if only a hello may '
-    'go, invited if the peer has not used its code yet. denial: why nothing can go. For roles that may call '
-    'gundb.session_greet.';
+    'go, withholding if that is because this site has lost events, invited if the peer has not used its code yet. '
+    'denial: why nothing can go. For roles that may call gundb.session_greet.';
 
 CREATE FUNCTION gundb.courier_seal(
     peer text, message bytea, OUT result bytea, OUT state text, OUT denial text

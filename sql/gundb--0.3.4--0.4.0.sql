@@ -126,6 +126,15 @@ COMMENT ON COLUMN gundb.site_status.state IS
 
 -- include 150-columns.sql
 
+COMMENT ON FUNCTION gundb.revoke_site(text, boolean) IS
+    'Shuts a site out wherever the word arrives, and reverts its events that reach this site afterwards. name: its '
+    'name or UUID. A name also withdraws the code that is open for it. undo: takes this site''s revocation back, with '
+    'its reverts.';
+COMMENT ON FUNCTION gundb.courier_addressing(text) IS
+    'Says how parcels go to a peer. result: changes with the keys of both sites. state: awaited if only a hello may '
+    'go, withholding if that is because this site has lost events, invited if the peer has not used its code yet. '
+    'denial: why nothing can go. For roles that may call gundb.session_greet.';
+
 -- include 191-lost-events.sql
 
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.

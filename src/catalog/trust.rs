@@ -41,10 +41,18 @@ pub fn note_removal(events: &Clock) -> Result<()> {
 }
 
 pub fn invitation(fingerprint: Fingerprint) -> Result<Option<Invitation>> {
+    find_invitation(Some(&fingerprint.to_string()), None)
+}
+
+pub fn invitation_for(name: &str) -> Result<Option<Invitation>> {
+    find_invitation(None, Some(name))
+}
+
+fn find_invitation(fingerprint: Option<&str>, name: Option<&str>) -> Result<Option<Invitation>> {
     let statement =
         "SELECT key, name, push, pull, accept = 'any', (pg_catalog.date_part('epoch', expires) * 1000)::bigint,
                             role::text
-                       FROM gundb.invitation WHERE fingerprint = $1";
+                       FROM gundb.invitation WHERE fingerprint = $1 OR name = $2";
     let of_row = |row: Row| {
         let (push, pull) = (row.text_array(3)?, row.text_array(4)?);
         let terms = Terms { name: row.text(2)?, push, pull, accepts_any: row.bool(5)? };
@@ -52,7 +60,7 @@ pub fn invitation(fingerprint: Fingerprint) -> Result<Option<Invitation>> {
         Some(Invitation { key: row.text(1)?.parse().ok()?, terms, expires_ms, role: row.text(7) })
     };
     ask(|spi| {
-        let rows = spi.run(statement, &[arg::text(&fingerprint.to_string())], Mode::Read, 1)?;
+        let rows = spi.run(statement, &[fingerprint, name].map(arg::text_or_null), Mode::Read, 1)?;
         rows.first().map(|row| of_row(row).ok_or_else(|| internal("gundb.invitation holds a damaged row"))).transpose()
     })
 }

@@ -3,7 +3,8 @@
 //!
 //! Must hold: each call first checks the session user's role, or that there was a greeting, which only privileged roles
 //! may call; a role without a grant gets in only with the key of an invited site. The session lasts only as long as all
-//! its answers are valid: an error or a rollback ends it, and the other end starts again with a hello.
+//! its answers are valid: an error or a rollback ends it, and the other end starts again with a hello. Nothing is
+//! recorded of a session whose hello may be a replay.
 //!
 //! Unsafe: reads the session user.
 
@@ -63,6 +64,10 @@ struct PeerSession {
     mine: (SiteId, Run),
     theirs: SiteId,
     server: ServerSession,
+    /// Key of the parts of transactions that the peer sends.
+    buffer_owner: String,
+    /// True once the session's start is recorded.
+    is_recorded: bool,
     note: PeerStatusUpdate,
     noted_ms: u64,
     /// Time of the last pull that found no events left, in microseconds since 2000.
@@ -137,7 +142,7 @@ impl PeerSession {
         as_owner(catalog::ensure_system_table)?;
         let way = if has_grant { Way::Grant(role_name.clone()) } else { Way::Key };
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
-        let arrival = Arrival::new(&Database::default(), hello, way, accept, &incoming::limits());
+        let arrival = Arrival::new(&Database::default(), hello, (way, Some(&role_name)), accept, &incoming::limits());
         let arrival = arrival.map_err(|why| failure("hello", why))?;
         let of_terms = |Terms { push, pull, accepts_any, .. }| Grant { push, pull, accepts_any };
         let (theirs, invited) = (&arrival.hello, arrival.terms().cloned().map(of_terms));
@@ -155,7 +160,6 @@ impl PeerSession {
                 ))
                 .into());
         }
-        catalog::supersede(&name, &role_name, &theirs.name)?;
         let said_at = asked_at();
         let greeting =
             Greeting { said_at, role, generation, peer: name, configuration, mine: mine.clone(), keys: None };
@@ -178,7 +182,26 @@ impl PeerSession {
 
     fn secure(&mut self, guard: Guard) -> Result<()> {
         *self.server.guard() = guard;
-        if self.server.withheld().is_some() { self.note(true) } else { Ok(()) }
+        self.record_start()
+    }
+
+    /// Records the start of the session, once its hello is known to be no replay.
+    fn record_start(&mut self) -> Result<()> {
+        if self.is_recorded || self.server.guard().is_unconfirmed() {
+            return Ok(());
+        }
+        self.is_recorded = true;
+        if let (PeerKind::Inbound(role, _), Some(theirs)) = (&self.kind, self.server.peer()) {
+            catalog::supersede(&self.note.name, role, &theirs.name)?;
+        }
+        if self.server.configuration().accept == Accept::Any {
+            catalog::add_definers(&[self.theirs])?;
+        }
+        // Parts of a transaction from an earlier session are sent again. A push may have brought the first of them.
+        if self.note.bytes_received == 0 {
+            catalog::delete_buffered_of(&self.buffer_owner)?;
+        }
+        self.note(true)
     }
 
     fn begin(greeting: Greeting, kind: PeerKind, bound: Vec<String>, theirs: &Hello) -> Result<PeerSession> {
@@ -188,14 +211,10 @@ impl PeerSession {
             PeerKind::Inbound(role, _) => format!("{role}/{}", theirs.site.0),
             PeerKind::Gateway(name) => name.clone(),
         };
-        let accept = configuration.accept;
         let mut server = ServerSession::new(&buffer_owner, configuration, incoming::limits());
         server
             .begin(&mine, theirs.clone())
             .map_err(|why| Error::new(state::WRONG_STATE, format!("cannot start a session: {why}")))?;
-        if accept == Accept::Any {
-            catalog::add_definers(&[theirs.site])?;
-        }
         let is_copy = mine.is_copy(theirs);
         let note = PeerStatusUpdate {
             name: peer,
@@ -212,7 +231,7 @@ impl PeerSession {
             filters: Some(catalog::PeerFilters::of(theirs)),
             ..PeerStatusUpdate::default()
         };
-        let mut session = PeerSession {
+        Ok(PeerSession {
             role,
             kind,
             generation,
@@ -220,14 +239,12 @@ impl PeerSession {
             mine: (mine.site, mine.run),
             theirs: theirs.site,
             server,
+            buffer_owner,
+            is_recorded: false,
             note,
             noted_ms: 0,
             emptied_at: said_at,
-        };
-        // Parts of a transaction from an earlier session are sent again.
-        catalog::delete_buffered_of(&buffer_owner)?;
-        session.note(true)?;
-        Ok(session)
+        })
     }
 
     /// Raises an error if the session's role, link configuration or run has changed.
@@ -282,7 +299,10 @@ impl PeerSession {
     }
 
     /// Reports a protocol violation of the peer. The worker records it, since this transaction may be rolled back.
-    fn offended(&self, why: &str) -> Result<()> {
+    fn offended(&mut self, why: &str) -> Result<()> {
+        if self.server.guard().is_unconfirmed() {
+            return Ok(());
+        }
         let role = match self.kind {
             PeerKind::Inbound(..) => self.role,
             PeerKind::Gateway(_) => Oid::INVALID,
@@ -312,7 +332,7 @@ impl PeerSession {
     /// Records the session's status, at most once per interval unless `at_once` is set.
     fn note(&mut self, at_once: bool) -> Result<()> {
         let now_ms = run::now_ms();
-        if !at_once && now_ms < self.noted_ms + NOTE_EVERY_MS {
+        if !self.is_recorded || !at_once && now_ms < self.noted_ms + NOTE_EVERY_MS {
             return Ok(());
         }
         // Right after the hello, `holds` is already set from it.
@@ -386,6 +406,7 @@ fn with_session<T>(f: impl FnOnce(&mut PeerSession) -> Result<T>) -> Result<T> {
     monitoring::ensure_exchangeable()?;
     transaction::with(|t| t.in_session = true);
     let value = f(&mut session)?;
+    session.record_start()?;
     session.note(false)?;
     SESSION.set(Some(session));
     Ok(value)

@@ -14,7 +14,7 @@ use crate::state::transaction;
 use crate::trust::keyring::{self, decide};
 use gundb_core::limits::NAME_BYTES_MAX;
 use gundb_transport::url::{PeerUrl, with_user};
-use gundb_trust::{Code, Denial, Expected, Invitation, Invite, Secret, Terms, password_verifier};
+use gundb_trust::{Code, Denial, Expected, Invitation, Invite, Joining, Namesake, Terms, password_verifier};
 
 /// Maximum validity of a code: a hundred years.
 const VALID_MS_MAX: u64 = 36_500 * Invitation::VALID_MS;
@@ -65,6 +65,7 @@ fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Resul
     let usual_ms = if courier.is_some() { Invitation::VALID_BY_COURIER_MS } else { Invitation::VALID_MS };
     let valid_ms = valid_ms.unwrap_or(usual_ms).min(VALID_MS_MAX);
     let invite = decide(|keys| gundb_trust::invite(keys, &own, &terms, line.map(String::as_str), role, valid_ms))?;
+    warn_of_namesakes(&terms.name)?;
     if let Some(role) = role {
         create_role(role, &invite)?;
     }
@@ -74,6 +75,14 @@ fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Resul
         peer::put(&Peer { name, url: url.clone(), push: pull, pull: push, accepts_any, options, is_paused: false })?;
     }
     peer::begin_peering().map(|()| invite)
+}
+
+fn warn_of_namesakes(name: &str) -> Result<()> {
+    for Namesake { site, warning } in keyring::read(|keys| gundb_trust::namesakes(keys, name))? {
+        let hint = format!("If that device replaces it, run SELECT gundb.revoke_site('{site}');");
+        boundary::report(pgrx::PgLogLevel::WARNING, Error::new(b"01000", warning).hint(hint))?;
+    }
+    Ok(())
 }
 
 fn create_role(role: &str, invite: &Invite) -> Result<()> {
@@ -105,8 +114,10 @@ sql_function! {
         catalog::conceal_statement(c"SELECT gundb.join(...)");
         let code: Code = call.required(call.text(0), "code")?.parse()?;
         call.text(1).map(url::check).transpose()?;
-        if let Some((invite, secret)) = decide(|keys| gundb_trust::join(keys, &code))? {
-            add_inviter(&invite, &secret, call.text(1))?;
+        if let Some(joining) = decide(|keys| gundb_trust::join(keys, &code))? {
+            add_inviter(&joining, call.text(1))?;
+        } else if matches!(code, Code::Recovery(..)) {
+            restore_passwords()?;
         }
         // Sessions begin again, with the new key or the request.
         transaction::with(|t| t.peers_changed = true);
@@ -114,7 +125,22 @@ sql_function! {
     }
 }
 
-fn add_inviter(invite: &Invite, secret: &Secret, address: Option<&str>) -> Result<()> {
+/// Gives a restored site the passwords of the roles that invitations have made for it.
+fn restore_passwords() -> Result<()> {
+    let role = format!("gundb_{}", name_of_site(&run::site()?)?);
+    for Peer { name, url, .. } in catalog::peers()? {
+        if let Ok(PeerUrl::Postgres(target)) = PeerUrl::parse(&url)
+            && (target.user == role && target.passfile.is_none() && catalog::peer_secret(&name)?.is_none())
+            && let Some(password) = keyring::read(|keys| gundb_trust::invited_password(keys, &name))?
+        {
+            catalog::set_peer_secret(&name, Some(&password))?;
+        }
+    }
+    Ok(())
+}
+
+fn add_inviter(Joining { invite, secret, obsolete_peers }: &Joining, address: Option<&str>) -> Result<()> {
+    obsolete_peers.iter().try_for_each(|peer| catalog::delete_peer(peer))?;
     let name = &invite.inviter_name;
     let Some(url) = address.or(invite.address.as_deref()) else {
         if catalog::peers()?.is_empty() && catalog::grants()?.is_empty() && !catalog::has_invited()? {

@@ -94,6 +94,10 @@ impl Keyring for Keys {
         catalog::invitation(fingerprint)
     }
 
+    fn invitation_for(&self, name: &str) -> Result<Option<Invitation>> {
+        catalog::invitation_for(name)
+    }
+
     fn name_of(&self, site: SiteId) -> Result<Option<String>> {
         catalog::site_name(&site)
     }

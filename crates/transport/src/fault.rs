@@ -216,6 +216,10 @@ impl Fault {
                 "Correct it with SELECT gundb.set_peer_secret('name', 'password'); or in the file that the URL's \
                  parameter passfile names."
             }
+            Fault::Denied { user, said } if user.starts_with("gundb_") && said.contains("not permitted to log in") => {
+                "This site has probably been revoked there, or its code withdrawn. Ask the peer's administrator, who \
+                 finds revoked sites in gundb.revocation."
+            }
             Fault::NoExtension { .. } => "Run CREATE EXTENSION gundb; in that database.",
             Fault::Older { .. } => "Install a newer release there, then run ALTER EXTENSION gundb UPDATE;",
             // The extension's own messages have a hint.

@@ -1,13 +1,14 @@
 //! The decision whether a peer is let in, and for which key its parcels are sealed.
 //!
 //! Invariants: a site's first key is pinned. It is replaced only by a key for which it vouches, by an admission, or by
-//! the peer's configuration. Nothing is taken from a site that has a key here and does not prove it.
+//! the peer's configuration. Nothing is taken from a site that has a key here and does not prove it. Such a site is
+//! sent events only if it has logged in as a role of its own: to answer at an address proves nothing.
 
 use gundb_core::limits::is_name;
 use gundb_core::{Clock, SiteId};
 
 use crate::credentials::Request;
-use crate::invitation::enrol;
+use crate::invitation::{enrol, withdrawn};
 use crate::keyring::{json, peer_note};
 use crate::lost::Lost;
 use crate::register::{Known, Register, site_of_peer};
@@ -32,6 +33,8 @@ pub struct Visitor {
     pub accepts_any: bool,
     /// The key that the peer's configuration demands.
     pub expected: Option<Expected>,
+    /// The role as which it has logged in, if it has come by [`Way::Key`] to a database.
+    pub role: Option<String>,
     /// The events of this site that its hello says it holds.
     pub holds: Clock,
 }
@@ -192,7 +195,10 @@ impl Case<'_> {
         if self.visitor.site != self.register.own && self.register.refuses(self.visitor.site) {
             return Ok(Err(Denial::denied(format!("site \"{}\" is revoked", self.name))));
         }
-        let Claim::Proven(proof) = &self.visitor.claim else { return Ok(self.without_key()) };
+        let Claim::Proven(proof) = &self.visitor.claim else {
+            let role = self.register.role_of(keyring, self.visitor.site)?;
+            return Ok(self.without_key(role.is_some() && role == self.visitor.role));
+        };
         if self.is_courier_bundle() {
             return Ok(self.bundle(proof.key));
         }
@@ -223,23 +229,33 @@ impl Case<'_> {
         Ok(self.with_key(proof, invited))
     }
 
-    /// Returns the key of the site for which a courier's peer stands, if that is not the visitor.
+    /// Returns the key of the site for which the peer stands, if that is not the visitor.
     fn other_occupant(&self) -> Option<Key> {
-        let Way::Courier(peer) = &self.visitor.way else { return None };
-        let site = self.register.admitted_as(peer).or(self.present)?;
+        let admitted = self.register.admitted_as(self.visitor.way.peer()?);
+        let site = match self.visitor.way {
+            Way::Courier(_) => admitted.or(self.present)?,
+            _ => admitted.filter(|site| *site == self.visitor.site).or(self.present)?,
+        };
         self.register.key_of(site).filter(|_| site != self.visitor.site)
     }
 
-    fn without_key(&mut self) -> Result<Admitted, Denial> {
+    /// `has_own_role` is true if the visitor has logged in as the role that its invitation has made.
+    fn without_key(&mut self, has_own_role: bool) -> Result<Admitted, Denial> {
         let (visitor, name) = (self.visitor, &self.name);
         let unproven = || Denial::denied(format!("site \"{name}\" has not proven its key")).hint(INVITE_AGAIN);
-        if matches!(visitor.way, Way::Courier(_))
-            && (self.pinned.is_some() || visitor.expected.is_some() || self.other_occupant().is_some())
-        {
-            return Err(Denial::denied("the parcel is in clear and not signed, but the peer has a key"));
-        }
-        if visitor.expected.is_some() || matches!(visitor.way, Way::Key | Way::Import) {
-            return Err(unproven());
+        let has_key = self.pinned.is_some() || visitor.expected.is_some() || self.other_occupant().is_some();
+        match visitor.way {
+            Way::Courier(_) if has_key => {
+                return Err(Denial::denied("the parcel is in clear and not signed, but the peer has a key"));
+            }
+            Way::Dialled(_) if has_key => return Err(unproven()),
+            Way::Key if has_own_role && visitor.claim == Claim::Lost => {
+                self.known.lacks_key = true;
+                let terms = self.register.terms_of(visitor.site).cloned();
+                return Ok(Admitted { only_receives: true, terms, ..Admitted::default() });
+            }
+            Way::Key | Way::Import => return Err(unproven()),
+            _ => {}
         }
         let has_come = self.known.ways.contains(&self.way) || visitor.site == self.register.own;
         if self.pinned.is_none() {
@@ -247,7 +263,7 @@ impl Case<'_> {
         }
         // Whoever has a password for one site can read anyway, as a new site. A shared one says nothing about who asks.
         let others = self.register.known.values().filter(|other| other.site != visitor.site);
-        let is_shared = matches!(visitor.way, Way::Grant(_)) && { others }.any(|other| other.ways.contains(&self.way));
+        let is_shared = { others }.any(|other| other.ways.contains(&self.way));
         if visitor.claim == Claim::Absent || !has_come || is_shared {
             return Err(unproven());
         }
@@ -289,9 +305,14 @@ impl Case<'_> {
         }
         let is_invited_as_peer = invited.as_ref().is_some_and(|terms| Some(terms.name.as_str()) == visitor.way.peer());
         if let Some(other) = self.other_occupant().filter(|_| !is_expected && !is_invited_as_peer) {
-            let why =
-                format!("the peer has the key {}, but the parcel is from {}", other.fingerprint(), key.fingerprint());
-            return Err(Denial::denied(why).hint(INVITE_AGAIN));
+            let (message, hint) = match visitor.way {
+                Way::Courier(_) => ("parcel", INVITE_AGAIN),
+                _ => ("answer", "If another site has rightly taken its place, drop the peer and add it again."),
+            };
+            let (other, key) = (other.fingerprint(), key.fingerprint());
+            return Err(
+                Denial::denied(format!("the peer has the key {other}, but the {message} is from {key}")).hint(hint)
+            );
         }
         let is_configured =
             visitor.expected.is_some_and(|one| one.matches(&key)) && self.known.ways.contains(&self.way);
@@ -368,6 +389,9 @@ pub fn recipient<K: Keyring>(
     }
     Ok(Ok(match (site.and_then(|site| register.key_of(site)), expected) {
         (Some(key), _) => Recipient::Known(key),
+        (None, Some(Expected::Key(key))) if register.withdrawn_codes.contains(&key.fingerprint()) => {
+            return Ok(Err(withdrawn()));
+        }
         (None, Some(Expected::Key(key))) => match keyring.invitation(key.fingerprint())? {
             Some(invitation) if invitation.expires_ms < keyring.now_ms() => return Ok(Err(invitation.expired())),
             Some(_) => Recipient::Invited(key),

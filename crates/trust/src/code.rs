@@ -72,7 +72,7 @@ impl Invite {
 
     /// Returns the password that replaces the first one, for the device with this key.
     pub fn own_password(&self, secret: &Secret) -> String {
-        BASE64URL_NOPAD.encode(&blake3::derive_key("gundb own password", &[&secret.0, &self.seed[..]].concat()))
+        own_password(secret, self.one_time().key().fingerprint())
     }
 
     pub(crate) fn check(&self) -> Result<(), Denial> {
@@ -167,6 +167,12 @@ impl fmt::Debug for Invite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Invite").field("name", &self.name).finish_non_exhaustive()
     }
+}
+
+/// Returns the password of a device that has joined by the code with this one-time key. It follows from what a restored
+/// dump and the recovery code have.
+pub(crate) fn own_password(secret: &Secret, invitation: Fingerprint) -> String {
+    BASE64URL_NOPAD.encode(&blake3::derive_key("gundb own password", &[&secret.0, &invitation.0[..]].concat()))
 }
 
 fn checksum(bytes: &[u8]) -> [u8; CHECKSUM_BYTES] {

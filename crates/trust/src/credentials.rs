@@ -36,6 +36,9 @@ struct Body {
     ephemeral: Vec<u8>,
     #[prost(message, repeated, tag = "3")]
     vouchers: Vec<Voucher>,
+    /// In an offer: the site's next call has an encrypted message.
+    #[prost(bool, tag = "4")]
+    confirms: bool,
 }
 
 /// One key's statement that another belongs to a site. An earlier key of the site vouches for the next; the one-time
@@ -59,6 +62,8 @@ pub(crate) struct Voucher {
 pub struct Signer {
     /// The key that has signed; None if the site has lost its key.
     pub key: Option<Key>,
+    /// True if the site will show with its next call that its hello was no replay. Releases before 0.4.0 do not.
+    pub confirms: bool,
     pub(crate) ephemeral: Option<[u8; 32]>,
     vouchers: Vec<Voucher>,
 }
@@ -125,6 +130,7 @@ impl Purpose {
             key: own.key().map(|key| key.0.to_vec()).unwrap_or_default(),
             ephemeral: ephemeral.map(Vec::from).unwrap_or_default(),
             vouchers: if is_hello { own.vouchers.clone() } else { Vec::new() },
+            confirms: matches!(self, Purpose::Offer),
         }
         .encode_to_vec();
         let signature = own.secret.as_ref().map(|secret| secret.sign(&self.statement(digest, &body)));
@@ -136,13 +142,13 @@ impl Purpose {
         let malformed = || Denial::damaged("the signature is malformed");
         let parts = credentials.split_at_checked(SIGNATURE_BYTES).filter(|_| credentials.len() <= BYTES_MAX);
         let (signature, bytes) = parts.ok_or_else(malformed)?;
-        let Body { key, ephemeral, vouchers } = Body::decode(bytes).map_err(|_| malformed())?;
+        let Body { key, ephemeral, vouchers, confirms } = Body::decode(bytes).map_err(|_| malformed())?;
         let optional = |bytes: Vec<u8>| (!bytes.is_empty()).then(|| bytes.try_into().map_err(|_| malformed()));
         let (key, ephemeral) = (optional(key).transpose()?.map(Key), optional(ephemeral).transpose()?);
         if key.is_some_and(|key| !key.verifies(&self.statement(digest, bytes), signature)) {
             return Err(Denial::denied("the signature is not valid: the message was altered, or is not from that key"));
         }
-        Ok(Signer { key, ephemeral, vouchers })
+        Ok(Signer { key, confirms, ephemeral, vouchers })
     }
 }
 

@@ -117,6 +117,16 @@ pub fn finding<K: Keyring>(
             keyless.push(name(known.site)?);
         }
     }
+    for (name, sites) in register.invited() {
+        for earlier in sites.into_iter().filter(|site| is_present(*site)).skip(1) {
+            let message = format!("Another device has joined as {name}, and the earlier one is still admitted.");
+            found.push((
+                Status::Warning,
+                message,
+                format!("To shut it out, run {}", tool.revoke(&earlier.to_string())),
+            ));
+        }
+    }
     for revocation in revocation::listed(keyring, &register, retired)? {
         let (name, by) = (&revocation.name, &revocation.revoked_by);
         if revocation.site == register.own && revocation.counts {

@@ -3,8 +3,8 @@
 //! There is no protocol of its own. A device that joins puts its request into its hellos, over whatever carries them,
 //! until its admission arrives in the system stream.
 //!
-//! Invariants: the inviting site keeps only the public half of the code. A code admits one key, before its date. It
-//! gives a known site a new key only if it has that site's name.
+//! Invariants: the inviting site keeps only the public half of the code. A code admits one key, before its date, unless
+//! it was withdrawn. It gives a known site a new key only if it has that site's name.
 
 use std::num::NonZeroU32;
 
@@ -16,10 +16,11 @@ use gundb_core::timestamp::Micros;
 use ring::{digest, hmac, pbkdf2};
 use serde::{Deserialize, Serialize};
 
+use crate::code::own_password;
 use crate::credentials::Request;
 use crate::keyring::json;
 use crate::own::{Secrets, secrets, shown};
-use crate::register::{ADMITTED, Admission, Known, Register};
+use crate::register::{ADMITTED, Admission, CODE_WITHDRAWN, Known, Register, WithdrawnCode, site_of_peer};
 use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, own_keys};
 
 const SCRAM: &str = "SCRAM-SHA-256$4096:";
@@ -136,13 +137,56 @@ pub fn invite<K: Keyring>(
     Ok((invite, changes))
 }
 
+/// A site that was admitted under the name in a new code.
+#[derive(Debug)]
+pub struct Namesake {
+    /// The site.
+    pub site: SiteId,
+    /// The warning for whoever invites.
+    pub warning: String,
+}
+
+/// Returns the sites that were admitted under a name, and are not revoked.
+pub fn namesakes<K: Keyring>(keyring: &K, name: &str) -> Result<Vec<Namesake>, K::Error> {
+    let sites = Register::read(keyring)?.invited().remove(name).unwrap_or_default();
+    let warning = format!("site \"{name}\" is admitted already, and stays so if another device joins with this code");
+    Ok(sites.into_iter().map(|site| Namesake { site, warning: warning.clone() }).collect())
+}
+
+/// Returns the changes that withdraw the code for a name, if it is still open. That is an event, so that it is in
+/// dumps, and a restored site gets it back.
+pub(crate) fn withdraw_code<K: Keyring>(keyring: &K, register: &Register, name: &str) -> Result<Vec<Change>, K::Error> {
+    let is_open = |code: &Invitation| {
+        code.expires_ms >= keyring.now_ms()
+            && register.admitted().all(|one| one.data.invitation != code.key.fingerprint())
+    };
+    let Some(code) = keyring.invitation_for(name)?.filter(is_open) else { return Ok(Vec::new()) };
+    let event = Change::Define(CODE_WITHDRAWN, json(&WithdrawnCode { invitation: code.key.fingerprint() }));
+    let login = code.role.clone().map(|role| Change::Login { role, is_allowed: false });
+    Ok([event, Change::Invite(Invitation { expires_ms: 0, ..code })].into_iter().chain(login).collect())
+}
+
+pub(crate) fn withdrawn() -> Denial {
+    Denial::denied("the code was withdrawn").hint("Invite the device again, or drop its peer.")
+}
+
 fn revoked_inviter() -> Denial {
     Denial::denied("the inviting site is revoked itself").hint("Ask another site for a code.")
 }
 
-/// Takes a code at the device. If it is another site's invitation, returns it with the device's secret key; the caller
-/// then makes sure that the inviting site is a peer.
-pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<(Invite, Secret)>, K> {
+/// Another site's invitation that this one has taken. The caller makes sure that the inviting site is a peer.
+#[derive(Debug)]
+pub struct Joining {
+    /// The invitation.
+    pub invite: Invite,
+    /// This site's secret key.
+    pub secret: Secret,
+    /// Peers that were added for earlier codes with another name, which never got this site admitted.
+    pub obsolete_peers: Vec<String>,
+}
+
+/// Takes a code at the device. Returns None unless it is another site's invitation.
+pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K> {
     let (site, present) = (keyring.site(), secrets(keyring)?.0);
     let store = |secrets: Secrets| -> Result<Vec<Change>, K::Error> {
         Ok([secrets.change()].into_iter().chain(shown(keyring, secrets.secret()?.key())?).collect())
@@ -174,11 +218,19 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<(Invite, Sec
         let hint = format!("Use it at \"{}\". A copy of a site needs a new identity first.", invite.name);
         return Err(Denial::invalid("this site has made the code itself").hint(hint).into());
     }
-    if let Some(name) = name.as_ref().filter(|name| **name != invite.name) {
-        let why = format!("the code is for site \"{}\", but this is site \"{name}\"", invite.name);
-        return Err(Denial::conflict(why).hint("Ask for a code with this site's name, or use another store.").into());
-    }
     let register = Register::read(keyring)?;
+    let mut obsolete_peers = Vec::new();
+    if let Some(name) = name.as_ref().filter(|name| **name != invite.name) {
+        // A site that has met nobody is not bound to the name in a code that has failed.
+        let has_met_nobody = register.sites().iter().all(|other| *other == site) && register.admissions.is_empty();
+        obsolete_peers = secrets.take_codes_for(name).into_iter().map(|failed| failed.inviter_name).collect();
+        if obsolete_peers.is_empty() || !has_met_nobody {
+            let why = format!("the code is for site \"{}\", but this is site \"{name}\"", invite.name);
+            return Err(Denial::conflict(why)
+                .hint("Ask for a code with this site's name, or use another store.")
+                .into());
+        }
+    }
     if register
         .sites()
         .into_iter()
@@ -189,8 +241,18 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<(Invite, Sec
     secrets.add_code(invite);
     let secret = secrets.secret()?;
     let mut changes = store(secrets)?;
-    changes.extend(name.is_none().then(|| Change::Name(invite.name.clone())));
-    Ok((Some((invite.clone(), secret)), changes))
+    changes.extend((name.as_ref() != Some(&invite.name)).then(|| Change::Name(invite.name.clone())));
+    obsolete_peers.retain(|peer| *peer != invite.inviter_name);
+    Ok((Some(Joining { invite: invite.clone(), secret, obsolete_peers }), changes))
+}
+
+/// Returns the password of the role that a peer has made when it invited this site. Returns None if the peer has not
+/// admitted this site with its present key.
+pub fn invited_password<K: Keyring>(keyring: &K, peer: &str) -> Result<Option<String>, K::Error> {
+    let (register, inviter) = (Register::read(keyring)?, site_of_peer(keyring, peer)?);
+    let Some(secret) = Secrets::read(keyring)?.map(|secrets| secrets.secret()).transpose()? else { return Ok(None) };
+    let admission = register.admitted().find(|one| one.data.site == register.own && Some(one.dot.site) == inviter);
+    Ok(admission.filter(|one| one.data.key == secret.key()).map(|one| own_password(&secret, one.data.invitation)))
 }
 
 /// The terms of a site that has joined, with the changes that admit it.
@@ -213,6 +275,9 @@ pub(crate) fn enrol<K: Keyring>(
         let (name, at, by) = (&used.data.terms.name, time(used.hlc.millis()), used.data.key.fingerprint());
         let hint = format!("If that was not your device, revoke \"{name}\", and invite it again.");
         return Ok(Err(Denial::denied(format!("the code was used at {at} by {by}")).hint(hint)));
+    }
+    if register.withdrawn_codes.contains(&fingerprint) {
+        return Ok(Err(withdrawn()));
     }
     let Some(invitation) = keyring.invitation(fingerprint)? else {
         return Ok(Err(Denial::denied("the inviting site does not know the code").hint("Invite the device again.")));

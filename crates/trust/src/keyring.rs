@@ -32,6 +32,8 @@ pub trait Keyring {
     fn notes(&self, prefix: &str) -> Result<Vec<String>, Self::Error>;
     /// Returns the invitation whose one-time key has this fingerprint.
     fn invitation(&self, fingerprint: Fingerprint) -> Result<Option<Invitation>, Self::Error>;
+    /// Returns the last invitation for a name.
+    fn invitation_for(&self, name: &str) -> Result<Option<Invitation>, Self::Error>;
     /// Returns the name that a site has given itself, or that its former identity gave it.
     fn name_of(&self, site: SiteId) -> Result<Option<String>, Self::Error>;
     /// Returns the sites that have this name.

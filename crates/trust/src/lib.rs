@@ -50,7 +50,9 @@ pub use code::{Code, Invite};
 pub use credentials::{Proof, Signer};
 pub use denial::{Denial, DenialKind};
 pub use health::{Tool, finding};
-pub use invitation::{Invitation, Terms, invite, join, password_verifier, usual_terms};
+pub use invitation::{
+    Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier, usual_terms,
+};
 pub use key::{Expected, Fingerprint, Key, Secret};
 pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, forget_peer};
 pub use lost::Recovery;

@@ -95,6 +95,15 @@ impl Secrets {
         self.codes.drain(..self.codes.len().saturating_sub(CODES_MAX));
     }
 
+    /// Removes the codes that give this site a name, and returns them.
+    pub fn take_codes_for(&mut self, name: &str) -> Vec<Invite> {
+        let named = |code: &str| match code.parse() {
+            Ok(Code::Invite(invite)) if invite.name == name => Some(invite),
+            _ => None,
+        };
+        self.codes.extract_if(.., |code| named(code).is_some()).filter_map(|code| named(&code)).collect()
+    }
+
     /// Replaces the key by one for which it vouches.
     pub fn succeed(&mut self, next: &Secret) -> Result<(), Denial> {
         let voucher = Voucher::succession(&self.secret()?, self.site, &next.key());

@@ -21,6 +21,7 @@ pub(crate) const ADMITTED: &str = "SiteAdmitted";
 pub(crate) const REVOKED: &str = "SiteRevoked";
 pub(crate) const HEARD: &str = "RevocationHeard";
 pub(crate) const WITHDRAWN: &str = "RevocationWithdrawn";
+pub(crate) const CODE_WITHDRAWN: &str = "InvitationWithdrawn";
 const KNOWN: &str = "site/";
 
 /// This site's note about a site that it has met, or about itself.
@@ -112,6 +113,13 @@ pub(crate) struct Reference {
     pub site: Option<String>,
 }
 
+/// The data of `InvitationWithdrawn`.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct WithdrawnCode {
+    /// Fingerprint of the code's one-time key.
+    pub invitation: Fingerprint,
+}
+
 /// An event of the system stream with its data.
 #[derive(Debug, Clone)]
 pub(crate) struct Defined<T> {
@@ -132,6 +140,8 @@ pub(crate) struct Register {
     /// The revocations that were.
     pub withdrawn: Vec<Defined<Revoked>>,
     pub heard: Vec<Defined<Reference>>,
+    /// The codes that this site has made and withdrawn.
+    pub withdrawn_codes: Vec<Fingerprint>,
 }
 
 /// Returns the events of a type whose data can be parsed. Any site can write others.
@@ -155,7 +165,11 @@ impl Register {
             revocations: Vec::new(),
             withdrawn: Vec::new(),
             heard: of_type(&events, HEARD),
+            withdrawn_codes: Vec::new(),
         };
+        let codes = of_type::<WithdrawnCode>(&events, CODE_WITHDRAWN).into_iter();
+        register.withdrawn_codes =
+            codes.filter(|code| register.is_self(code.dot.site)).map(|code| code.data.invitation).collect();
         let (mut revocations, withdrawals) = (of_type::<Revoked>(&events, REVOKED), of_type(&events, WITHDRAWN));
         // Otherwise a thief could name his own events.
         revocations.retain(|revocation| revocation.dot.site != revocation.data.site);
@@ -262,6 +276,23 @@ impl Register {
         own.map(|admission| &admission.data.terms)
     }
 
+    /// Returns the role that this site has made for another, unless a later code has replaced its password.
+    pub fn role_of<K: Keyring>(&self, keyring: &K, site: SiteId) -> Result<Option<String>, K::Error> {
+        let Some(admission) = self.admitted().find(|admission| admission.data.site == site) else { return Ok(None) };
+        Ok(keyring.invitation(admission.data.invitation)?.and_then(|invitation| invitation.role))
+    }
+
+    /// Returns the sites that this one has admitted and not revoked, by name, the last first.
+    pub fn invited(&self) -> BTreeMap<&str, Vec<SiteId>> {
+        let (mut invited, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        for Defined { data, .. } in self.admitted().filter(|admission| self.is_self(admission.dot.site)) {
+            if seen.insert(data.site) && !self.is_revoked(data.site) {
+                invited.entry(data.terms.name.as_str()).or_default().push(data.site);
+            }
+        }
+        invited
+    }
+
     /// Returns true if this site was admitted by the code with this one-time key.
     pub fn has_joined_by(&self, invitation: &Key) -> bool {
         let fingerprint = invitation.fingerprint();
@@ -301,9 +332,9 @@ impl Register {
         Ok(keyring.name_of(site)?.or_else(said).unwrap_or_else(|| site.to_string()))
     }
 
-    /// Returns the site that a person means by a name or a UUID. The name under which a site was admitted, or is a
+    /// Returns the sites that a person may mean by a name or a UUID. The name under which a site was admitted, or is a
     /// peer, goes before those that sites give themselves.
-    pub fn find<K: Keyring>(&self, keyring: &K, name: &str) -> Result<SiteId, K::Error> {
+    pub fn named<K: Keyring>(&self, keyring: &K, name: &str) -> Result<BTreeSet<SiteId>, K::Error> {
         let admitted = self.admitted().filter(|admission| admission.data.terms.name == name);
         let mut found: BTreeSet<SiteId> = admitted.map(|admission| admission.data.site).collect();
         found.extend(site_of_peer(keyring, name)?);
@@ -317,8 +348,13 @@ impl Register {
         if found.iter().any(|site| !self.is_revoked(*site)) && found.len() > 1 {
             found.retain(|site| !self.is_revoked(*site));
         }
+        Ok(found)
+    }
+
+    /// Like [`Register::named`], but there must be exactly one.
+    pub fn find<K: Keyring>(&self, keyring: &K, name: &str) -> Result<SiteId, K::Error> {
         let shown: String = name.chars().take(100).collect();
-        match Vec::from_iter(found).as_slice() {
+        match Vec::from_iter(self.named(keyring, name)?).as_slice() {
             [site] => Ok(*site),
             [] => Err(Denial::new(DenialKind::NotFound, format!("site \"{shown}\" is not known here")).into()),
             several => {

@@ -9,6 +9,7 @@ use gundb_core::forget::{Progress, Record};
 use gundb_core::{Clock, Dot, Event, Hlc, SiteId};
 
 use crate::admission::GRANT;
+use crate::invitation::withdraw_code;
 use crate::keyring::json;
 use crate::register::{Defined, HEARD, REVOKED, Reference, Register, Revoked, WITHDRAWN};
 use crate::{Change, Decided, Denial, Keyring};
@@ -35,16 +36,20 @@ pub fn is_revocation(event: &Event) -> bool {
     event.kind == REVOKED
 }
 
-/// Revokes a site. Returns false if this site has done so already.
+/// Revokes a site, and withdraws the open code for the name. Returns false if this site has done so already.
 pub fn revoke<K: Keyring>(keyring: &K, name: &str) -> Decided<bool, K> {
     let register = Register::read(keyring)?;
+    let mut changes = withdraw_code(keyring, &register, name)?;
+    if !changes.is_empty() && register.named(keyring, name)?.is_empty() {
+        return Ok((true, changes));
+    }
     let site = register.find(keyring, name)?;
     if site == register.own {
         let hint = "If a copy of this site was stolen, give this one a new identity, then revoke the old one.";
         return Err(Denial::invalid("a site cannot revoke itself").hint(hint).into());
     }
     if register.in_force(site).any(|revocation| revocation.dot.site == register.own) {
-        return Ok((false, Vec::new()));
+        return Ok((!changes.is_empty(), changes));
     }
     // By now this site may hold events of the thief, which it must not name if another site has named fewer.
     let holds = match register.in_force(site).map(|other| other.data.holds.clone()).reduce(|a, b| a.join(&b)) {
@@ -53,20 +58,9 @@ pub fn revoke<K: Keyring>(keyring: &K, name: &str) -> Decided<bool, K> {
     };
     let ways = register.known.get(&site).into_iter().flat_map(|known| &known.ways);
     let grants = ways.filter(|way| way.starts_with(GRANT)).cloned().collect();
-    let revoked = Change::Define(REVOKED, json(&Revoked { site, holds, grants }));
-    Ok((true, [revoked].into_iter().chain(login(keyring, &register, site, false)?).collect()))
-}
-
-/// Returns the change for the role that this site has made for a device, if it has.
-fn login<K: Keyring>(
-    keyring: &K,
-    register: &Register,
-    site: SiteId,
-    is_allowed: bool,
-) -> Result<Option<Change>, K::Error> {
-    let Some(admission) = register.admitted().find(|admission| admission.data.site == site) else { return Ok(None) };
-    let role = keyring.invitation(admission.data.invitation)?.and_then(|invitation| invitation.role);
-    Ok(role.map(|role| Change::Login { role, is_allowed }))
+    changes.push(Change::Define(REVOKED, json(&Revoked { site, holds, grants })));
+    changes.extend(register.role_of(keyring, site)?.map(|role| Change::Login { role, is_allowed: false }));
+    Ok((true, changes))
 }
 
 /// Takes back this site's revocation of another. Returns the names of the sites whose revocations still shut it out.
@@ -83,7 +77,8 @@ pub fn withdraw<K: Keyring>(keyring: &K, name: &str) -> Decided<Vec<String>, K> 
             .into());
     }
     let withdrawals = own.iter().map(|revocation| refer(WITHDRAWN, revocation));
-    Ok((others, withdrawals.chain(login(keyring, &register, site, true)?).collect()))
+    let login = register.role_of(keyring, site)?.map(|role| Change::Login { role, is_allowed: true });
+    Ok((others, withdrawals.chain(login).collect()))
 }
 
 fn refer(kind: &'static str, revocation: &Defined<Revoked>) -> Change {

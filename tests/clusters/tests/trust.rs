@@ -249,6 +249,79 @@ async fn restored_or_copied_site_needs_one_command_or_none() {
     until_events(&hub, 5).await;
 }
 
+/// Case 14, for a site that logs in with the password of its invitation.
+#[tokio::test(flavor = "multi_thread")]
+async fn recovery_code_gives_an_invited_site_its_password_back() {
+    let server = Cluster::listening(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
+    let access = "host all all 127.0.0.1/32 scram-sha-256\nlocal all all trust\n";
+    std::fs::write(server.data().join("pg_hba.conf"), access).expect("pg_hba.conf");
+    let (hub, north) = (site(&server, "hub").await, site(&server, "north").await);
+    hub.run("SELECT pg_reload_conf()").await;
+    let code = hub.value(&format!("SELECT gundb.invite('north', 'postgres://127.0.0.1:{}/hub')", server.port())).await;
+    north.run(&format!("SELECT gundb.join('{code}')")).await;
+    until(&north, "SELECT gundb.sync_now('hub')").await;
+    let (dumped, recovery) = (dump(&server, "north"), north.value("SELECT gundb.recovery_code()").await);
+    hub.run("DROP DATABASE north WITH (FORCE)").await;
+    hub.run("CREATE DATABASE north").await;
+    restore(&server, "north", &dumped);
+    let north = server.connect("north").await;
+    north.run(&format!("SELECT gundb.take_over(), gundb.join('{recovery}')")).await;
+    write(&hub).await;
+    write(&north).await;
+    until_events(&hub, 2).await;
+    until_events(&north, 2).await;
+}
+
+/// Case 44.
+#[tokio::test]
+async fn replayed_hello_is_no_sign_of_life() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (hub, van) = (site(&server, "hub").await, site(&server, "van").await);
+    link(&van, &hub, &server).await;
+    van.run("SELECT gundb.drop_peer('hub'), gundb.add_peer('other', 'exec:true')").await;
+    let hello = van.value("SELECT gundb.session_offer('other')").await;
+    until(&hub, "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'van'").await;
+    let state = "SELECT s::text FROM gundb.peer_state s";
+    let (before, caller) = (hub.value(state).await, server.connect("hub").await);
+    caller.run("SET SESSION AUTHORIZATION van").await;
+    caller.run(&format!("SELECT gundb.session_hello('{hello}')")).await;
+    caller.run("SELECT gundb.session_pull(NULL)").await;
+    assert_eq!(caller.refusal("SELECT gundb.session_push('\\x00')").await, "22P03");
+    assert_eq!(hub.value(state).await, before);
+}
+
+/// Cases 45 to 47, and a hub that moves.
+#[tokio::test(flavor = "multi_thread")]
+async fn device_is_replaced_after_a_withdrawn_code_and_follows_its_hub() {
+    let server = Cluster::listening(&Postgres::fifteen(), &[]);
+    let access = "host all all 127.0.0.1/32 scram-sha-256\nlocal all all trust\n";
+    std::fs::write(server.data().join("pg_hba.conf"), access).expect("pg_hba.conf");
+    let hub = site(&server, "hub").await;
+    let store = url(server.home(), "postgres", "hub").replace(":5432/", &format!(":{}/", server.port()));
+    hub.run("SELECT pg_reload_conf()").await;
+    let [old, new] = ["old", "new"].map(|name| server.home().join(name));
+    let address = format!("postgres://127.0.0.1:{}/hub", server.port());
+    let invite = |more: &[&str]| gundb(&store, &[&["invite", "--address", &address], more].concat()).expect("a code");
+    let withdrawn = invite(&["other"]);
+    hub.run("SELECT gundb.revoke_site('other')").await;
+    assert!(gundb(&old, &["join", withdrawn.trim()]).is_err());
+    gundb(&old, &["join", invite(&["tablet"]).trim()]).expect("a join after the failed one");
+
+    gundb(&old, &["peer", "move", "hub", "postgres://127.0.0.1:1/hub"]).expect("a move");
+    assert!(gundb(&old, &["sync", "--once"]).is_err());
+    gundb(&old, &["peer", "move", "hub", &address]).expect("a move");
+    gundb(&old, &["sync", "--once"]).expect("a session with its role and its password");
+    assert!(gundb(&old, &["peer", "move", "hob", &address]).expect_err("no such peer").contains("did you mean"));
+    hub.run("SELECT gundb.revoke_site('tablet')").await;
+    assert!(gundb(&old, &["sync", "--once"]).expect_err("no login").contains("probably been revoked"));
+    hub.run("SELECT gundb.revoke_site('tablet', undo => true)").await;
+
+    assert!(invite(&["tablet"]).contains("is admitted already"));
+    gundb(&new, &["join", invite(&["tablet", "--replace"]).trim()]).expect("a join");
+    assert_eq!(hub.value("SELECT name FROM gundb.revocation WHERE counts").await, "tablet");
+    until_says(&hub, KEYS, "OK").await;
+}
+
 /// Case 13.
 #[tokio::test(flavor = "multi_thread")]
 async fn promoted_standby_has_the_key() {

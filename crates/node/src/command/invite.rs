@@ -5,14 +5,15 @@ use std::time::Duration;
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
 
-use crate::command::Context;
 use crate::command::expect::{expect, parse_interval};
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
+use crate::command::{Context, warn};
 use crate::error::Result;
 use crate::peers::command::invite::{Wish, invite};
 use crate::peers::command::peer;
 use crate::site::postgres::connection::{Connection, Value};
+use crate::site::trust::Trust;
 
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
@@ -40,6 +41,9 @@ pub struct Invite {
     /// Time for which the device may be silent before gundb health warns [default: as for gundb peer expect]
     #[arg(long, value_parser = parse_interval, value_name = "TIME")]
     expect: Option<Duration>,
+    /// Revoke the device that has this name now
+    #[arg(long)]
+    replace: bool,
     /// Print a QR code too, although the output is not a terminal
     #[arg(long)]
     qr: bool,
@@ -47,18 +51,22 @@ pub struct Invite {
 
 impl Invite {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let code = match context.url() {
+        let (code, warnings) = match context.url() {
             Some(url) => self.at_database(url)?,
             None => self.at_edge(context)?,
         };
         self.expect.map(|within| expect(context, &self.name, Some(within))).transpose()?;
+        for warning in warnings {
+            warn(context, &warning, "If that device replaces it, run this command again with --replace.");
+        }
         if !context.out.is_json() && (self.qr || context.out.is_terminal()) {
             picture(&code).iter().try_for_each(|line| context.out.line(line))?;
         }
         context.out.tell(json!({ "name": self.name, "code": code }), &code)
     }
 
-    fn at_database(&self, url: &str) -> Result<String> {
+    /// Returns the code, and a warning for each device that has its name already.
+    fn at_database(&self, url: &str) -> Result<(String, Vec<String>)> {
         self.address.as_deref().map(peer::prepare_here).transpose()?;
         let valid = self.valid.map(|valid| format!("{} s", valid.as_secs()));
         let values = [
@@ -69,11 +77,21 @@ impl Invite {
             Value::Maybe(self.accept.as_deref()),
             Value::Maybe(valid.as_deref()),
         ];
-        Connection::dial(url, None)?.value("SELECT gundb.invite($1, $2, $3, $4, $5, $6::interval)", &values)
+        let connection = Connection::dial(url, None)?;
+        let code = connection.transaction(|| {
+            if self.replace {
+                connection.revoke_site(&self.name, false)?;
+            }
+            connection.value("SELECT gundb.invite($1, $2, $3, $4, $5, $6::interval)", &values)
+        })?;
+        Ok((code, connection.warnings()))
     }
 
-    fn at_edge(&self, context: &Context) -> Result<String> {
-        let (edge, configuration) = (context.open_beside_daemon()?, file(context, None));
+    fn at_edge(&self, context: &Context) -> Result<(String, Vec<String>)> {
+        let edge = if self.replace { context.open()? } else { context.open_beside_daemon()? };
+        if self.replace {
+            edge.revoke_site(&self.name, false)?;
+        }
         let wish = Wish {
             name: self.name.clone(),
             address: self.address.clone(),
@@ -82,8 +100,9 @@ impl Invite {
             accepts_any: self.accept.as_ref().map(|word| word == "any"),
             valid: self.valid,
         };
-        let code = invite(&edge, &configuration, &wish)?;
-        edge.close().map(|()| code)
+        let code = invite(&edge, &file(context, None), &wish)?;
+        let namesakes = edge.read_keys(|keys| gundb_trust::namesakes(keys, &self.name))?;
+        edge.close().map(|()| (code, namesakes.into_iter().map(|namesake| namesake.warning).collect()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! `gundb join`
 //!
-//! Invariant: whatever goes wrong, the same command can be run again.
+//! Invariant: whatever goes wrong, the same command can be run again, or one with another code.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use gundb_replication::SharedStore;
 use gundb_transport::url::{PeerUrl, escaped};
-use gundb_trust::{Code, Expected, Invite, Secret};
+use gundb_trust::{Code, Expected, Invite, Joining};
 use serde_json::json;
 
 use crate::command::Context;
@@ -112,7 +112,7 @@ impl Join {
         };
         let edge = Arc::new(edge);
         let outcome = match edge.decide(|keys| gundb_trust::join(keys, code))? {
-            Some((invite, secret)) => self.exchange(context, &(edge.clone() as SharedStore), &invite, &secret, address),
+            Some(joining) => self.exchange(context, &(edge.clone() as SharedStore), &joining, address),
             None => Ok(None),
         };
         Arc::into_inner(edge).map_or(Ok(()), Edge::close)?;
@@ -124,11 +124,15 @@ impl Join {
         &self,
         context: &Context,
         store: &SharedStore,
-        invite: &Invite,
-        secret: &Secret,
+        Joining { invite, secret, obsolete_peers }: &Joining,
         address: Option<&str>,
     ) -> Result<Option<Outcome>> {
         let (configuration, name) = (file(context, None), &invite.inviter_name);
+        for peer in Config::read(&configuration).map_err(CommandError::from)?.peers {
+            if obsolete_peers.contains(&peer.name) {
+                peer::drop_peer(&configuration, &peer.name)?;
+            }
+        }
         let mut login = None;
         if let Some(address) = address {
             if invite.has_password && address.starts_with("postgres") {

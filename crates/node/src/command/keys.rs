@@ -31,7 +31,7 @@ pub struct Sites {
 
 #[derive(Debug, clap::Args)]
 pub struct Revoke {
-    /// Name or UUID of the site
+    /// Name or UUID of the site; a name also withdraws the code that is open for it
     site: String,
     /// Take this site's revocation back, with its reverts
     #[arg(long)]

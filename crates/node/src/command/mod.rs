@@ -134,7 +134,7 @@ enum Command {
     Run(peers::Run),
     /// Exchange events with peers once
     Sync(peers::Sync),
-    /// Add, list, pause, resume and drop peers
+    /// Add, list, move, pause, resume and drop peers
     #[command(subcommand)]
     Peer(peer::Peer),
     /// Print the code with which one device joins this site

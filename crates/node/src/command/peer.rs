@@ -43,6 +43,13 @@ pub enum Peer {
         /// The key, as gundb key prints it there, or its fingerprint
         key: Expected,
     },
+    /// Give a peer another address; it must show the same key there
+    Move {
+        /// Name of the peer
+        name: String,
+        /// New URL; the user and the parameters of the present one stay, unless it has its own
+        url: String,
+    },
     /// List all peers, with their state if the daemon runs
     List,
     /// Make the daemon try a peer at once, instead of at its next regular try
@@ -102,6 +109,10 @@ impl Peer {
                 peer::set_key(&configuration, &name, key)?;
                 (name, "has its key")
             }
+            Peer::Move { name, url } => {
+                peer::move_peer(&configuration, &name, &url)?;
+                (name, "moved")
+            }
             Peer::Try { name } => {
                 nudge::leave(&context.store, &configuration, &name)?;
                 (name, "is tried now")
@@ -142,6 +153,11 @@ impl Peer {
             Peer::Trust { name, key } => {
                 database.set_peer_key(&name, key)?;
                 (name, "has its key")
+            }
+            Peer::Move { name, url } => {
+                peer::prepare_here(&url)?;
+                database.move_peer(&name, &url)?;
+                (name, "moved")
             }
             Peer::Try { name } => {
                 database.try_peer(&name)?.iter().for_each(|warning| context.warn(warning));

@@ -66,6 +66,12 @@ impl Edit {
         Ok(())
     }
 
+    /// Returns the URL of a peer.
+    pub fn url(&mut self, name: &str) -> Result<String, ConfigError> {
+        let unknown = self.unknown(name);
+        self.peer(name).and_then(|peer| peer.get("url")?.as_str()).map(str::to_owned).ok_or(unknown)
+    }
+
     /// Changes the URL of a peer. Returns false if there is no such peer.
     pub fn set_url(&mut self, name: &str, url: &str) -> bool {
         self.peer(name).map(|peer| peer["url"] = value(url)).is_some()

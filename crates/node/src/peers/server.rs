@@ -75,6 +75,8 @@ pub struct InboundSession {
     states: States,
     /// Name under which the session is counted; None for an invited site before its hello.
     name: Option<String>,
+    /// True once the peer's last hello is in its state.
+    has_noted_hello: bool,
     news: watch::Receiver<u64>,
     generation: (u64, watch::Receiver<u64>),
     noted_ms: u64,
@@ -93,6 +95,7 @@ impl SessionService for PeerServer {
             store: Arc::clone(&self.store),
             states: self.states.clone(),
             name: None,
+            has_noted_hello: false,
             news: self.news.subscribe(),
             generation: (began, generation),
             noted_ms: 0,
@@ -120,10 +123,13 @@ impl SessionHandler for InboundSession {
             }
         };
         let sizes = (given.len() as u64, answered.as_ref().ok().and_then(Option::as_ref).map_or(0, Vec::len) as u64);
-        if self.name.is_none() && answered.is_ok() {
-            self.count();
+        self.has_noted_hello &= function != Function::Hello;
+        if !self.session.guard().is_unconfirmed() {
+            if self.name.is_none() && answered.is_ok() {
+                self.count();
+            }
+            self.note(sizes, now_ms);
         }
-        self.note(function, sizes, now_ms);
         answered.map_err(|error| self.refusal(&error))
     }
 
@@ -150,8 +156,9 @@ impl InboundSession {
         }
     }
 
-    fn note(&mut self, function: Function, (received, sent): (u64, u64), now_ms: u64) {
-        let is_due = function == Function::Hello || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
+    fn note(&mut self, (received, sent): (u64, u64), now_ms: u64) {
+        let is_new = !std::mem::replace(&mut self.has_noted_hello, true);
+        let is_due = is_new || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
         let holds = is_due.then(|| self.session.peer_has()).flatten();
         if is_due {
             self.noted_ms = now_ms;
@@ -162,9 +169,7 @@ impl InboundSession {
             state.bytes_sent += sent;
             state.contact_ms = now_ms;
             state.waits = self.session.withheld();
-            if function == Function::Hello
-                && let Some(hello) = peer
-            {
+            if is_new && let Some(hello) = peer {
                 state.hear(hello);
                 state.phase = Phase::Connected;
                 state.times += 1;

@@ -97,6 +97,10 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
         read_if_any(path)?.as_deref().map(parse_invitation).transpose()
     }
 
+    fn invitation_for(&self, name: &str) -> Result<Option<Invitation>> {
+        Ok(invitations(self.directory)?.into_iter().find(|invitation| invitation.terms.name == name))
+    }
+
     fn name_of(&self, site: SiteId) -> Result<Option<String>> {
         Ok(self.log.parts().2.sites.get(&site).cloned())
     }
@@ -155,9 +159,7 @@ impl Edge {
 
     /// Returns the last invitation for each name.
     pub fn invitations(&self) -> Result<Vec<Invitation>> {
-        let folder = self.directory().map(|directory| directory.join(INVITATIONS)).filter(|folder| folder.exists());
-        let all = folder.as_deref().map(invitations_in).transpose()?;
-        Ok(all.into_iter().flatten().map(|(_, invitation)| invitation).collect())
+        invitations(self.directory())
     }
 
     /// Makes the next hello of a peer that is added under this name its first.
@@ -168,6 +170,12 @@ impl Edge {
 
 fn write(path: &Path, text: &str) -> Result<()> {
     write_private(path, text.as_bytes()).map_err(at(path))
+}
+
+fn invitations(directory: Option<&Path>) -> Result<Vec<Invitation>> {
+    let folder = directory.map(|directory| directory.join(INVITATIONS)).filter(|folder| folder.exists());
+    let all = folder.as_deref().map(invitations_in).transpose()?;
+    Ok(all.into_iter().flatten().map(|(_, invitation)| invitation).collect())
 }
 
 /// Returns the invitations that can be read, with their files.

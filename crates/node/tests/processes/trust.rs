@@ -200,6 +200,36 @@ fn sealed_bundle_opens_with_age_and_only_for_its_receiver() {
     assert!(opened.status.success() && opened.stdout.windows(4).any(|window| window == b"gunb"));
 }
 
+/// Case 39, at an edge node.
+#[test]
+fn restored_hub_takes_its_revocation_back_from_a_device() {
+    let root = TempDir::new().unwrap();
+    let (hub, backup) = (Site::new(root.path(), "hub", &["moves"]), root.path().join("backup"));
+    let (daemon, address) = listen(&hub);
+    let good = enrol(&hub, root.path().join("good"), "good", &address);
+    daemon.stop();
+    let stolen = enrol(&hub, root.path().join("stolen"), "stolen", &medium(root.path(), "stick").1);
+    sync(&[&hub]);
+    fs::copy(hub.directory.join("gundb.redb"), &backup).unwrap();
+    let call = || {
+        let daemon = hub.start();
+        let said = sync(&[&good]);
+        daemon.stop();
+        said
+    };
+    hub.says(&["revoke", "stolen"]);
+    call();
+
+    fs::copy(&backup, hub.directory.join("gundb.redb")).unwrap();
+    assert!(call().contains("the peer has lost events of its own") && keys_check(&hub).contains("CRITICAL"));
+    write(&hub);
+    assert!(sync(&[&hub, &stolen]).contains("sends nothing to devices"));
+    hub.says(&["take-back", "good"]);
+    until("the device gets events again", || call().contains("everything was exchanged") && events(&good) == 1);
+    assert!(sync(&[&hub, &stolen]).contains("is revoked"));
+    assert_eq!(events(&stolen), 0);
+}
+
 /// Cases 20, 26 and 29. `GUNDB_DEVICES` sets the number of devices.
 #[test]
 fn devices_join_a_running_hub_and_a_revoked_one_is_refused() {

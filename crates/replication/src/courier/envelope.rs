@@ -170,7 +170,7 @@ fn visitor<S: Store + ?Sized>(
         _ => (decode_bundle(&opened.message, limits)?.site, Clock::new(), None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
-    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected, holds })
+    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected, role: None, holds })
 }
 
 /// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.

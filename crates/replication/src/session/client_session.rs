@@ -367,7 +367,10 @@ impl ClientSession {
                 self.exchanged.sent += bundle.event_count();
                 Request::Push(self.guard.seal(encode_bundle(&bundle, self.configuration.compression)))
             }
-            (Call::Pull(receipt), _) => Request::Pull(receipt.map(|receipt| self.guard.seal(encode_receipt(&receipt)))),
+            (Call::Pull(receipt), _) => {
+                let message = receipt.as_ref().map(encode_receipt).or_else(|| self.guard.confirmation());
+                Request::Pull(message.map(|message| self.guard.seal(message)))
+            }
         })
     }
 

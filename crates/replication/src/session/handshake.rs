@@ -1,12 +1,14 @@
 //! The keys in the hellos of a session, and the guard that they leave for the rest of it.
 //!
-//! Invariants: a hello has no effect before its sender is let in. A site that has lost its key sends no events, and
+//! Invariants: a hello has no effect before its sender is let in. Anybody can replay one, so it is no sign of
+//! life before an encrypted message has followed it. A site that has lost its key sends no events, and
 //! none are taken from it. A site that is revoked during a session is refused at its next message. A session
 //! begins anew when the peer's [`Recovery`] is no longer the one that this site's hello has announced.
 
+use gundb_core::Clock;
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::{Bundle, WireError, WireLimits, decode_hello};
-use gundb_core::sync::message::{Accept, Hello};
+use gundb_core::bundle::{Bundle, WireError, WireLimits, decode_hello, encode_receipt};
+use gundb_core::sync::message::{Accept, Hello, Outcome, Receipt};
 use gundb_trust::line::{self, Line, Offer};
 use gundb_trust::{Admitted, Claim, Denial, Expected, Key, OwnKeys, Recovery, Secret, Signer, Terms, Visitor, Way};
 
@@ -28,6 +30,10 @@ pub struct Guard {
     announced: Recovery,
     /// The reason in the peer's hello why it sends nothing.
     peer_withholds: Option<String>,
+    /// True until the site that has dialled this one has sent an encrypted message, if it has promised one.
+    is_unconfirmed: bool,
+    /// True until this site has sent an encrypted message to the one that it has dialled.
+    owes_confirmation: bool,
 }
 
 /// A hello of the site that dials, before its answer.
@@ -50,6 +56,11 @@ pub struct Arrival<'a> {
 /// Returns the claim of a message that names a site.
 pub(crate) fn claim(signer: Option<&Signer>, site: gundb_core::SiteId) -> Result<Claim, Denial> {
     signer.map_or(Ok(Claim::Absent), |signer| Ok(signer.proof(site)?.map_or(Claim::Lost, Claim::Proven)))
+}
+
+/// Returns a receipt that says nothing. The first pull of an encrypted session has it, to confirm the hello.
+pub fn confirmation() -> Vec<u8> {
+    encode_receipt(&Receipt { number: 0, outcome: Outcome::Taken, refusals: Vec::new(), holds: Clock::new() })
 }
 
 impl Dialled {
@@ -78,23 +89,26 @@ impl Dialled {
         let hello = decode_hello(answer, limits)?;
         let (offer, own) = self.keys.unzip();
         let (signer, line) = offer.map(|offer| offer.answered(answer, limits)).transpose()?.flatten().unzip();
-        let guard = Guard::admit(store, &hello, signer.as_ref(), Way::Dialled(peer.to_owned()), accept, expected)?;
-        Ok((hello, Guard { announced: self.announced, ..guard }.secured(own.zip(line))))
+        let way = (Way::Dialled(peer.to_owned()), None);
+        let guard = Guard::admit(store, &hello, signer.as_ref(), way, accept, expected)?;
+        let guard = Guard { announced: self.announced, owes_confirmation: line.is_some(), ..guard };
+        Ok((hello, guard.secured(own.zip(line))))
     }
 }
 
 impl<'a> Arrival<'a> {
-    /// Verifies the hello of a site that has dialled this one, and lets that site in.
+    /// Verifies the hello of a site that has dialled this one, and lets that site in. `role` is the one as which it has
+    /// logged in, at a database.
     pub fn new<S: Store + ?Sized>(
         store: &S,
         bytes: &'a [u8],
-        way: Way,
+        (way, role): (Way, Option<&str>),
         accept: Accept,
         limits: &WireLimits,
     ) -> Result<Arrival<'a>, SessionError<S::Error>> {
         let (hello, signer) = (decode_hello(bytes, limits)?, line::verify_offer(bytes, limits)?);
         let own = if signer.is_some() { store.own_keys().map_err(SessionError::Store)? } else { None };
-        let guard = Guard::admit(store, &hello, signer.as_ref(), way.clone(), accept, None)?;
+        let guard = Guard::admit(store, &hello, signer.as_ref(), (way.clone(), role), accept, None)?;
         if way == Way::Key && guard.admitted.terms.is_none() {
             return Err(Denial::denied("this site has invited nobody").into());
         }
@@ -116,7 +130,7 @@ impl<'a> Arrival<'a> {
     pub fn answer(self, hello: Vec<u8>) -> Result<(Vec<u8>, Guard), Denial> {
         let Some((own, signer)) = self.keys else { return Ok((hello, self.guard)) };
         let (signed, line) = line::answer(&own, self.bytes, &signer, &hello)?;
-        Ok((signed, self.guard.secured(Some((own, line)))))
+        Ok((signed, Guard { is_unconfirmed: signer.confirms, ..self.guard }.secured(Some((own, line)))))
     }
 }
 
@@ -125,13 +139,14 @@ impl Guard {
         store: &S,
         hello: &Hello,
         signer: Option<&Signer>,
-        way: Way,
+        (way, role): (Way, Option<&str>),
         accept: Accept,
         expected: Option<Expected>,
     ) -> Result<Guard, SessionError<S::Error>> {
         let (site, name, accepts_any) = (hello.site, Some(hello.name.clone()), accept == Accept::Any);
         let holds = recovery::own_events(store, hello).map_err(SessionError::Store)?;
-        let visitor = Visitor { site, name, claim: claim(signer, site)?, way, accepts_any, expected, holds };
+        let (claim, role) = (claim(signer, site)?, role.map(str::to_owned));
+        let visitor = Visitor { site, name, claim, way, accepts_any, expected, role, holds };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
         let admitted = store.admit(&visitor).map_err(SessionError::Store)??;
         let peer_withholds = recovery::announced(hello);
@@ -213,6 +228,16 @@ impl Guard {
         }
     }
 
+    /// Returns true while the peer's hello may be a replay. Nothing is to be recorded about the peer until then.
+    pub fn is_unconfirmed(&self) -> bool {
+        self.is_unconfirmed
+    }
+
+    /// Returns the message for a pull without a receipt.
+    pub(crate) fn confirmation(&self) -> Option<Vec<u8>> {
+        self.owes_confirmation.then(confirmation)
+    }
+
     /// Leaves the encryption to the process that carries the messages. Returns the secret for [`Line::new`].
     pub fn hand_over(&mut self) -> Option<Secret> {
         self.line.take().map(Line::into_secret)
@@ -220,6 +245,7 @@ impl Guard {
 
     /// Encrypts the next message to the peer.
     pub fn seal(&mut self, message: Vec<u8>) -> Vec<u8> {
+        self.owes_confirmation = false;
         match &mut self.line {
             Some(line) => line.seal(message),
             None => message,
@@ -229,7 +255,7 @@ impl Guard {
     /// Decrypts the next message from the peer.
     pub fn open(&mut self, message: Vec<u8>) -> Result<Vec<u8>, WireError> {
         match &mut self.line {
-            Some(line) => line.open(message),
+            Some(line) => line.open(message).inspect(|_| self.is_unconfirmed = false),
             None => Ok(message),
         }
     }

@@ -130,7 +130,7 @@ impl ServerSession {
         now_ms: u64,
     ) -> Result<Vec<u8>, SessionError<S::Error>> {
         self.session = None;
-        let arrival = Arrival::new(store, hello, self.way.clone(), self.origin.accept, &self.limits)?;
+        let arrival = Arrival::new(store, hello, (self.way.clone(), None), self.origin.accept, &self.limits)?;
         if let Some(terms) = arrival.terms() {
             self.configuration = LinkConfiguration::of_terms(terms)?;
             self.origin = Origin { peer: terms.name.clone(), accept: self.configuration.accept };

@@ -36,6 +36,86 @@ fn site_is_known_by_its_first_key() {
     says(hub.health(&[]), "OK");
 }
 
+/// Cases 16 and 43.
+#[test]
+fn only_the_pinned_key_is_answered_at_a_peers_address() {
+    let (mut paris, mut tokyo, mut other) = (Site::new("paris"), Site::new("tokyo"), Site::numbered("tokyo", 1));
+    let address = || Way::Dialled("tokyo".to_owned());
+    assert_eq!(paris.refusal(&mut tokyo, address()), "");
+    for site in [&mut tokyo, &mut other] {
+        for claim in [Claim::Absent, Claim::Lost] {
+            says(paris.admit(&Visitor { claim, ..site.visitor(address()) }).unwrap_err().message, "not proven its key");
+        }
+    }
+    says(paris.refusal(&mut other, address()), "but the answer is from");
+    paris.decide(|_| Ok(((), vec![gundb_trust::forget_peer("tokyo")]))).unwrap();
+    assert_eq!(paris.refusal(&mut other, address()), "");
+}
+
+/// Case 14.
+#[test]
+fn invited_site_without_its_key_receives_only_as_its_own_role() {
+    let (mut hub, mut north) = (Site::new("hub"), Site::new("north"));
+    let invite = |site: &Site| gundb_trust::invite(site, "hub", &terms("north"), None, Some("gundb_north"), DAY_MS);
+    north.join(&Code::Invite(hub.decide(invite).unwrap())).unwrap();
+    assert_eq!(hub.refusal(&mut north, Way::Key), "");
+    north.secrets = None;
+    let mut login = |hub: &mut Site, role: Option<&str>| {
+        hub.admit(&Visitor { role: role.map(Into::into), ..north.visitor(Way::Key) })
+    };
+    assert!(login(&mut hub, None).is_err() && login(&mut hub, Some("gundb_south")).is_err());
+    assert!(login(&mut hub, Some("gundb_north")).unwrap().only_receives);
+    says(hub.health(&[]), "WARNING north has lost its key");
+    hub.decide(invite).unwrap();
+    assert!(login(&mut hub, Some("gundb_north")).is_err(), "the role has the password of an open code");
+}
+
+/// Case 45.
+#[test]
+fn device_whose_name_was_given_to_another_is_named_until_it_is_revoked() {
+    let (mut hub, mut new) = (Site::new("hub"), Site::numbered("tablet", 1));
+    let mut old = hub.enrol("tablet");
+    let code = hub.invite(&terms("tablet"));
+    assert_eq!(gundb_trust::namesakes(&hub, "tablet").unwrap()[0].site, old.id);
+    new.join(&code).unwrap();
+    assert_eq!(hub.refusal(&mut new, Way::Key), "");
+    says(hub.health(&[]), "WARNING Another device has joined as tablet");
+    says(hub.health(&[]), &format!("revoke_site('{}')", old.id));
+    hub.revoke(&old.id.to_string());
+    says(hub.refusal(&mut old, Way::Key), "is revoked");
+    assert!(hub.refusal(&mut new, Way::Key).is_empty() && !hub.health(&[]).contains("Another device"));
+}
+
+/// Case 46.
+#[test]
+fn revoking_a_name_withdraws_its_open_code() {
+    let mut hub = Site::new("hub");
+    let mut admitted = hub.enrol("till");
+    for name in ["ship", "till"] {
+        let (code, mut finder) = (hub.invite(&terms(name)), Site::numbered(name, 1));
+        hub.revoke(name);
+        finder.join(&code).unwrap();
+        says(hub.refusal(&mut finder, Way::Key), "the code was withdrawn");
+        let Code::Invite(invite) = code else { panic!() };
+        let parcels = recipient(&hub, name, Some(Expected::Key(invite.one_time().key()))).unwrap();
+        says(parcels.unwrap_err().message, "the code was withdrawn");
+    }
+    says(hub.refusal(&mut admitted, Way::Key), "is revoked");
+    hub.enrol("ship");
+}
+
+/// Case 47.
+#[test]
+fn failed_code_does_not_bind_a_site_to_its_name() {
+    let (mut hub, mut other, mut tablet) = (Site::new("hub"), Site::new("other"), Site::new("wrong"));
+    tablet.join(&other.invite(&terms("wrong"))).unwrap();
+    let code = hub.invite(&terms("tablet"));
+    assert_eq!(tablet.decide(|site| gundb_trust::join(site, &code)).unwrap().unwrap().obsolete_peers, ["other"]);
+    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
+    assert!(tablet.admit(&hub.visitor(Way::Dialled("hub".to_owned()))).is_ok());
+    says(tablet.join(&other.invite(&terms("wrong"))).unwrap_err().message, "but this is site \"tablet\"");
+}
+
 /// Cases 4, 5 and 36.
 #[test]
 fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {

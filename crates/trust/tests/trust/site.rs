@@ -83,7 +83,8 @@ impl Site {
                     self.append(system_stream(), event);
                 }
                 Change::Revert(stream, reverts) => reverts.into_iter().for_each(|revert| self.append(stream, revert)),
-                Change::Name(_) | Change::Password { .. } | Change::Login { .. } | Change::ReviewSessions => {}
+                Change::Name(name) => drop(self.names.insert(self.id, name)),
+                Change::Password { .. } | Change::Login { .. } | Change::ReviewSessions => {}
             }
         }
     }
@@ -142,7 +143,7 @@ impl Site {
         let signer = line::verify_offer(&hello, &WireLimits::default()).unwrap().unwrap();
         let claim = signer.proof(self.id).unwrap().map_or(Claim::Lost, Claim::Proven);
         let (site, name, holds) = (self.id, Some(self.name.clone()), Clock::new());
-        Visitor { site, name, claim, way, accepts_any: false, expected: None, holds }
+        Visitor { site, name, claim, way, accepts_any: false, expected: None, role: None, holds }
     }
 
     pub fn admit(&mut self, visitor: &Visitor) -> Result<Admitted, Denial> {
@@ -244,6 +245,10 @@ impl Keyring for Site {
 
     fn invitation(&self, fingerprint: Fingerprint) -> Result<Option<Invitation>, Denial> {
         Ok(self.invitations.iter().find(|invitation| invitation.key.fingerprint() == fingerprint).cloned())
+    }
+
+    fn invitation_for(&self, name: &str) -> Result<Option<Invitation>, Denial> {
+        Ok(self.invitations.iter().find(|invitation| invitation.terms.name == name).cloned())
     }
 
     fn name_of(&self, site: SiteId) -> Result<Option<String>, Denial> {

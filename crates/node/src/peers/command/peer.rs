@@ -1,5 +1,5 @@
-//! Adds, lists, pauses and drops peers. The commands change the configuration file, which a running daemon reloads by
-//! itself.
+//! Adds, lists, moves, pauses and drops peers. The commands change the configuration file, which a running daemon
+//! reloads by itself.
 
 use crate::peers::command::{CommandError, report};
 use crate::peers::config::{Config, ConfigError, check_name};
@@ -8,7 +8,7 @@ use crate::peers::edit::Edit;
 use crate::peers::state::Phase;
 use gundb_core::sync::filter::Filter;
 use gundb_transport::file::prepare;
-use gundb_transport::url::PeerUrl;
+use gundb_transport::url::{PeerUrl, with_user};
 use gundb_trust::Expected;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -86,6 +86,37 @@ pub fn prepare_here(url: &str) -> Result<&'static str, CommandError> {
 
 fn added(prepared: bool) -> &'static str {
     if prepared { "added, and its directory prepared" } else { "added" }
+}
+
+/// Gives a peer another address. Its key and its filters stay.
+pub fn move_peer(configuration: &Path, name: &str, url: &str) -> Result<(), CommandError> {
+    let url = moved_url(&Edit::open(configuration)?.url(name)?, url);
+    put(configuration, &NewPeer { name, url: &url, push: &[], pull: &[], accept: None, key: None }, Existing::Redirect)
+        .map(drop)
+}
+
+/// Returns a new URL with the user and the parameters of the old one, unless it has its own or is of another kind. So a
+/// device keeps the role and the password file of its invitation.
+pub fn moved_url(old: &str, new: &str) -> String {
+    /// Parameters that are part of the address.
+    const PLACE: [&str; 3] = ["host", "port", "server_name"];
+    fn name(parameter: &str) -> &str {
+        parameter.split_once('=').map_or(parameter, |(name, _)| name)
+    }
+    let user = match (PeerUrl::parse(old), old.split_once("://").zip(new.split_once("://"))) {
+        (Ok(PeerUrl::Postgres(target)), _) if new.starts_with("postgres") => Some(target.user),
+        (Ok(url), Some(((from, _), (to, _)))) if url.is_session() && from == to => None,
+        _ => return new.to_owned(),
+    };
+    let new = user.and_then(|user| with_user(new, &user)).unwrap_or_else(|| new.to_owned());
+    let (place, given) = new.split_once('?').unwrap_or((&new, ""));
+    let given: Vec<&str> = given.split('&').filter(|parameter| !parameter.is_empty()).collect();
+    let stays = |parameter: &&str| {
+        !PLACE.contains(&name(parameter)) && given.iter().all(|other| name(other) != name(parameter))
+    };
+    let kept = old.split_once('?').into_iter().flat_map(|(_, parameters)| parameters.split('&')).filter(stays);
+    let parameters: Vec<&str> = given.iter().copied().chain(kept).collect();
+    if parameters.is_empty() { place.to_owned() } else { format!("{place}?{}", parameters.join("&")) }
 }
 
 /// Pauses or resumes a peer.

@@ -9,6 +9,7 @@ use gundb_core::bundle::{WireLimits, decode_hello};
 use gundb_replication::recovery;
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
+use gundb_replication::session::handshake::confirmation;
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link;
@@ -100,6 +101,7 @@ impl Exchange<'_> {
         let mut noting: Option<Noting> = None;
         // Without reports, nothing else would make an idle peer give a sign of life.
         let mut probe_at = (!has_reports).then(|| Instant::now() + PROBE_EVERY);
+        let mut confirmation = Some(confirmation());
         loop {
             let now = Instant::now();
             if bridge.is_to_retry(now_ms()) {
@@ -116,7 +118,7 @@ impl Exchange<'_> {
                 let calls = if end == End::Here { &to_here } else { &to_there };
                 let mut call = call(ask);
                 if let Some(line) = line.as_mut().filter(|_| end == End::There) {
-                    call.argument = call.argument.map(|message| line.seal(message));
+                    call.argument = call.argument.or(confirmation.take()).map(|message| line.seal(message));
                 }
                 if calls.try_send(call).is_err() {
                     return Ended::Failed(end, Fault::Lost { why: "too many calls are queued".to_owned() });

@@ -6,7 +6,7 @@ use gundb_trust::Expected;
 use serde_json::{Value as Json, json};
 
 use crate::error::Result;
-use crate::peers::command::peer::NewPeer;
+use crate::peers::command::peer::{NewPeer, moved_url};
 use crate::site::postgres::Database;
 use crate::site::postgres::connection::{Record, Value};
 use crate::site::postgres::figures::millis;
@@ -41,6 +41,15 @@ impl Database {
             self.add_peer(name, url, push, pull, accept)?;
             key.map_or(Ok(()), |key| self.set_peer_key(name, key))
         })
+    }
+
+    /// Gives a peer another address.
+    pub fn move_peer(&self, name: &str, url: &str) -> Result<()> {
+        let statement = "SELECT coalesce((SELECT p.url FROM gundb.peer p WHERE p.name = $1), '')";
+        let url = moved_url(&self.connection.value::<String>(statement, &[Value::Text(name)])?, url);
+        self.connection
+            .row("SELECT gundb.alter_peer($1, url => $2)", &[Value::Text(name), Value::Text(&url)])
+            .map(|_| ())
     }
 
     /// Exchanges events with a peer at once. Returns the reasons if that has not finished within ten seconds.
