@@ -137,6 +137,15 @@ COMMENT ON FUNCTION gundb.courier_addressing(text) IS
 
 -- include 191-lost-events.sql
 
+-- include 192-secrets.sql
+
+CREATE FUNCTION gundb.encrypt_secrets() RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_encrypt_secrets';
+SELECT gundb.encrypt_secrets();
+DROP FUNCTION gundb.encrypt_secrets();
+-- The statistics of the catalog may have the secrets in clear.
+ANALYZE pg_catalog.pg_user_mapping;
+
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
 DELETE FROM gundb.contested_search WHERE view = 0;
 

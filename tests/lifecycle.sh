@@ -292,7 +292,7 @@ for script in tests/releases/gundb--*.sql; do
     sql -d "offered by $release" -c "CREATE EXTENSION gundb VERSION '$release'"
     sql -d "$old" -c "CREATE EXTENSION gundb VERSION '$release'" -c "SELECT gundb.create_stream('s')" >/dev/null
     secret=$(sql -d "$old" -c "SELECT gundb.add_peer('tokyo', 'postgres://peer@127.0.0.1:1/shop')" \
-        -c "SELECT gundb.set_peer_secret('tokyo', 'open sesame')" 2>/dev/null && echo '{"tokyo=open sesame"}' || true)
+        -c "SELECT gundb.set_peer_secret('tokyo', 'open sesame')" 2>/dev/null && echo '{encrypted/tokyo}' || true)
     # Other sessions upgrade the extension and create a view. This session must notice both.
     seen=$(sql -d "$old" <<END
 INSERT INTO s (type, key) VALUES ('Before', 'a');
@@ -306,8 +306,8 @@ END
     )
     ok "release $release appends with this library, upgrades, and folds in a session that was there before" \
         test "$seen" = $'1\nv\n2\n2'
-    ok "release $release, upgraded, has the passwords of its peers in a user mapping" \
-        test "$(sql -d "$old" -c "SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers'")" = "${secret//$'\n'/}"
+    ok "release $release, upgraded, has the passwords of its peers encrypted in a user mapping" \
+        test "$(sql -d "$old" -c "SELECT nullif(ARRAY(SELECT split_part(o, '=', 1) FROM unnest(umoptions) o WHERE o NOT LIKE '%site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers'")" = "${secret//$'\n'/}"
     ok "release $release, upgraded, has what a fresh installation has" \
         diff <(echo "$fresh") <(members "$old")
     records=tests/releases/$release

@@ -1,8 +1,9 @@
 //! Passwords of peers and the site's secret key, stored as options of one user mapping on a foreign server that belongs
 //! to the extension.
 //!
-//! Publications and pg_dump do not include user mappings, but `pg_upgrade` copies them. Only the server's owner and
-//! superusers can read the options. The mapping is for PUBLIC, so that REASSIGN OWNED and DROP OWNED do not remove it.
+//! Publications and pg_dump do not include user mappings, but `pg_upgrade` copies them. The mapping is for PUBLIC, so
+//! that REASSIGN OWNED and DROP OWNED do not remove it. `pg_read_all_data` can read the options, so they are encrypted
+//! with the key in `gundb.storage_key`, which row security hides.
 //!
 //! Must hold: no password is part of a statement's text, because event triggers, pg_stat_statements and error contexts
 //! keep those texts. So the mapping is changed through PostgreSQL's C functions instead of ALTER USER MAPPING.
@@ -12,7 +13,9 @@
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::pg::{datum, random};
 use core::ffi::{CStr, c_char, c_int};
+use gundb_trust::stored;
 use pgrx::pg_sys::{self, Oid};
 use std::ffi::CString;
 
@@ -21,6 +24,9 @@ const SERVER: &CStr = c"gundb_peers";
 
 /// Name of the option with the site's keys. No peer has a name with a slash.
 const SITE: &str = "site/keys";
+
+/// Start of the names of options that are encrypted.
+const ENCRYPTED: &str = "encrypted/";
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
@@ -76,7 +82,11 @@ fn find<'a>(options: &'a [String], name: &str) -> Option<&'a str> {
 /// Returns the password of a peer.
 pub fn peer_secret(peer: &str) -> Result<Option<String>> {
     let Some(server) = server() else { return secret_in_table(peer) };
-    Ok(options(server)?.and_then(|options| find(&options, &option_of(peer)).map(str::to_owned)))
+    let (name, options) = (option_of(peer), options(server)?.unwrap_or_default());
+    match find(&options, &format!("{ENCRYPTED}{name}")) {
+        Some(text) => Ok(storage_key()?.and_then(|key| stored::decrypt(&key, text))),
+        None => Ok(find(&options, &name).map(str::to_owned)),
+    }
 }
 
 /// Stores the password of a peer, or removes it.
@@ -84,19 +94,65 @@ pub fn set_peer_secret(peer: &str, secret: Option<&str>) -> Result<()> {
     let Some(server) = server() else { return set_secret_in_table(peer, secret) };
     // SAFETY: an error is caught.
     try_pg(|| unsafe { PreventCommandIfReadOnly(c"gundb.set_peer_secret()".as_ptr()) })?;
+    // All passwords are in one row of the catalog, so concurrent changes by two sessions would fail.
+    lock_secrets()?;
+    store(server, &option_of(peer), secret)
+}
+
+/// Encrypts the secrets that a version before 0.4.0 has stored in clear.
+pub fn encrypt_secrets() -> Result<()> {
+    let Some(server) = server() else { return Ok(()) };
+    lock_secrets()?;
+    let options = options(server)?.unwrap_or_default();
+    let mut clear =
+        options.iter().filter(|option| !option.starts_with(ENCRYPTED)).filter_map(|one| one.split_once('='));
+    clear.try_for_each(|(name, secret)| store(server, name, Some(secret)))
+}
+
+/// Stores a secret under the name of an option, or removes it. It is in clear until ALTER EXTENSION has made the table
+/// for the key.
+fn store(server: Oid, name: &str, secret: Option<&str>) -> Result<()> {
+    if super::own_table("storage_key")?.is_none() {
+        return set_option(server, name, secret);
+    }
+    set_option(server, &format!("{ENCRYPTED}{name}"), secret.map(encrypt).transpose()?.as_deref())?;
+    set_option(server, name, None)
+}
+
+fn encrypt(secret: &str) -> Result<String> {
+    if storage_key()?.is_none() {
+        let key = arg::of(pg_sys::BYTEAOID, Some(datum::varlena(&random::bytes::<32>()?)));
+        super::peers::change("INSERT INTO gundb.storage_key (key) VALUES ($1)", &[key])?;
+    }
+    let salt = random::bytes()?;
+    storage_key()?
+        .and_then(|key| stored::encrypt(&key, salt, secret))
+        .ok_or_else(|| internal("cannot encrypt a secret"))
+}
+
+fn storage_key() -> Result<Option<Vec<u8>>> {
     as_owner(|| {
-        // All passwords are in one row of the catalog, so concurrent changes by two sessions would fail.
-        lock_secrets()?;
-        let (name, options) = (option_of(peer), options(server)?);
-        let before = options.as_deref().and_then(|options| find(options, &name));
-        let action = match (before, secret) {
-            _ if before == secret => return Ok(()),
-            (None, _) => pg_sys::DefElemAction::DEFELEM_ADD,
-            (Some(_), Some(_)) => pg_sys::DefElemAction::DEFELEM_SET,
-            (Some(_), None) => pg_sys::DefElemAction::DEFELEM_DROP,
-        };
-        change_mapping(options.is_some(), &name, secret, action)
+        spi::with_latest_snapshot(|| {
+            spi::connect(|spi| {
+                Ok(spi
+                    .run("SELECT key FROM gundb.storage_key", &[], Mode::Read, 1)?
+                    .first()
+                    .and_then(|row| row.bytes(1)))
+            })
+        })
     })
+}
+
+fn set_option(server: Oid, name: &str, value: Option<&str>) -> Result<()> {
+    let options = options(server)?;
+    let before = options.as_deref().and_then(|options| find(options, name));
+    let action = match (before, value) {
+        _ if before == value => return Ok(()),
+        (None, _) => pg_sys::DefElemAction::DEFELEM_ADD,
+        (Some(_), Some(_)) => pg_sys::DefElemAction::DEFELEM_SET,
+        (Some(_), None) => pg_sys::DefElemAction::DEFELEM_DROP,
+    };
+    as_owner(|| change_mapping(options.is_some(), name, value, action))
 }
 
 /// Waits for every other transaction that changes a secret, or a note about a key.

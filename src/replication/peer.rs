@@ -363,6 +363,11 @@ sql_function! {
 }
 
 sql_function! {
+    /// `encrypt_secrets()`, which exists only during the update to 0.4.0.
+    fn gundb_encrypt_secrets(call) { catalog::encrypt_secrets().map(|()| call.void()) }
+}
+
+sql_function! {
     /// `grant_peer(role, push, pull, accept)`
     fn gundb_grant_peer(call) {
         let role = call.required(call.c_string(0), "role")?;

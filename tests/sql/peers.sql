@@ -21,13 +21,13 @@ SELECT peer, role, url, state, last_error, push, pull, accept FROM gundb.peer_st
 SELECT gundb.resume_peer('lima');
 SELECT name, paused_reason, paused_since IS NOT NULL AS paused FROM gundb.peer ORDER BY name;
 SELECT gundb.set_peer_secret('tokyo', 'sesame'), gundb.set_peer_secret('tokyo', 'open sesame');
-SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
+SELECT nullif(ARRAY(SELECT split_part(o, '=', 1) FROM unnest(umoptions) o WHERE o NOT LIKE '%site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
 SELECT gundb.set_peer_secret('tokyo', NULL);
-SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
+SELECT nullif(ARRAY(SELECT split_part(o, '=', 1) FROM unnest(umoptions) o WHERE o NOT LIKE '%site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
 SELECT gundb.set_peer_secret('lima', 'sesame');
 SELECT gundb.drop_peer('lima');
 SELECT name FROM gundb.peer;
-SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
+SELECT nullif(ARRAY(SELECT split_part(o, '=', 1) FROM unnest(umoptions) o WHERE o NOT LIKE '%site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
 
 -- Invalid input.
 SELECT a.* FROM (VALUES (1, $$SELECT gundb.add_peer('tokyo', 'postgres://u@h/d')$$), (2, $$SELECT gundb.add_peer(NULL, 'postgres://u@h/d')$$), (3, $$SELECT gundb.add_peer('p', NULL)$$),
@@ -114,7 +114,7 @@ SELECT gundb.session_hello(NULL) IS NULL;
 SELECT gundb.session_push('\x00');
 SELECT gundb.session_pull();
 SELECT * FROM gundb.peer;
-SELECT nullif(ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
+SELECT nullif(ARRAY(SELECT split_part(o, '=', 1) FROM unnest(umoptions) o WHERE o NOT LIKE '%site/%'), '{}') AS umoptions FROM pg_user_mappings WHERE srvname = 'gundb_peers';
 SELECT gundb.add_peer('p', 'postgres://u@h/d');
 RESET SESSION AUTHORIZATION;
 SELECT gundb.revoke_peer('a peer''s role');

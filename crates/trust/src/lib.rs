@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `key` | secret keys, public keys, fingerprints |
 //! | [`age`] | the `age` file format |
+//! | [`stored`] | the encryption of secrets in a database |
 //! | `credentials` | the signature on a message, and vouchers for a key |
 //! | [`line`] | signed hellos, and the encryption of a session |
 //! | [`parcel`] | sealed and signed parcels |
@@ -44,6 +45,7 @@ pub mod parcel;
 mod register;
 pub mod report;
 pub mod revocation;
+pub mod stored;
 
 pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};
 pub use code::{Code, Invite};

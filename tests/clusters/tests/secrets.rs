@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
+use gundb_trust::stored;
 
 /// Prefix of both passwords.
 const CANARY: &str = "canary-";
@@ -22,11 +23,10 @@ async fn until(session: &Session, sql: &str, wanted: &str) {
     }
 }
 
-/// Returns all rows that a superuser can read and that contain the prefix, except in the catalog of user mappings and
-/// its views.
+/// Returns all rows that a superuser can read and that contain the prefix.
 async fn rows_with_the_canary(session: &Session) -> Vec<String> {
-    let relations = "SELECT c.oid::regclass FROM pg_class c WHERE c.relkind IN ('r', 'v', 'm', 'S') AND c.relname NOT IN
-                        ('pg_authid', 'pg_shadow', 'pg_user_mapping', 'pg_user_mappings', '_pg_user_mappings', 'user_mapping_options') ORDER BY 1";
+    let relations = "SELECT c.oid::regclass FROM pg_class c WHERE c.relkind IN ('r', 'v', 'm', 'S') 
+                        AND c.relname NOT IN ('pg_authid', 'pg_shadow') ORDER BY 1";
     let mut found = Vec::new();
     for relation in session.rows(relations).await.concat() {
         // Some views cannot be read here, such as those of a standby.
@@ -42,7 +42,7 @@ fn text_of(output: std::process::Output) -> String {
 }
 
 #[tokio::test]
-async fn the_password_of_a_peer_is_in_a_user_mapping_and_nowhere_else() {
+async fn password_of_a_peer_is_nowhere_in_clear() {
     let talkative = [
         ("log_min_messages", "debug2"),
         ("log_error_verbosity", "verbose"),
@@ -101,13 +101,13 @@ async fn the_password_of_a_peer_is_in_a_user_mapping_and_nowhere_else() {
             let content = std::fs::read(format!("/proc/{worker}/{file}")).unwrap_or_default();
             assert!(!String::from_utf8_lossy(&content).contains(CANARY), "in the worker's {file}");
         }
-        // Check that the password exists, and that roles which may read all tables and statistics cannot see it.
-        let secret = "SELECT umoptions::text LIKE '%right%' FROM pg_user_mappings WHERE srvname = 'gundb_peers'";
-        assert_eq!(here.value(secret).await, "t");
-        here.run("CREATE ROLE monitor LOGIN IN ROLE pg_monitor, pg_read_all_stats").await;
+        // A role that may read all tables and statistics does not find the key that opens the password.
+        let keys = "SELECT (SELECT count(*) FROM gundb.storage_key)
+                         + (SELECT count(*) FROM pg_statistic WHERE starelid = 'gundb.storage_key'::regclass AND staattnum = 2)";
+        here.run("ANALYZE gundb.storage_key; CREATE ROLE monitor LOGIN IN ROLE pg_monitor, pg_read_all_data").await;
+        assert_eq!(here.value(keys).await, "1");
         here.run("SET ROLE monitor").await;
-        assert_eq!(here.value(secret).await, "∅");
-        assert_eq!(here.refusal("SELECT * FROM pg_user_mapping").await, "42501");
+        assert_eq!(here.value(keys).await, "0");
     }
 }
 
@@ -142,13 +142,14 @@ async fn passwords_survive_a_crash_and_a_promotion_and_are_set_by_several_sessio
     server.launch();
     standby.launch();
     standby.promote();
-    let stored = "SELECT ARRAY(SELECT o FROM unnest(umoptions) o WHERE o NOT LIKE 'site/%')
-                    FROM pg_user_mappings WHERE srvname = 'gundb_peers'";
+    let options = "SELECT split_part(o, '=', 1), split_part(o, '=', 2) FROM pg_user_mapping, unnest(umoptions) o
+                    WHERE o NOT LIKE '%site/%' ORDER BY 1";
     for server in [&server, &standby] {
-        let mut options = server.connect("shop").await.value(stored).await;
-        options.retain(|letter| !"{}\"".contains(letter));
-        let mut options = options.split(',').collect::<Vec<_>>();
-        options.sort_unstable();
-        assert_eq!(options, ["100%25=secret = of 100%", "a%3Db=secret = of a=b"]);
+        let session = server.connect("shop").await;
+        let key = session.value("SELECT encode(key, 'hex') FROM gundb.storage_key").await;
+        let key: Vec<u8> = (0..32).map(|at| u8::from_str_radix(&key[2 * at..][..2], 16).expect("a byte")).collect();
+        let open = |row: &Vec<String>| format!("{}={}", row[0], stored::decrypt(&key, &row[1]).expect("a password"));
+        let options: Vec<_> = session.rows(options).await.iter().map(open).collect();
+        assert_eq!(options, ["encrypted/100%25=secret = of 100%", "encrypted/a%3Db=secret = of a=b"]);
     }
 }

@@ -7,6 +7,7 @@ mod scripted;
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
+use gundb_trust::Code;
 use scripted::{carry, eventually, until};
 use std::path::Path;
 use std::time::Instant;
@@ -85,8 +86,8 @@ async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {
         until(&clinic, "SELECT to_regclass('moves') IS NOT NULL").await;
         until_events(&clinic, 2).await;
         let recovery = hub.value("SELECT gundb.recovery_code()").await;
-        let secrets = hub.value("SELECT umoptions::text FROM pg_user_mapping").await;
-        let secret = secrets.split('"').find(|part| part.len() == 65).expect("the secret key")[..64].to_owned();
+        let Ok(Code::Recovery(_, secret)) = recovery.parse() else { panic!("no recovery code") };
+        let secret = secret.reveal().map(|byte| format!("{byte:02x}")).concat();
         server.restart();
         let (hub, clinic) = (server.connect("hub").await, server.connect("clinic").await);
         write(&clinic).await;
@@ -100,6 +101,7 @@ async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {
         for view in hub.rows("SELECT oid::regclass FROM pg_class WHERE relnamespace = 'gundb'::regnamespace AND relkind IN ('r', 'v')").await.concat() {
             shown += &hub.rows(&format!("SELECT t::text FROM {view} t")).await.concat().concat();
         }
+        shown += &hub.value("SELECT umoptions::text FROM pg_user_mapping").await;
         for secret in [&secret, &recovery[30..60], &code[30..60], &other[30..55]] {
             assert!(!shown.contains(secret), "{secret}");
         }
