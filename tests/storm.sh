@@ -1,9 +1,18 @@
 #!/usr/bin/env bash
-# Runs tests/storm on temporary servers: random lives of an application with tracked tables. --help lists the arguments.
+# Runs tests/storm on temporary servers. --help lists the arguments.
+#
+#   storm.sh [ARGUMENT ...]         random lives of an application with tracked tables
+#   storm.sh fleet [ARGUMENT ...]   random lives of a hub with its devices
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+module=storm
+if [[ ${1-} == fleet ]]; then
+    module=storm.fleet
+    shift
+fi
 
 tests/python-environment.sh
 # shellcheck source=tests/cluster.sh
@@ -32,5 +41,5 @@ for version in 15 18; do
     fi
 done
 
-PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -m storm \
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -m "$module" \
     --home "$cluster_home" --jobs "$jobs" --program "${GUNDB_BINARY-target/debug/gundb}" "$@"

@@ -18,4 +18,6 @@ These carry a life out, and judge it:
     edge          an edge node that relays events
     world         the sites of a life, and what each step does to them
     judge         the comparison of sites at rest
+
+The package fleet has lives of another kind, on the same servers.
 """

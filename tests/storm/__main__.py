@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from queue import SimpleQueue
 
+from storm.dice import seeds
 from storm.life import FEATURES, Life, draw_features, draw_life, used_features
 from storm.server import Server
 from storm.shrinking import shrink
@@ -22,11 +23,6 @@ from storm.verdict import Verdict
 from storm.world import Equipment, Outcome, live
 
 REPORTED_PERCENT_MAX = 2
-
-
-def seeds(text: str) -> list[int]:
-    ranges = [part.split("-") for part in text.split(",")]
-    return [seed for bounds in ranges for seed in range(int(bounds[0]), int(bounds[-1]) + 1)]
 
 
 def features(text: str) -> set[str]:

@@ -12,6 +12,12 @@ from typing import TypeVar
 T = TypeVar("T")
 
 
+def seeds(text: str) -> list[int]:
+    """Parses a list such as 1-100,250."""
+    ranges = [part.split("-") for part in text.split(",")]
+    return [seed for bounds in ranges for seed in range(int(bounds[0]), int(bounds[-1]) + 1)]
+
+
 @dataclass(frozen=True)
 class Dice:
     seed: str

@@ -20,6 +20,6 @@ class Verdict(Enum):
 class Finding(Exception):
     """Ends a life. While a life is shrunk, `verdict` and `cause` must stay the same."""
 
-    def __init__(self, verdict: Verdict, details: str, cause: str = "") -> None:
+    def __init__(self, verdict: Enum, details: str, cause: str = "") -> None:
         super().__init__(details)
         self.verdict, self.details, self.cause = verdict, details, cause

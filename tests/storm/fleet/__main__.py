@@ -1,0 +1,164 @@
+"""Lives random lives of a fleet on real servers, and fails if gundb tells good news that is not true."""
+
+import argparse
+import sys
+import tempfile
+import textwrap
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from queue import SimpleQueue
+
+import psycopg
+
+from storm.dice import Dice, seeds
+from storm.fleet import oracles
+from storm.fleet.database import PREPARE_TEMPLATE
+from storm.fleet.life import OCCASIONAL, Life, draw_life
+from storm.fleet.world import World
+from storm.server import CRASH, Server, Session, wait_until
+from storm.verdict import Finding, Verdict
+
+VERDICTS = (*oracles.Breach, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
+LABELS = {Verdict.ERROR: "command that failed"}
+
+Servers = dict[int, Server]
+
+
+@dataclass
+class Outcome:
+    story: list[str] = field(default_factory=list)
+    finding: Finding | None = None
+    # How often the oracles had something to judge.
+    counts: Counter[str] = field(default_factory=Counter)
+
+
+def actions(text: str) -> set[str]:
+    names = set(filter(None, text.split(",")))
+    if unknown := names - OCCASIONAL.keys():
+        raise argparse.ArgumentTypeError(f"unknown actions: {', '.join(sorted(unknown))}")
+    return names
+
+
+def parse_arguments() -> argparse.Namespace:
+    epilog = f"Actions: {', '.join(OCCASIONAL)}."
+    parser = argparse.ArgumentParser("tests/storm.sh fleet", description=__doc__, epilog=epilog)
+    option = parser.add_argument
+    option("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
+    option("--only", type=actions, help="actions that every life has, and no others but the usual ones")
+    option("--without", type=actions, default=set(), help="actions that no life has")
+    option("--shrink", type=float, default=120, help="seconds for shrinking a failing life; default: %(default)s")
+    option("--home", type=Path, required=True, help=argparse.SUPPRESS)
+    option("--jobs", type=int, required=True, help=argparse.SUPPRESS)
+    option("--program", type=Path, required=True, help=argparse.SUPPRESS)
+    return parser.parse_args()
+
+
+def prepare(directory: Path, version: int) -> Server:
+    server = Server(directory, version)
+    for setting in ("gundb.forget_after = 0", "gundb.reconnect_max = 1"):
+        server.session.ask(f"ALTER SYSTEM SET {setting}")
+    server.session.ask("SELECT pg_reload_conf()")
+    server.session.ask("CREATE DATABASE fleet")
+    template = Session(server.port, "fleet", "postgres")
+    template.ask(PREPARE_TEMPLATE)
+    template.close()
+    return server
+
+
+def carry_out(life: Life, world: World) -> None:
+    world.begin()
+    for step in life.steps:
+        world.take(step.action, step.dice)
+        oracles.check_step(world)
+    world.tell("-- all devices are switched on, the revoked ones are retired, and all others exchange events")
+    for device in world.devices:
+        device.is_stopped = False
+
+    def has_settled() -> bool:
+        world.end_loss()
+        world.retire(Dice(""))
+        world.exchange_with_all()
+        oracles.check_step(world)
+        return oracles.are_orders_done(world)
+
+    world.exchange_with_all()
+    wait_until(has_settled, "all sites have carried out the orders")
+    oracles.consumers_get_every_id(world)
+    oracles.check_step(world)
+
+
+def live(life: Life, servers: Servers, program: Path) -> Outcome:
+    outcome = Outcome()
+    with tempfile.TemporaryDirectory(prefix="gundb-fleet.") as directory:
+        try:
+            used = (servers[life.hub_version], servers[life.north_version])
+            world = World(used, program, Path(directory), outcome.story)
+            carry_out(life, world)
+            outcome.counts.update(devices=len(world.joined()), orders=len(world.orders))
+            outcome.counts.update(revocations=len(world.revocations))
+        except Finding as finding:
+            outcome.finding = finding
+        except psycopg.Error as error:
+            outcome.finding = Finding(Verdict.ERROR, str(error), error.sqlstate or "")
+    for server in servers.values():
+        server.clear(["hub", "hub_backup", "north", "north_backup"])
+        for role in server.session.ask("SELECT oid::regrole::text FROM pg_roles WHERE starts_with(rolname, 'gundb_')"):
+            server.session.ask(f"DROP ROLE {role}")
+        if crashes := [line for line in server.new_log_lines() if CRASH.search(line)]:
+            outcome.finding = Finding(Verdict.CRASH, "\n".join(crashes))
+    return outcome
+
+
+def shrunk(life: Life, outcome: Outcome, servers: Servers, arguments: argparse.Namespace) -> Outcome:
+    """Returns the outcome of the shortest life with the same verdict that is found in time."""
+    deadline = time.monotonic() + arguments.shrink
+    for count in (8, 4, 2, 1):
+        for end in range(len(life.steps), 0, -count):
+            if time.monotonic() > deadline:
+                return outcome
+            shorter = replace(life, steps=life.steps[: max(end - count, 0)] + life.steps[end:])
+            again = live(shorter, servers, arguments.program)
+            if again.finding and outcome.finding and again.finding.verdict == outcome.finding.verdict:
+                life, outcome = shorter, again
+    return outcome
+
+
+def run_seed(seed: int, servers: Servers, arguments: argparse.Namespace) -> Outcome:
+    life = draw_life(seed, arguments.only, arguments.without)
+    outcome = live(life, servers, arguments.program)
+    if outcome.finding:
+        shown = shrunk(life, outcome, servers, arguments)
+        text = textwrap.indent("\n".join([*shown.story, "", str(shown.finding)]), "    ")
+        label = LABELS.get(outcome.finding.verdict, outcome.finding.verdict.value)
+        print(f"seed {seed}: {label}\n{text}\n", flush=True)
+    return outcome
+
+
+def main() -> int:
+    arguments, start = parse_arguments(), time.monotonic()
+    idle = SimpleQueue[Servers]()
+    for job in range(1, arguments.jobs + 1):
+        idle.put({version: prepare(arguments.home / f"{version}-{job}", version) for version in (15, 18)})
+
+    def run(seed: int) -> Outcome:
+        servers = idle.get()
+        try:
+            return run_seed(seed, servers, arguments)
+        finally:
+            idle.put(servers)
+
+    with ThreadPoolExecutor(arguments.jobs) as pool:
+        outcomes = list(pool.map(run, arguments.seeds))
+    counts = sum((outcome.counts for outcome in outcomes), Counter[str]())
+    had = ", ".join(f"{count} {what}" for what, count in counts.items())
+    print(f"{len(outcomes)} lives of a fleet in {time.monotonic() - start:.0f} seconds, with {had}")
+    found = Counter(outcome.finding.verdict for outcome in outcomes if outcome.finding)
+    for verdict in VERDICTS:
+        print(f"{found[verdict]:6}  {LABELS.get(verdict, verdict.value)}")
+    return 1 if found else 0
+
+
+sys.exit(main())

@@ -1,0 +1,140 @@
+"""An edge node of the fleet, and its way to the hub."""
+
+import json
+import re
+import shutil
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from uuid import UUID
+
+from storm.fleet.database import VIEW, Database
+from storm.server import TIMEOUT, run_program, wait_until
+
+WAYS = ("sql", "grpc", "stick")
+
+
+class Gateway:
+    """The program beside the hub, which listens for gRPC and reads sticks."""
+
+    def __init__(self, program: Path, hub: Database, directory: Path, port: int) -> None:
+        self.command, self.directory, self.port = [str(program), f"--store={hub.url('postgres')}"], directory, port
+
+    @contextmanager
+    def listening(self) -> Iterator[None]:
+        configuration, log = self.directory / "gateway.toml", self.directory / "gateway.log"
+        configuration.write_text(f'[listen]\naddress = "127.0.0.1:{self.port}"\n')
+        with log.open("w") as output:
+            daemon = subprocess.Popen([*self.command, "run", f"--config={configuration}"], stdout=output, stderr=output)
+        try:
+            wait_until(lambda: "listen" in log.read_text(), "gundb run listens")
+            yield
+        finally:
+            daemon.terminate()
+            daemon.wait(TIMEOUT)
+
+
+class Device:
+    def __init__(self, name: str, way: str, gateway: Gateway, directory: Path, tell: Callable[[str], None]) -> None:
+        self.name, self.way, self.gateway, self.tell = name, way, gateway, tell
+        self.store, self.backup = directory / "store", directory / "backup"
+        # A stick is in the hub only while this link exists.
+        self.stick, self.slot = directory / "stick", directory / "slot"
+        self.stick.mkdir(parents=True)
+        self.command = [gateway.command[0], f"--store={self.store}"]
+        self.code = ""
+        # The site's UUID, once it has joined.
+        self.site = ""
+        self.is_stopped = False
+        # Serial numbers of its own events.
+        self.written: set[object] = set()
+
+    def note(self, what: str) -> None:
+        self.tell(f"{self.name} ({self.store.parent.name}): {what}")
+
+    def ask(self, *arguments: str) -> str:
+        return run_program([*self.command, *arguments])
+
+    def run(self, *arguments: str) -> None:
+        self.note(f"gundb {' '.join(arguments)}")
+        self.ask(*arguments)
+
+    def attempt(self, command: list[str]) -> bool:
+        """Runs a command that the other end may refuse. Returns whether it succeeded."""
+        done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+        if done.returncode != 0:
+            self.note(f"-- {' '.join((done.stdout + done.stderr).split())}")
+        return done.returncode == 0
+
+    def address(self, hub: Database) -> str:
+        return {"sql": hub.url(), "grpc": f"grpc://127.0.0.1:{self.gateway.port}", "stick": f"file://{self.slot}"}[
+            self.way
+        ]
+
+    @contextmanager
+    def stick_in_hub(self) -> Iterator[None]:
+        self.stick.rename(self.slot)
+        try:
+            yield
+        finally:
+            self.slot.rename(self.stick)
+
+    def hub_reads_stick(self) -> bool:
+        self.note("-- the stick visits the hub")
+        with self.stick_in_hub():
+            return self.attempt([*self.gateway.command, "sync", "--once", "--timeout=10", self.name])
+
+    def call(self) -> bool:
+        """Exchanges events with the hub, or with the stick. Returns whether that succeeded."""
+        self.note("gundb sync --once" if self.site else "gundb join CODE")
+        address = [f"--address=file://{self.stick}"] if self.way == "stick" else []
+        command = [*self.command, *(["sync", "--once"] if self.site else ["join", self.code, *address]), "--timeout=10"]
+        if self.way == "grpc":
+            with self.gateway.listening():
+                has_succeeded = self.attempt(command)
+        else:
+            has_succeeded = self.attempt(command)
+        if has_succeeded and not self.site:
+            self.site = json.loads(self.ask("--json", "status"))["site"]
+            self.ask("forgotten", "after", "0s")
+            for stream in ("visits", "prices"):
+                self.ask("stream", "create", stream)
+            self.ask("view", "create", "chart", "visits", VIEW)
+        return has_succeeded
+
+    def append(self, stream: str, key: str, data: dict[str, object], event: UUID) -> None:
+        self.written.add(data["serial"])
+        self.run("append", stream, "Seen", f"--key={key}", f"--data={json.dumps(data)}", f"--id={event}")
+
+    def pull_only_prices(self) -> None:
+        self.note("-- pulls only prices from now on")
+        configuration = self.store / "gundb.toml"
+        text = re.sub(r"(?m)^pull = .*\n", "", configuration.read_text())
+        configuration.write_text(text.replace("[[peer]]\n", '[[peer]]\npull = ["prices"]\n'))
+
+    def places_with(self, marker: str) -> list[str]:
+        streams = [json.loads(line)["stream"] for line in self.ask("--json", "stream", "list").splitlines()]
+        readings = {stream: ["read", stream] for stream in streams} | {"chart": ["view", "show", "chart"]}
+        return [place for place, arguments in readings.items() if marker in self.ask("--json", *arguments)]
+
+    def serials(self) -> set[int]:
+        """Returns the serial numbers of all events in the store."""
+        events = "".join(self.ask("--json", "read", stream) for stream in ("visits", "prices"))
+        return {int(serial) for serial in re.findall(r'"serial": ?(\d+)', events)}
+
+    def orders(self) -> set[str]:
+        return {json.loads(line)["id"] for line in self.ask("--json", "forgotten").splitlines()}
+
+    def has_heard_of_revocation(self, site: str) -> bool:
+        return site in self.ask("--json", "revoked")
+
+    def back_up(self) -> None:
+        self.note("-- its directory is copied")
+        shutil.rmtree(self.backup, ignore_errors=True)
+        shutil.copytree(self.store, self.backup)
+
+    def restore(self) -> None:
+        self.note("-- its directory is replaced by the copy")
+        shutil.rmtree(self.store)
+        shutil.copytree(self.backup, self.store)

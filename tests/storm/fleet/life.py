@@ -1,0 +1,50 @@
+"""The steps of a life. A step names an action; its dice choose among the members and persons that exist by then."""
+
+from dataclasses import dataclass
+
+from storm.dice import Dice
+
+STEPS = 36
+
+# Every life has these actions, with their weights.
+USUAL = {"write": 8, "exchange": 10, "invite": 2, "consume": 2}
+# A life has each of these with a chance of two in three.
+OCCASIONAL = {
+    "write_twice": 2,
+    "admit_patient": 2,
+    "change_key": 2,
+    "forget": 3,
+    "narrow": 1,
+    "revoke": 2,
+    "replace": 1,
+    "retire": 1,
+    "stop": 1,
+    "expect": 2,
+    "back_up": 2,
+    "restore": 2,
+    "settle": 1,
+}
+
+
+@dataclass(frozen=True)
+class Step:
+    action: str
+    dice: Dice
+
+
+@dataclass(frozen=True)
+class Life:
+    hub_version: int
+    north_version: int
+    steps: tuple[Step, ...]
+
+
+def draw_life(seed: int, only: set[str] | None, without: set[str]) -> Life:
+    dice = Dice(f"fleet {seed}")
+    chosen = {action for action in OCCASIONAL if dice.chance(action, 67)} if only is None else only
+    weights = USUAL | {action: weight for action, weight in OCCASIONAL.items() if action in chosen - without}
+    # A backup from early on lacks most of what happens.
+    beginning = ["invite", "invite", "write", *(["back_up"] if "restore" in weights else [])]
+    actions = [*beginning, *(dice.weighted(number, weights) for number in range(STEPS))]
+    steps = tuple(Step(action, dice.part(number)) for number, action in enumerate(actions))
+    return Life(dice.pick("hub", (15, 15, 18)), dice.pick("north", (15, 18)), steps)

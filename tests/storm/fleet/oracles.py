@@ -1,0 +1,86 @@
+"""The properties of a fleet. They are judged by what its members show, and by what the world has done to them."""
+
+import time
+from enum import Enum
+
+from storm.fleet.world import EXPECTED_SECONDS, World
+from storm.verdict import Finding
+
+# Seconds by which health may be late, since peers' states are written about once a second.
+SLACK_SECONDS = 1.5
+
+
+class Breach(Enum):
+    """The value is the label of a line in the summary."""
+
+    NOT_DESTROYED = "text that shows while all sites say destroyed"
+    LEAK = "event that a revoked device got"
+    SILENT_SITE = "site that is silent for too long beside a green health"
+    NOT_ONCE = "id that a consumer got twice, or never"
+
+
+def check_step(world: World) -> None:
+    destroyed_texts_show_nowhere(world)
+    revoked_devices_get_nothing(world)
+    silence_is_reported(world)
+    consumers_get_ids_once(world)
+
+
+def destroyed_texts_show_nowhere(world: World) -> None:
+    for marker, order in world.orders.items():
+        states = dict(world.hub.session.ask("SELECT ARRAY[site, state] FROM gundb.forgotten WHERE id = %s", order))
+        if not states or set(states.values()) - {"destroyed", "retired"}:
+            continue
+        for member in world.members():
+            # A site that is listed as retired may still have the content.
+            is_retired = member in world.knowledge.revoked and "retired" in states.values()
+            if member in world.unseen or is_retired or not (places := member.places_with(marker)):
+                continue
+            if world.hub.health("forgotten")[0] == "OK":
+                details = f"{member.name} shows {marker} in {', '.join(places)}; the hub says {states}"
+                raise Finding(Breach.NOT_DESTROYED, details)
+
+
+def revoked_devices_get_nothing(world: World) -> None:
+    for device, revocation in world.revocations.items():
+        held = device.serials()
+        if revocation.after is None:
+            revocation.excused |= held
+        elif late := {serial for serial in held - revocation.excused - device.written if serial > revocation.after}:
+            raise Finding(Breach.LEAK, f"{device.name} has the events {sorted(late)}, written after {revocation.after}")
+
+
+def silence_is_reported(world: World) -> None:
+    for device in world.admitted():
+        if device in world.knowledge.expected and device not in world.revocations:
+            silence = time.monotonic() - world.last_contact[device]
+            if silence > EXPECTED_SECONDS + SLACK_SECONDS:
+                status, message = world.hub.health("peers")
+                if status == "OK":
+                    details = f"{device.name} has been silent for {silence:.1f} s; health says: {message}"
+                    raise Finding(Breach.SILENT_SITE, details)
+
+
+def consumers_get_ids_once(world: World) -> None:
+    repeated = "SELECT concat_ws(' ', consumer, id) FROM handled GROUP BY consumer, id HAVING count(*) > 1"
+    for site in (world.hub, world.north):
+        if twice := site.session.ask(repeated):
+            raise Finding(Breach.NOT_ONCE, f"at {site.name}, these came twice: {', '.join(twice)}")
+
+
+def consumers_get_every_id(world: World) -> None:
+    unhandled = "SELECT id::text FROM visits EXCEPT SELECT id::text FROM handled WHERE consumer = 'search'"
+    for site in (world.hub, world.north):
+        # The worker may append meanwhile.
+        site.session.ask("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        site.consume()
+        missed = site.session.ask(unhandled)
+        site.session.ask("COMMIT")
+        if missed:
+            raise Finding(Breach.NOT_ONCE, f"at {site.name}, these never came: {', '.join(missed)}")
+
+
+def are_orders_done(world: World) -> bool:
+    """Returns whether the hub waits for no site any more, or its health says that somebody must act."""
+    waits = world.hub.session.ask("SELECT 1 FROM gundb.forgotten WHERE state NOT IN ('destroyed', 'retired')")
+    return not waits or world.hub.health("forgotten")[0] != "OK"

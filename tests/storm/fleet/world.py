@@ -1,0 +1,284 @@
+"""The members of a life, and what each step does to them. The world also notes what the oracles need to know."""
+
+import socket
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from uuid import UUID
+
+from storm.dice import Dice
+from storm.fleet.database import Database
+from storm.fleet.device import WAYS, Device, Gateway
+from storm.server import Server, wait_until
+
+Member = Database | Device
+
+PERSONS = (1, 2, 3)
+DEVICES_MAX = 5
+EXPECTED_SECONDS = 1
+
+
+@dataclass
+class Revocation:
+    # The device may get no event with a greater serial number. None while a restored hub cannot know of the revocation.
+    after: int | None
+    # Events that the device may have got meanwhile.
+    excused: set[int] = field(default_factory=set)
+
+
+@dataclass(frozen=True)
+class HubKnowledge:
+    """The things that a restore of the hub takes back."""
+
+    invited: frozenset[Device] = frozenset()
+    revoked: frozenset[Device] = frozenset()
+    expected: frozenset[Device] = frozenset()
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return int(listener.getsockname()[1])
+
+
+class World:
+    def __init__(self, servers: tuple[Server, Server], program: Path, directory: Path, story: list[str]) -> None:
+        self.directory, self.tell = directory, story.append
+        self.hub, self.north = Database("hub", servers[0], self.tell), Database("north", servers[1], self.tell)
+        self.gateway = Gateway(program, self.hub, directory, free_port())
+        self.devices: list[Device] = []
+        self.serial = 0
+        self.patients: set[int] = set()
+        # The id of the order for each text that has been forgotten.
+        self.orders: dict[str, str] = {}
+        self.revocations: dict[Device, Revocation] = {}
+        self.knowledge = self.backed_up = HubKnowledge()
+        # Members of which the hub cannot know what they hold, since one of the two was restored.
+        self.unseen: set[Member] = set()
+        # The latest time at which the hub may have had a sign of life, and devices with one that is still on a stick.
+        self.last_contact: dict[Device, float] = {}
+        self.on_the_way: set[Device] = set()
+
+    def begin(self) -> None:
+        self.hub.session.run("SELECT FROM gundb.track_table('patient')")
+        [code] = self.hub.session.ask("SELECT gundb.invite('north', %s, accept => 'any')", self.hub.url())
+        self.north.session.ask("SELECT gundb.join(%s)", code)
+        self.exchange_with_north()
+        wait_until(lambda: self.north.session.ask("SELECT to_regclass('tracked.patient')")[0], "north has the history")
+        self.north.session.run("SELECT FROM gundb.track_table('patient')")
+
+    def joined(self) -> list[Device]:
+        return [device for device in self.devices if device.site]
+
+    def admitted(self) -> list[Device]:
+        return [device for device in self.joined() if device in self.knowledge.invited - self.knowledge.revoked]
+
+    def members(self) -> list[Member]:
+        return [self.hub, self.north, *self.joined()]
+
+    def take(self, action: str, dice: Dice) -> None:
+        step: Callable[[Dice], None] = getattr(self, action)
+        step(dice)
+
+    # --- The application ----------------------------------------------------------------------------------------------
+
+    def may_write(self, member: Member, marker: str) -> bool:
+        """A site that has heard of an order writes no more about the person, so the order covers all that has the text."""
+        return marker not in self.orders or self.orders[marker] not in member.orders()
+
+    def write(self, dice: Dice, copies: int = 1) -> None:
+        self.serial += 1
+        person, event = dice.pick("person", PERSONS), UUID(int=dice.below("id", 2**64))
+        for member in dice.shuffled("writers", range(len(self.members())))[:copies]:
+            writer = self.members()[member]
+            if dice.chance("price", 20):
+                writer.append("prices", "tea", {"serial": self.serial}, event)
+            elif self.may_write(writer, marker := f"Visitor{person}x"):
+                writer.append("visits", f"P-{person}", {"name": marker, "serial": self.serial}, event)
+
+    def write_twice(self, dice: Dice) -> None:
+        self.write(dice, copies=2)
+
+    def admit_patient(self, dice: Dice) -> None:
+        if (person := dice.pick("person", PERSONS)) not in self.patients:
+            self.patients.add(person)
+            site = dice.pick("site", (self.hub, self.north))
+            site.session.run(f"INSERT INTO patient VALUES ('T-{person}', 'Patient{person}x')")
+
+    def change_key(self, dice: Dice) -> None:
+        self.serial += 1
+        site = dice.pick("site", (self.hub, self.north))
+        first = "SELECT min(number) FROM patient"
+        site.session.run(f"UPDATE patient SET number = 'N-{self.serial}' WHERE number = ({first})")
+
+    def consume(self, dice: Dice) -> None:
+        dice.pick("site", (self.hub, self.north)).consume()
+
+    def forget(self, dice: Dice) -> None:
+        site, person = dice.pick("site", (self.hub, self.hub, self.north)), dice.pick("person", PERSONS)
+        rows = site.session.ask("SELECT ARRAY['patient', number, name] FROM patient ORDER BY number")
+        visits = [["visits", f"P-{person}", f"Visitor{person}x"]]
+        stream, key, marker = dice.pick("subject", rows + visits)
+        if marker not in self.orders and site.session.ask("SELECT 1 FROM gundb.event WHERE key = %s", key):
+            [self.orders[marker]] = site.session.run(f"SELECT id FROM gundb.forget('{stream}', key => '{key}')")
+
+    # --- Devices ------------------------------------------------------------------------------------------------------
+
+    def invite(self, dice: Dice, name: str = "") -> None:
+        if len(self.devices) >= DEVICES_MAX and not name:
+            return
+        number, way = len(self.devices), dice.pick("way", WAYS)
+        device = Device(name or f"{way}{number}", way, self.gateway, self.directory / str(number), self.tell)
+        pull = "'{prices}'" if dice.chance("pull", 25) else "NULL"
+        call = f"SELECT gundb.invite('{device.name}', '{device.address(self.hub)}', pull => {pull})"
+        self.hub.note(call)
+        with device.stick_in_hub():
+            [device.code] = self.hub.session.ask(call)
+        self.devices.append(device)
+        self.knowledge = replace(self.knowledge, invited=self.knowledge.invited | {device})
+        if way == "stick":
+            device.hub_reads_stick()
+        if dice.chance("at once", 70):
+            self.exchange_with(device)
+
+    def narrow(self, dice: Dice) -> None:
+        if self.joined():
+            dice.pick("device", self.joined()).pull_only_prices()
+
+    def stop(self, dice: Dice) -> None:
+        if self.devices:
+            device = dice.pick("device", self.devices)
+            device.is_stopped = not device.is_stopped
+            device.note("-- is switched off" if device.is_stopped else "-- is switched on")
+
+    def expect(self, dice: Dice) -> None:
+        if self.admitted():
+            device = dice.pick("device", self.admitted())
+            self.hub.session.run(f"SELECT gundb.expect_contact('{device.site}', '{EXPECTED_SECONDS} s')")
+            self.knowledge = replace(self.knowledge, expected=self.knowledge.expected | {device})
+
+    def revoke(self, dice: Dice) -> None:
+        if self.admitted():
+            self.shut_out(dice.pick("device", self.admitted()))
+
+    def shut_out(self, device: Device) -> None:
+        self.hub.session.run(f"SELECT gundb.revoke_site('{device.site}')")
+        self.knowledge = replace(self.knowledge, revoked=self.knowledge.revoked | {device})
+        revocation = self.revocations.setdefault(device, Revocation(None))
+        if revocation.after is None:
+            revocation.after = self.serial
+
+    def replace(self, dice: Dice) -> None:
+        if self.admitted():
+            old = dice.pick("device", self.admitted())
+            self.shut_out(old)
+            self.invite(dice, old.name)
+
+    def retire(self, _: Dice) -> None:
+        for device in self.joined():
+            if device in self.knowledge.revoked:
+                self.hub.session.run(f"SELECT gundb.retire_site('{device.site}')")
+
+    # --- Exchanges ----------------------------------------------------------------------------------------------------
+
+    def exchange(self, dice: Dice) -> None:
+        device = dice.pick("member", [None, *self.devices])
+        if device is None:
+            self.exchange_with_north()
+        elif not device.is_stopped:
+            self.exchange_with(device)
+        elif device.way == "stick":
+            self.read_stick(device)
+
+    def settle(self, _: Dice) -> None:
+        """Lets all that can exchange events do so, often enough for orders and their acknowledgements."""
+        for _round in range(2):
+            self.exchange_with_all()
+
+    def exchange_with_all(self) -> None:
+        self.exchange_with_north()
+        for device in self.devices:
+            if not device.is_stopped and device not in self.knowledge.revoked:
+                self.exchange_with(device)
+
+    def exchange_with_north(self) -> None:
+        self.north.note("-- exchanges events with the hub")
+        self.north.session.ask("SELECT gundb.resume_peer('hub')")
+        has_succeeded = self.north.session.ask("SELECT gundb.sync_now('hub', '10 s')")[0]
+        self.north.session.ask("SELECT gundb.pause_peer('hub')")
+        self.after_contact(self.north, has_succeeded)
+
+    def exchange_with(self, device: Device) -> None:
+        if device.way == "stick":
+            self.read_stick(device)
+            device.call()
+            self.on_the_way.add(device)
+            self.read_stick(device)
+        else:
+            has_succeeded = device.call()
+            self.last_contact[device] = time.monotonic()
+            self.after_contact(device, has_succeeded)
+
+    def read_stick(self, device: Device) -> None:
+        has_succeeded = device.hub_reads_stick()
+        if device in self.on_the_way:
+            self.on_the_way.remove(device)
+            self.last_contact[device] = time.monotonic()
+            self.after_contact(device, has_succeeded)
+
+    def after_contact(self, member: Member, has_succeeded: bool) -> None:
+        """Notes what the hub can know now, and does what its health asks for."""
+        if has_succeeded:
+            self.unseen.discard(member)
+        is_trusted = member is self.north or member in self.admitted() and member not in self.revocations
+        for device, revocation in self.revocations.items():
+            if revocation.after is None and is_trusted and member.has_heard_of_revocation(device.site):
+                revocation.after = self.serial
+        if is_trusted and isinstance(member, Device) and member in self.holders_of_lost_events():
+            self.hub.session.run(f"SELECT gundb.take_back_events('{member.site}')")
+
+    def holders_of_lost_events(self) -> list[Device]:
+        _, _, holders = self.hub.health("keys")[1].partition("Held by:")
+        return [device for device in self.joined() if f" {device.name} (" in holders]
+
+    def end_loss(self) -> None:
+        """Repeats the revocations that a restore has undone, and gives up the events that have not come back."""
+        for device in self.admitted():
+            if device in self.revocations:
+                self.shut_out(device)
+        if "has lost" in self.hub.health("keys")[1]:
+            self.hub.session.run("SELECT gundb.give_up_events()")
+
+    # --- Backups ------------------------------------------------------------------------------------------------------
+
+    def back_up(self, dice: Dice) -> None:
+        for site in (self.hub, self.north):
+            site.back_up(is_dump=dice.chance(site.name, 50))
+        self.backed_up = self.knowledge
+        for device in self.joined():
+            device.back_up()
+
+    def restore(self, dice: Dice) -> None:
+        devices = [device for device in self.joined() if device.backup.exists() and device not in self.revocations]
+        candidates: list[Member] = [self.hub, self.hub, self.north, *devices]
+        member = dice.pick("member", candidates)
+        if isinstance(member, Device):
+            member.restore()
+            self.unseen.add(member)
+        elif member.backup:
+            member.restore(member.backup)
+            self.unseen.add(member)
+            if member is self.hub:
+                self.after_restore_of_hub(repeats_revocations=dice.chance("repeat", 50))
+
+    def after_restore_of_hub(self, repeats_revocations: bool) -> None:
+        self.unseen = {self.north, *self.devices}
+        self.knowledge = self.backed_up
+        # The sticks still have what the lost hub has read.
+        self.on_the_way = {device for device in self.joined() if device.way == "stick"}
+        self.last_contact = dict.fromkeys(self.devices, time.monotonic())
+        for device, revocation in self.revocations.items():
+            if device not in self.knowledge.revoked:
+                revocation.after = None
+                if repeats_revocations and device in self.knowledge.invited:
+                    self.shut_out(device)
