@@ -293,10 +293,14 @@ impl Case<'_> {
         if visitor.site != self.register.own && self.register.all_keys().any(is_taken) {
             return Err(Denial::denied(format!("site \"{}\" has the key of another site", self.name)));
         }
-        if self.pinned.is_some_and(|pinned| lineage.contains(&pinned)) {
+        let is_pinned = self.pinned.is_some_and(|pinned| lineage.contains(&pinned));
+        if is_pinned {
             lineage.extend(self.known.former.iter().chain(&self.known.key));
         }
-        let is_expected = visitor.expected.is_some_and(|expected| lineage.iter().any(|key| expected.matches(key)));
+        let is_expected = visitor.expected.is_some_and(|expected| {
+            lineage.iter().any(|key| expected.matches(key))
+                || is_pinned && self.register.has_used(visitor.site, expected)
+        });
         if let Some(expected) = visitor.expected.filter(|_| !is_expected) {
             let (found, expected) = (key.fingerprint(), expected.fingerprint());
             let why =
@@ -379,7 +383,10 @@ pub fn recipient<K: Keyring>(
 ) -> Result<Result<Recipient, Denial>, K::Error> {
     let register = Register::read(keyring)?;
     let fits = |site: &SiteId| {
-        expected.is_none_or(|expected| register.all_keys().any(|(owner, key)| owner == *site && expected.matches(&key)))
+        expected.is_none_or(|expected| {
+            register.has_used(*site, expected)
+                || register.all_keys().any(|(owner, key)| owner == *site && expected.matches(&key))
+        })
     };
     let site = register.admitted_as(peer).into_iter().chain(site_of_peer(keyring, peer)?).find(fits);
     if site.is_some_and(|site| register.refuses(site)) {

@@ -149,7 +149,8 @@ pub fn recovery<K: Keyring>(keyring: &K, peer: &str, accepts_any: bool) -> Resul
     }
     let register = Register::read(keyring)?;
     let site = site_of_peer(keyring, peer)?.or_else(|| register.admitted_as(peer));
-    Ok(lost.recovery(&register, site, accepts_any))
+    let has_open_code = site.is_none() && keyring.invitation_for(peer)?.is_some();
+    Ok(lost.recovery(&register, site, accepts_any && !has_open_code))
 }
 
 /// Lets a site bring the lost events that it has shown. Returns their number.

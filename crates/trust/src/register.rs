@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, peer_note, read_note};
 use crate::own::Secrets;
-use crate::{Change, Denial, DenialKind, Fingerprint, Key, Keyring, Terms};
+use crate::{Change, Denial, DenialKind, Expected, Fingerprint, Key, Keyring, Terms};
 
 pub(crate) const ADMITTED: &str = "SiteAdmitted";
 pub(crate) const REVOKED: &str = "SiteRevoked";
@@ -291,6 +291,12 @@ impl Register {
             }
         }
         invited
+    }
+
+    /// Returns true if a site was admitted by the code whose one-time key a peer's configuration names. Unlike the
+    /// note about that key, the admission comes back after a restore.
+    pub fn has_used(&self, site: SiteId, code: Expected) -> bool {
+        self.admitted().any(|Defined { data, .. }| data.site == site && data.invitation == code.fingerprint())
     }
 
     /// Returns true if this site was admitted by the code with this one-time key.

@@ -1,8 +1,8 @@
 //! A site that is restored, and meets sites that hold what it has lost. Cases 39 to 42.
 
-use gundb_trust::{Change, Keyring, Recovery, Visitor, Way, lost};
+use gundb_trust::{Change, Code, Expected, Keyring, Recipient, Recovery, Visitor, Way, lost, recipient};
 
-use crate::site::{Site, grant, says, stream};
+use crate::site::{Site, grant, says, stream, terms};
 
 /// Lets a site say hello with the clock of its events. Returns how it is treated.
 fn greet(hub: &mut Site, other: &mut Site, way: Way) -> Recovery {
@@ -75,6 +75,26 @@ fn site_that_had_heard_of_a_revocation_refuses_the_device_before_the_revocation_
     head.withdraw("stolen");
     assert!(restored.take(&mut head, true));
     assert_eq!(restored.refusal(&mut stolen, Way::Key), "");
+}
+
+#[test]
+fn code_that_is_open_in_the_backup_counts_as_used_once_the_admission_is_back() {
+    let (mut hub, mut ship) = (Site::new("hub"), Site::new("ship"));
+    let (mut tablet, code) = (hub.enrol("tablet"), hub.invite(&terms("ship")));
+    let Code::Invite(invite) = &code else { panic!() };
+    let (mut restored, expected) = (hub.clone(), Some(Expected::Key(invite.one_time().key())));
+    let hello = |ship: &mut Site| Visitor { expected, ..ship.visitor(Way::Courier("ship".to_owned())) };
+    ship.join(&code).unwrap();
+    assert!(hub.admit(&hello(&mut ship)).is_ok() && ship.take(&mut hub, true) && tablet.take(&mut hub, true));
+    greet(&mut restored, &mut tablet, Way::Key);
+    assert_eq!(lost::recovery(&restored, "ship", true), Ok(Recovery::Withholding));
+
+    take_own(&mut restored, &hub);
+    assert_eq!(recipient(&restored, "ship", expected), Ok(Ok(Recipient::Known(ship.key()))));
+    assert!(restored.clone().admit(&hello(&mut ship)).is_ok());
+    hub.revoke("ship");
+    take_own(&mut restored, &hub);
+    says(recipient(&restored, "ship", expected).unwrap().unwrap_err().message, "is revoked");
 }
 
 #[test]
