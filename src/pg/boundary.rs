@@ -331,6 +331,14 @@ pub fn report(level: pgrx::PgLogLevel, error: Error) -> Result<(), Failure> {
     try_pg(|| unsafe { raise.throw() })
 }
 
+/// Warns the client of something that may quote its data, which must stay out of the server's log.
+pub fn warn_client(error: Error) -> Result<(), Failure> {
+    let raise = Raise::of(&error, pg_sys::WARNING_CLIENT_ONLY as c_int);
+    drop(error);
+    // SAFETY: the closure holds only plain data.
+    try_pg(|| unsafe { raise.throw() })
+}
+
 pub fn notice(message: impl Into<String>) -> Result<(), Failure> {
     report(pgrx::PgLogLevel::NOTICE, Error::new(b"00000", message))
 }

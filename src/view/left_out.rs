@@ -2,11 +2,10 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
-use crate::pg::boundary::report;
+use crate::pg::boundary::warn_client;
 use crate::view::table::ViewTable;
 use gundb_core::view::not_updated;
 use gundb_core::{Clock, Dot};
-use pgrx::PgLogLevel;
 use std::collections::BTreeMap;
 
 /// Warns appenders that a view does not show some of their events. `left_out` has the reasons.
@@ -37,5 +36,5 @@ pub fn warn_of_built(view: &ViewTable, clock: &Clock) -> Result<bool> {
 }
 
 fn warn(message: String, hint: &str) -> Result<()> {
-    report(PgLogLevel::WARNING, Error::new(state::CANNOT_FOLD, message).hint(hint))
+    warn_client(Error::new(state::CANNOT_FOLD, message).hint(hint))
 }

@@ -32,7 +32,21 @@ pub fn chore<T>(what: &str, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> 
         || LOGGED.with_borrow_mut(|logged| logged.insert(what.to_owned(), message.clone())).as_ref() != Some(&message);
     let was_locked = [state::LOCK_NOT_AVAILABLE, state::DEADLOCK].iter().any(|one| sqlstate.as_bytes() == *one);
     if !was_locked && is_new() {
-        report(PgLogLevel::LOG, Error::new(state::COMPLETED, format!("gundb: cannot {what}: {message}")))?;
+        log_failure(what, &sqlstate, &message)?;
     }
     Ok(None)
+}
+
+/// Logs an error. Its text may quote an event, which could then not be forgotten; so that is logged at level DEBUG1,
+/// unless the error's class is one that speaks of the server and the schema.
+pub fn log_failure(what: &str, sqlstate: &str, message: &str) -> Result<()> {
+    let line = |level, why: &str| report(level, Error::new(state::COMPLETED, format!("gundb: cannot {what}: {why}")));
+    if ["08", "0A", "25", "3F", "40", "42", "53", "55", "57", "58", "XX"]
+        .iter()
+        .any(|class| sqlstate.starts_with(class))
+    {
+        return line(PgLogLevel::LOG, message);
+    }
+    line(PgLogLevel::LOG, &format!("error {sqlstate}; log_min_messages = debug1 shows its text"))?;
+    line(PgLogLevel::DEBUG1, message)
 }

@@ -9,7 +9,7 @@ use crate::pg::subtransaction;
 use crate::state::place::{Standing, standing};
 use crate::tracking::upkeep::{self, Left, Rewrite};
 use crate::tracking::{keys, merge, restored, table};
-use crate::worker::chore::chore;
+use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
@@ -132,10 +132,10 @@ fn reporting<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> 
     if is_passing.iter().any(|one| failure.sqlstate().as_bytes() == *one) || !catalog::notes_columns()? {
         return Err(failure);
     }
-    let message = failure.message();
+    let (sqlstate, message) = (failure.sqlstate(), failure.message());
     failure.free();
     if catalog::table_failure(table)?.as_ref() != Some(&message) {
-        super::log(format!("gundb: cannot maintain tracked table {}: {message}", catalog::quoted_table(table)?))?;
+        log_failure(&format!("maintain tracked table {}", catalog::quoted_table(table)?), &sqlstate, &message)?;
     }
     catalog::set_table_failure(table, Some(&message)).map(|()| None)
 }
