@@ -146,6 +146,12 @@ DROP FUNCTION gundb.encrypt_secrets();
 -- The statistics of the catalog may have the secrets in clear.
 ANALYZE pg_catalog.pg_user_mapping;
 
+-- include 181-forget-all.sql
+
+COMMENT ON COLUMN gundb.forgotten.state IS
+    'open: the site may still show content. hidden: it will destroy the content. stopped: it waits for its owner. '
+    'destroyed: it has none left. unmatched: no event had the key. retired: nobody waits for it.';
+
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
 DELETE FROM gundb.contested_search WHERE view = 0;
 

@@ -8,7 +8,7 @@ use crate::pg::datum::{to_stored, varlena};
 use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner, as_table_owner};
 use gundb_core::forget::{NewEvent, Record};
 use gundb_core::record::{decode_event, encode_event};
-use gundb_core::{Dot, Event, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -240,6 +240,13 @@ pub fn is_definer(site: &SiteId) -> Result<bool> {
 /// Returns true if this site has, or had, peers, or has imported definitions.
 pub fn knows_other_sites() -> Result<bool> {
     Ok(!read("SELECT FROM gundb.peering UNION ALL SELECT FROM gundb.definer LIMIT 1", &[], |_| Some(()))?.is_empty())
+}
+
+/// Returns the name and position of each consumer.
+pub fn consumer_positions() -> Result<Vec<(String, Clock)>> {
+    let statement = "SELECT name, position FROM gundb.consumer_state ORDER BY name";
+    let rows = read(statement, &[], |row| Some((row.text(1)?, row.clock(2))))?;
+    rows.into_iter().map(|(name, position)| Ok((name, position?.unwrap_or_default()))).collect()
 }
 
 /// Returns the sites of the direct peers, with their software.

@@ -5,16 +5,24 @@ use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
+use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
-use crate::pg::datum;
-use crate::{catalog, sql_function};
+use crate::pg::{datum, spi};
+use crate::replication::peer::Options;
+use crate::trust::keyring::{self, Keys};
+use crate::{catalog, sql_function, tracking};
 use gundb_core::SiteId;
-use gundb_core::forget::{DAY_MS, Log, Situation, requests};
+use gundb_core::forget::{DAY_MS, ForgetError, Log, Obstacle, Request, Situation};
 use gundb_core::health::{Commands, Finding, Status};
-use gundb_core::members::{self, Members, Roll, Stability, Statement};
-use std::collections::BTreeMap;
+use gundb_core::members::{self, Members, Readers, Roll, Stability, Statement};
+use gundb_core::sync::filter::Filter;
+use gundb_transport::url::PeerUrl;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
+
+/// Milliseconds from 1970 to 2000, from which PostgreSQL counts.
+const POSTGRES_EPOCH_MS: i64 = 946_684_800_000;
 
 /// Returns the time, the settings and the oldest open transaction.
 pub fn situation() -> Result<Situation> {
@@ -24,9 +32,55 @@ pub fn situation() -> Result<Situation> {
 }
 
 pub fn read(log: &Database) -> Result<Members> {
-    ensure_readable(&["definition", "definer", "epoch", "epoch_block"])?;
+    ensure_readable(&["definition", "definer", "epoch", "epoch_block", "trust_note", "forget_order", "forget_name"])?;
     let retired = members::retired(log, catalog::is_definer)?;
-    Members::read(log, Roll { retired, peers: catalog::peer_software()? })
+    let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { Roll::default() };
+    Members::read(log, Roll { retired, peers: catalog::peer_software()?, ..roll })
+}
+
+/// Returns the requests as they stand now, with all that may still have their content.
+pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
+    ensure_readable(&["consumer_state", "peer"])?;
+    // Monitoring must not wait for a tracked table that is locked.
+    let _limited = short_lock_timeout();
+    let readers = Readers { consumers: catalog::consumer_positions()?, unanswered_peers: unanswered_peers()? };
+    let mut requests = members.requests(log, &readers)?;
+    let streams: BTreeSet<_> =
+        requests.iter().filter(|one| one.first.key.is_some()).map(|one| one.first.dot.stream).collect();
+    for table in streams.into_iter().filter_map(|stream| log.table(stream)) {
+        let Some(tracked) = spi::as_owner(|| tracking::forget::tracked_by(&table.name))? else { continue };
+        let (mut keys, mut of_keys) = (Vec::new(), Vec::new());
+        for request in requests.iter_mut().filter(|request| request.first.dot.stream == table.stream) {
+            // Rows may refer to a new life of the key.
+            if let Some(key) = &request.first.key
+                && log.events_of_key(table.stream, key, 1)?.is_empty()
+            {
+                keys.push(key.clone());
+                of_keys.push(request);
+            }
+        }
+        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+        let tables = log.reading(|| tracking::forget::tables_referring(&tracked, &keys))?;
+        for (request, tables) in of_keys.into_iter().zip(tables).filter(|(_, tables)| !tables.is_empty()) {
+            request.obstacle = Some(Obstacle::Tables(tables.into_iter().collect()));
+        }
+    }
+    Ok(requests)
+}
+
+/// Returns the peers by courier from which no hello has come, each with the streams that it is sent.
+fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
+    let mut found = Vec::new();
+    for peer in if catalog::keeps_keys()? { catalog::peers()? } else { Vec::new() } {
+        let has_answered =
+            |keys: &Keys| gundb_trust::has_answered(keys, &peer.name, Options::parse(&peer.options)?.key);
+        if PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) && !keyring::read(has_answered)? {
+            let push = Filter::parse(&peer.push).unwrap_or_else(|_| Filter::all());
+            let streams = catalog::streams()?.into_iter().filter(|table| push.matches(&table.name));
+            found.push((peer.name, streams.map(|table| table.stream).collect()));
+        }
+    }
+    Ok(found)
 }
 
 /// Appends an acknowledgement.
@@ -43,7 +97,7 @@ sql_function! {
             let message = format!("cannot acknowledge while the transaction of process {pid} is open");
             return Err(Error::new(state::WRONG_STATE, message).into());
         }
-        acknowledge(&members.statement(&log.records()?)).map(|()| call.void())
+        acknowledge(&members.statement(&requests(&log, &members)?)).map(|()| call.void())
     }
 }
 
@@ -62,8 +116,7 @@ sql_function! {
     fn gundb_forgotten_rows(call) {
         ensure_readable(&["forget_order", "own_run"])?;
         let (rows, log, sees_all) = (call.rows(), Database::for_reading()?, sees_all()?);
-        let requests = requests(log.records()?);
-        if requests.is_empty() {
+        if log.records()?.is_empty() {
             return Ok(rows.done());
         }
         let (members, mut names) = (read(&log)?, BTreeMap::new());
@@ -73,7 +126,7 @@ sql_function! {
                 Entry::Vacant(entry) => entry.insert(ret::text(&name_of_site(&site)?)),
             }))
         };
-        for request in &requests {
+        for request in &requests(&log, &members)? {
             let (first, Some(table)) = (&request.first, log.table(request.first.dot.stream)) else { continue };
             let is_owner = catalog::may_own(table.table)?;
             for (site, standing, acknowledged) in members.standings(request).filter(|_| is_owner || sees_all) {
@@ -90,6 +143,35 @@ sql_function! {
                     acknowledged.map(ret::hlc),
                 ]);
             }
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `forget_receipt(id)`
+    fn gundb_forget_receipt(call) {
+        let (id, log) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+        let members = read(&log)?;
+        let mut requests = requests(&log, &members)?;
+        requests.retain(|request| request.belongs_to(id));
+        if requests.is_empty() {
+            return Err(ForgetError::NoRequest(id).into());
+        }
+        if !sees_all()? {
+            let mut tables = requests.iter().filter_map(|request| log.table(request.first.dot.stream));
+            tables.try_for_each(|stream| tracking::refusal::refuse_stranger(stream.table))?;
+        }
+        let rows = call.rows();
+        for line in members.receipt(&log, &requests)? {
+            let time = |ms: u64| ret::int8((ms.min(gundb_core::Hlc::MAX.millis()) as i64 - POSTGRES_EPOCH_MS) * 1_000);
+            rows.push(&[
+                Some(ret::text(&name_of_site(&line.site)?)),
+                Some(ret::text(line.standing.state())),
+                line.events.map(|events| ret::int8(i64::try_from(events).unwrap_or(i64::MAX))),
+                line.destroyed_ms.map(time),
+                line.standing.reason().as_deref().map(ret::text),
+            ]);
         }
         Ok(rows.done())
     }
@@ -119,11 +201,11 @@ fn history(log: &Database) -> Result<Finding> {
 }
 
 fn forgotten(log: &Database) -> Result<Finding> {
-    let requests = requests(log.records()?);
-    if requests.is_empty() {
+    if log.records()?.is_empty() {
         return Ok(Finding::new("forgotten", Status::Ok, "No order to forget is open.".to_owned(), ""));
     }
     let members = read(log)?;
+    let requests = requests(log, &members)?;
     let names = members.sites().map(|site| Ok((site, name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
     Ok(members.finding(&requests, run::now_ms(), &Commands::SQL, |site| names.get(&site).cloned().unwrap_or_default()))
 }

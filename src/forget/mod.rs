@@ -8,9 +8,13 @@
 //! | `log` | this database, as core reads and changes it |
 //! | `arrival` | orders and events that have arrived |
 //! | `request` | SQL functions for a stream's owner |
-//! | `members` | acknowledgements, `gundb.forgotten` and the health checks |
+//! | `reach` | everything that one key reaches |
+//! | `all` | SQL functions that list and forget all of that |
+//! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
+mod all;
 pub mod arrival;
 pub mod log;
 pub mod members;
+mod reach;
 mod request;

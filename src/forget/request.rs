@@ -3,37 +3,85 @@
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
+use crate::forget::reach::stream_table;
 use crate::log::run;
 use crate::pg::attempt::LockTimeout;
-use crate::pg::boundary::warning_with_hint;
+use crate::pg::boundary::{notice, warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
-use crate::pg::{datum, random};
-use crate::{admin, sql_function, tracking, view};
-use gundb_core::StreamId;
-use gundb_core::forget::{self, Decision, ForgetError, Keep, Log, Request, Target, requests};
+use crate::pg::{datum, random, spi};
+use crate::{sql_function, tracking, view};
+use gundb_core::forget::{self, Decision, Forgotten, Keep, Log, Orders, Request, Target};
 use pgrx::pg_sys::{self, Datum};
+use std::collections::BTreeSet;
 use uuid::Uuid;
+
+/// A stream that is locked for the orders of one call.
+pub struct Giver {
+    table: StreamTable,
+    log: Database,
+    orders: Orders,
+}
+
+impl Giver {
+    /// Locks a stream. `first` is the id of the call's first order.
+    pub fn open(table: StreamTable, first: Uuid) -> Result<Giver> {
+        let log = open(&table)?;
+        Ok(Giver { orders: Orders::begin(&log, table.stream, first, run::now_ms())?, table, log })
+    }
+
+    /// Gives an order. `paths` are those that stay, or the columns of a tracked table.
+    pub fn give(&mut self, target: &Target, paths: &[String], id: Uuid) -> Result<Forgotten> {
+        let StreamTable { name, stream, .. } = &self.table;
+        let has_events = matches!(target, Target::Key(key) if !self.log.events_of_key(*stream, key, 1)?.is_empty());
+        let keep = match tracking::forget::lock_row(name, target, paths, has_events)? {
+            Some(keep) => keep,
+            None => Keep::parse(paths)?.with_old_forms(&catalog::upcasts(name)?)?,
+        };
+        self.orders.give(&mut self.log, target, &keep, id)
+    }
+
+    pub fn warn_of_refusal(&self) -> Result<()> {
+        let Some(why) = &self.log.refusal else { return Ok(()) };
+        let hint = "gundb.pending lists them. They are hidden as soon as the table takes what is left.";
+        warn_client(
+            Error::new(b"01000", format!("some events are still visible at this site: {}", why.reason)).hint(hint),
+        )
+    }
+
+    fn warn_of_references(&self, target: &Target) -> Result<()> {
+        let (Target::Key(key), Some(tracked)) = (target, tracking::forget::tracked_by(&self.table.name)?) else {
+            return Ok(());
+        };
+        let tables = spi::with_latest_snapshot(|| tracking::forget::tables_referring(&tracked, &[key]))?;
+        let tables: Vec<String> = tables.into_iter().flatten().collect();
+        if tables.is_empty() {
+            return Ok(());
+        }
+        let hint = "The order stays open while they are there. gundb.forget_preview() lists them, and \
+                    gundb.forget_all() removes them.";
+        warning_with_hint(format!("rows of {} refer to the forgotten row", tables.join(", ")), hint)
+    }
+}
+
+/// Returns the id for an order.
+pub fn new_id() -> Result<Uuid> {
+    Ok(Uuid::from_bytes(random::uuid_v7(run::next_stamp()?)?))
+}
 
 sql_function! {
     /// `forget(stream, key, keep, ids)`
     fn gundb_forget(call) {
-        let name = call.required(call.text(0), "stream")?;
-        let table = StreamTable { name: name.to_owned(), stream: StreamId::of_name(name), table: admin::table_of(name)? };
+        let table = stream_table(call.required(call.text(0), "stream")?)?;
         let (target, paths) = (Target::of(call.text(1), ids(call)?)?, call.text_array(2)?.unwrap_or_default());
-        let mut log = open(&table)?;
-        let keep = match tracking::forget::lock_row(name, &target, &paths)? {
-            Some(keep) => keep,
-            None => Keep::parse(&paths)?.with_old_forms(&catalog::upcasts(name)?)?,
-        };
-        let id = Uuid::from_bytes(random::uuid_v7(run::next_stamp()?)?);
-        let forgotten = forget::forget(&mut log, table.stream, &target, &keep, id, run::now_ms())?;
+        let id = new_id()?;
+        let mut giver = Giver::open(table, id)?;
+        let forgotten = giver.give(&target, &paths, id)?;
         for (message, hint) in forgotten.warnings() {
             warning_with_hint(message, hint)?;
         }
-        if let Some(why) = log.refusal {
-            let hint = "gundb.pending lists them. They are hidden as soon as the table takes what is left.";
-            warning_with_hint(format!("some events are still visible at this site: {}", why.reason), hint)?;
-        }
+        forgotten.notices().try_for_each(notice)?;
+        giver.warn_of_refusal()?;
+        giver.warn_of_references(&target)?;
         call.row(&[Some(ret::uuid(id.as_bytes())), Some(ret::int8(forgotten.events as i64))])
     }
 }
@@ -51,12 +99,14 @@ sql_function! {
 sql_function! {
     /// `restore_forgotten(id)`
     fn gundb_restore_forgotten(call) {
-        let (mut log, table, request) = request(call)?;
-        let events = forget::restore(&mut log, &request)?;
-        if let Some(tracked) = tracking::table::of_stream(&table.name)? {
-            tracking::merge::refresh(tracked, events.iter().filter_map(|event| event.key.clone()).collect(), None)?;
-        }
-        Ok(ret::int8(events.len() as i64))
+        let mut count = 0;
+        each_request(call, |log, table, request| {
+            let events = forget::restore(log, request)?;
+            count += events.len();
+            let Some(tracked) = tracking::table::of_stream(&table.name)? else { return Ok(()) };
+            tracking::merge::refresh(tracked, events.iter().filter_map(|event| event.key.clone()).collect(), None)
+        })?;
+        Ok(ret::int8(count as i64))
     }
 }
 
@@ -69,23 +119,21 @@ fn ids(call: Call) -> Result<Vec<Uuid>> {
 }
 
 fn decide(call: Call, decision: Decision) -> Result<Datum> {
-    let (mut log, _, request) = request(call)?;
-    forget::decide(&mut log, &request, decision).map(|()| call.void())
+    each_request(call, |log, _, request| forget::decide(log, request, decision)).map(|()| call.void())
 }
 
-/// Locks the stream of the request whose id is the first argument.
-fn request(call: Call) -> Result<(Database, StreamTable, Request)> {
-    let id = Uuid::from_bytes(call.required(call.uuid(0), "id")?);
-    let find = |log: &Database| -> Result<Request> {
-        let found = requests(log.records()?).into_iter().find(|request| request.first.request == id);
-        Ok(found.ok_or(ForgetError::NoRequest(id))?)
-    };
-    let all = Database::for_reading()?;
-    let stream = crate::pg::spi::with_latest_snapshot(|| find(&all))?.first.dot.stream;
-    let table = all.table(stream).ok_or(ForgetError::NoRequest(id))?;
-    let log = open(table)?;
-    let request = find(&log)?;
-    Ok((log, table.clone(), request))
+/// Acts on the requests that the id in the first argument stands for, with their streams locked.
+fn each_request(call: Call, mut act: impl FnMut(&mut Database, &StreamTable, &Request) -> Result<()>) -> Result<()> {
+    let (id, all) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
+    let found = spi::with_latest_snapshot(|| forget::requests_of(&all, id))?;
+    let streams: BTreeSet<_> = found.iter().map(|request| request.first.dot.stream).collect();
+    for table in streams.into_iter().filter_map(|stream| all.table(stream)) {
+        let mut log = open(table)?;
+        for request in forget::requests_of(&log, id)?.iter().filter(|request| request.is_steered_by(id)) {
+            act(&mut log, table, request)?;
+        }
+    }
+    Ok(())
 }
 
 fn open(stream: &StreamTable) -> Result<Database> {

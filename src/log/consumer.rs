@@ -164,7 +164,8 @@ impl Request<'_> {
             after: consumer.position,
             rows_max,
             splits,
-            types: consumer.types,
+            // Whoever has copied events must hear when they are forgotten.
+            types: consumer.types.map(|types| [types, vec![gundb_core::forget::FORGOTTEN.to_owned()]].concat()),
             key: None,
             skipping: consumer.skips_reverted.then(|| name.to_owned()),
         };

@@ -15,7 +15,8 @@ use crate::tracking::events::Appender;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::Told;
 use crate::tracking::versions::{Version, Versions};
-use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
+use gundb_core::Json;
+use gundb_core::tracked::{BECAME, DELETED, INSERTED, UPDATED, WAS};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashMap;
@@ -136,7 +137,7 @@ impl<'a> Writer<'a> {
                 return self.moved(&after, number, Way::Came);
             }
             let row = self.versions.row(&after);
-            return self.inserted(changes, number, &row);
+            return self.inserted(changes, number, &row, None);
         }
         let old = self.versions.row(&before);
         let Some(after) = self.versions.next_of(&before) else {
@@ -211,14 +212,18 @@ impl<'a> Writer<'a> {
         let row = self.versions.row(&version);
         match way {
             Way::Returned => Ok(()),
-            Way::Came => self.inserted(changes, number, &row),
+            Way::Came => {
+                let former = self.other_key(i, i.wrapping_sub(1), Way::Gone)?;
+                self.inserted(changes, number, &row, former)
+            }
             Way::Gone => {
                 // SAFETY: a row of the table.
                 let key = unsafe { self.content.key(&row)? };
                 if self.expected_at(&key).is_some_and(Option::is_none) {
                     return Ok(());
                 }
-                self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()))
+                let later = self.other_key(i, i + 1, Way::Came)?;
+                self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()), later.map(|key| (BECAME, key)))
             }
             Way::CameFor(other) => {
                 let place = self.moves[other as usize].place;
@@ -229,7 +234,16 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn inserted(&mut self, changes: &TableChanges, number: usize, row: &Row) -> Result<()> {
+    /// Returns the key of the move `other`, if it and the move `i` are a delete and an insert that change a row's key.
+    fn other_key(&mut self, i: usize, other: usize, way: Way) -> Result<Option<String>> {
+        let other = self.moves.get(other).filter(|other| (other.number, other.way) == (self.moves[i].number, way));
+        let Some(version) = other.and_then(|other| self.versions.at(other.place)) else { return Ok(None) };
+        let row = self.versions.row(&version);
+        // SAFETY: a row of the table.
+        unsafe { self.content.key(&row).map(Some) }
+    }
+
+    fn inserted(&mut self, changes: &TableChanges, number: usize, row: &Row, former: Option<String>) -> Result<()> {
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(row)? };
         let (kind, before) = match self.expected_at(&key) {
@@ -238,7 +252,9 @@ impl<'a> Writer<'a> {
         };
         // SAFETY: as above.
         let data = unsafe { self.content.data(before, row)? };
-        data.map_or(Ok(()), |data| self.push(changes, number, RowEvent::new(kind, key, data)))
+        data.map_or(Ok(()), |data| {
+            self.push(changes, number, RowEvent::new(kind, key, data), former.map(|key| (WAS, key)))
+        })
     }
 
     fn updated(&mut self, changes: &TableChanges, number: usize, before: &Row, row: &Row) -> Result<()> {
@@ -252,7 +268,7 @@ impl<'a> Writer<'a> {
             let before = told.map_or(Before::Row(before), Before::Told);
             let Some(data) = self.content.data(before, row)? else { return Ok(()) };
             let key = self.content.key(row)?;
-            self.push(changes, number, RowEvent::new(UPDATED, key, data))
+            self.push(changes, number, RowEvent::new(UPDATED, key, data), None)
         }
     }
 
@@ -260,9 +276,19 @@ impl<'a> Writer<'a> {
         self.expected.and_then(|expected| expected.rows.get(key))
     }
 
-    fn push(&mut self, changes: &TableChanges, number: usize, event: RowEvent) -> Result<()> {
+    /// Appends an event. `other_key` is a member for its meta, by which forgetting follows a change of the key.
+    fn push(
+        &mut self,
+        changes: &TableChanges,
+        number: usize,
+        event: RowEvent,
+        other_key: Option<(&str, String)>,
+    ) -> Result<()> {
         self.appender.set_context(changes.context(number))?;
-        self.appender.push(event)
+        match other_key {
+            Some((name, key)) => self.appender.push_noting(event, name, Json::String(key)),
+            None => self.appender.push(event),
+        }
     }
 }
 

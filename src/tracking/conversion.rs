@@ -135,7 +135,7 @@ pub fn unless_refused<T>(f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
     }
 }
 
-fn read(column: &Column, text: &str) -> Result<Datum> {
+pub fn read(column: &Column, text: &str) -> Result<Datum> {
     let _money = column.has_money.then(|| pinned::money_for(text));
     input(column.kind, column.modifier, &readable(column, text))
 }

@@ -66,7 +66,7 @@ pub mod merge;
 mod migration;
 mod once;
 pub mod past;
-mod pinned;
+pub mod pinned;
 pub mod refusal;
 pub mod restored;
 mod rows;

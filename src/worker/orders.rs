@@ -9,16 +9,18 @@ use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::{arrival, members};
 use crate::log::run;
-use crate::pg::attempt::LockTimeout;
+use crate::pg::attempt::{LockTimeout, attempt};
 use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
-use crate::state::shared;
+use crate::state::{shared, transaction};
 use crate::worker::chore::chore;
-use gundb_core::forget::{self, Log, Situation, requests};
+use gundb_core::forget::{self, Situation};
+use gundb_core::members::Members;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Run, StreamId};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
+use uuid::Uuid;
 
 /// Minimum pause between two looks because of new events.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
@@ -139,25 +141,50 @@ fn attend(stream: &StreamTable, situation: &Situation) -> Result<Option<u64>> {
     Ok(next_ms.map(|next_ms| if next_ms <= now_ms { 0 } else { next_ms }))
 }
 
-/// Drops the keys that no member needs any more, and acknowledges if that is due. Returns when it will be.
+/// Answers and writes recalls, drops the keys that no member needs any more, and acknowledges if that is due. Returns
+/// the time at which more will be.
 fn acknowledge(situation: &Situation, run: Option<Run>, with_events: bool) -> Result<Option<u64>> {
     if standing()? != Standing::Settled {
         return Ok(Some(situation.now_ms + NOT_YET_MS));
     }
     let log = Database::for_reading()?;
-    let (members, records) = (members::read(&log)?, log.records()?);
-    let statement = members.statement(&records);
-    let done = requests(records).into_iter().filter(|request| members.are_done_with_key(request));
+    let members = members::read(&log)?;
+    if answer_recalls(&log, &members)? {
+        return Ok(Some(0));
+    }
+    let requests = members::requests(&log, &members)?;
+    let statement = members.statement(&requests);
+    members
+        .recalls_due(&log, &requests)?
+        .iter()
+        .try_for_each(|one| catalog::append_definition(&one.event(Uuid::nil())))?;
+    let done = requests.iter().filter(|request| members.are_done_with_key(request));
     let streams: BTreeSet<StreamId> = done.map(|request| request.first.dot.stream).collect();
     for table in streams.into_iter().filter_map(|stream| log.table(stream)) {
         let mut log = Database::for_changing(table.clone(), LockTimeout::Short)?;
-        for request in requests(log.records()?).iter().filter(|request| members.are_done_with_key(request)) {
+        for request in members::requests(&log, &members)?.iter().filter(|request| members.are_done_with_key(request)) {
             forget::drop_keys(&mut log, request)?;
         }
     }
     let due = members.due(&log, &statement, run, situation)?;
-    match due.orders_ms.into_iter().chain(due.events_ms.filter(|_| with_events)).min() {
-        Some(due_ms) if due_ms <= situation.now_ms => members::acknowledge(&statement).map(|()| None),
-        due_ms => Ok(due_ms),
+    let due_ms = due.orders_ms.into_iter().chain(due.events_ms.filter(|_| with_events)).min();
+    if due_ms.is_some_and(|due_ms| due_ms <= situation.now_ms) {
+        members::acknowledge(&statement)?;
     }
+    Ok(due_ms.filter(|due_ms| *due_ms > situation.now_ms).into_iter().chain(situation.next_look(&requests)).min())
+}
+
+/// Gives orders for recalled events. Returns true if there were any. A stream that refuses holds up nothing else.
+fn answer_recalls(log: &Database, members: &Members) -> Result<bool> {
+    let mut has_answered = false;
+    for unanswered in members.unanswered() {
+        let Some(table) = log.table(unanswered.recall.order.stream) else { continue };
+        let answer =
+            || unanswered.answer(&mut Database::for_changing(table.clone(), LockTimeout::Short)?, run::now_ms());
+        match attempt(LockTimeout::Short, answer)? {
+            Ok(()) => has_answered = true,
+            Err(_) => transaction::defer_work(shared::database()?, DeferredWork::Orders),
+        }
+    }
+    Ok(has_answered)
 }

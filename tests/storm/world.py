@@ -141,7 +141,9 @@ class World:
                 site.app.run(f"SELECT gundb.track_table_with('product', exclude => '{{{chosen}}}')")
             case "forget":
                 keep = dice.pick("keep", ["", {"product": "stock", "line": "pos", "tag": "hits"}[table]])
-                keys = f"SELECT key FROM tracked.{table} WHERE type = 'Inserted' AND key IS NOT NULL"
+                changed = f"SELECT key FROM tracked.{table} WHERE meta ? 'gundb.became' AND key IS NOT NULL"
+                keys = f"SELECT key FROM tracked.{table} WHERE type = 'Inserted' AND key <> ALL ({changed})"
+                keys += " AND key IS NOT NULL"
                 for key in site.admin.ask(f"{keys} ORDER BY md5(key || {dice.below('key', 9)}) LIMIT 1"):
                     site.admin.run(f"SELECT gundb.forget('{table}', key => '{key}', keep => '{{{keep}}}')")
             case "history_cursor":

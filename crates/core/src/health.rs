@@ -149,6 +149,12 @@ impl Commands {
             .replace("ID", &id.to_string())
     }
 
+    /// Returns the advice for an order to forget that names no event.
+    pub(crate) fn for_unmatched_order(&self, id: uuid::Uuid) -> String {
+        format!("If the key was misspelt, forget the right one. Then run {}", self.approve)
+            .replace("ID", &id.to_string())
+    }
+
     /// Returns the advice for rows that differ from their events.
     pub(crate) fn for_differences(&self, name: &str, is_view: bool) -> String {
         if is_view {

@@ -6,12 +6,13 @@ use gundb_sim::forget::{Mutation, run};
 #[test]
 fn sites_come_to_rest_with_nothing_left_of_what_was_forgotten() {
     let mut counts = Counts::default();
-    for seed in 1..=40 {
+    for seed in 1..=48 {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     let actions = ["order by key", "order by ids", "revert", "repeated id", "open transaction", "appended anew"];
-    let faults = ["restore", "old stick", "forged: takes all", "forged: alters", "forged: malformed"];
-    let outcomes = ["came shortened", "withheld from protocol 1", "reported destroyed", "reported stable"];
+    let faults =
+        ["restore", "old stick", "filter narrowed", "forged: takes all", "forged: alters", "forged: malformed"];
+    let outcomes = ["came shortened", "recall", "withheld from protocol 1", "reported destroyed", "reported stable"];
     for kind in actions.iter().chain(&faults).chain(&outcomes) {
         assert!(counts.hits.contains_key(kind), "never happened: {kind}");
     }
@@ -27,7 +28,7 @@ fn every_planted_fault_is_caught() {
     for (mutation, property) in [
         (Mutation::DestroyedAtOnce, "content stays for the waiting time"),
         (Mutation::LastOrderCounts, "equal clocks mean equal events, views and digests"),
-        (Mutation::OrderBlocksItsRun, "upkeep comes to rest"),
+        (Mutation::OrderBlocksItsRun, "nothing waits or is refused"),
         (Mutation::LateEventsNotNamed, "a site is reported destroyed only if that was true"),
         (Mutation::OrdersNotCut, "nothing forgotten shows or stands in an order"),
         (Mutation::KeyStays, "nothing is left at rest"),

@@ -22,6 +22,7 @@
 //! | [`revocation`] | revoke, and who has heard of it |
 //! | [`late`] | events that a revocation does not name, and their reverts |
 //! | [`lost`] | events of this site that only others hold after a restore |
+//! | `roll` | the facts about other sites that forgetting needs |
 //! | `health` | the health check `keys` |
 //! | `denial` | the error type |
 #![forbid(unsafe_code)]
@@ -46,6 +47,7 @@ mod register;
 pub mod report;
 pub mod revocation;
 pub mod stored;
+mod roll;
 
 pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};
 pub use code::{Code, Invite};
@@ -60,3 +62,4 @@ pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, forget_peer};
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::known_keys;
+pub use roll::{has_answered, roll};

@@ -219,7 +219,7 @@ impl Register {
         self.revocations.iter_mut().zip(counting).for_each(|(revocation, counts)| revocation.counts = counts);
     }
 
-    fn authorities(&self) -> BTreeSet<SiteId> {
+    pub fn authorities(&self) -> BTreeSet<SiteId> {
         let trusted = self.known.values().filter(|known| !known.trusted_by.is_empty() || known.is_former_self);
         let mut authorities: BTreeSet<SiteId> = trusted.map(|known| known.site).chain([self.own]).collect();
         // A site is admitted before it admits others, unless a clock is wrong; then it is no authority.

@@ -48,6 +48,8 @@ class Consumer:
 
     The position commits together with the transaction's writes, so each event is processed exactly once.
 
+    Orders to forget arrive as ``Forgotten``, whatever ``types`` says.
+
     A consumer belongs to one site. A consumer of the same name at another site reads the same events again.
 
     ``reverted="skip"`` skips events that are already reverted when the consumer reaches them. The revert of a delivered

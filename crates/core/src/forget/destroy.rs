@@ -93,8 +93,9 @@ impl Concerned {
 
 /// Removes the key from the orders of a request that all members have carried out.
 pub fn drop_keys<L: LogMut>(log: &mut L, request: &Request) -> Result<(), L::Error> {
-    let keyless = |event: &Event| Order { key: None, ..Order::read(event) }.in_place_of(event);
     for record in request.records.iter().filter(|record| record.key.is_some()) {
+        let had_key = !record.has_other_keys;
+        let keyless = |event: &Event| Order { key: None, had_key, ..Order::read(event) }.in_place_of(event);
         for event in record.events(log)? {
             if let Some(original) = originals_of(log, [&event])?.get(&event.dot) {
                 log.discard(&[event.dot])?;
@@ -103,7 +104,7 @@ pub fn drop_keys<L: LogMut>(log: &mut L, request: &Request) -> Result<(), L::Err
             let after = keyless(&event);
             log.replace(&record.dot, &[(event, after)])?;
         }
-        log.put_record(&Record { key: None, ..record.clone() })?;
+        log.put_record(&Record { key: None, is_by_key: true, ..record.clone() })?;
     }
     Ok(())
 }

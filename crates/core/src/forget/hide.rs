@@ -31,6 +31,12 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         request: order.of.unwrap_or(event.id),
         dot: event.dot,
         hlc: event.hlc,
+        with: order.with,
+        recalled_by: order.recalled_by,
+        is_empty: order.events.is_empty(),
+        is_by_key: order.key.is_some() || order.had_key,
+        is_key_inferred: false,
+        has_other_keys: false,
         key: order.key,
         keep: order.keep,
         // A clock that starts in 1970 must not end the waiting time when it is set.
@@ -41,6 +47,8 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         reviewed_ms: None,
         doubt: None,
         authors: BTreeSet::new(),
+        firsts: BTreeSet::new(),
+        receipt: None,
         is_settled: false,
         is_destroyed: false,
     })?;

@@ -15,14 +15,20 @@
 //! | `record` | a site's notes about orders |
 //! | `hide` | hiding of events that orders name |
 //! | `request` | the owner's actions: forget, stop, approve, restore |
-//! | `upkeep` | late events, and the way to destruction |
+//! | `other_keys` | the other keys that a row of a tracked table has had |
+//! | `recall` | the way of an order to sites that do not get its stream |
+//! | `late` | events whose authors had not seen the order |
+//! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
 mod content;
 mod destroy;
 mod hide;
 mod keep;
+mod late;
 mod order;
+mod other_keys;
+mod recall;
 mod record;
 mod request;
 #[cfg(test)]
@@ -39,9 +45,12 @@ pub use content::{Content, NO_SALT, is_shortened, stated_hash};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
+pub(crate) use late::late_dots;
 pub use order::{Order, is_order};
-pub use record::{Decision, Progress, Record, Request, requests};
-pub use request::{EVENTS_MAX, ForgetError, Forgotten, Target, decide, forget, restore};
+pub use other_keys::{OtherKey, former_keys, later_key};
+pub use recall::{RECALLED, Recall, Unanswered};
+pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
+pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore};
 pub use upkeep::{Situation, attend};
 
 /// Type of orders.
@@ -129,6 +138,13 @@ pub fn for_sending<E>(events: &mut [Event], originals: impl FnOnce(&[Dot]) -> Re
 /// Returns true if the author of an event had seen the one with this dot and stamp.
 pub(crate) fn has_seen(event: &Event, context: &Clock, dot: &Dot, hlc: crate::Hlc) -> bool {
     happened_before(dot, hlc, event.dot.site, event.dot.lane.run(), event.hlc, context)
+}
+
+/// Returns the key of these events, unless they have several. Events without a key do not count.
+fn only_key<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<String> {
+    let mut keys = events.into_iter().filter(|event| !is_order(event)).filter_map(|event| event.key.as_ref());
+    let first = keys.next()?;
+    keys.all(|key| key == first).then(|| first.clone())
 }
 
 fn by_dot(events: Vec<Event>) -> BTreeMap<Dot, Event> {

@@ -28,6 +28,12 @@ pub struct Order {
     pub keep: Vec<String>,
     /// The content that is left of each event, by its id.
     pub events: BTreeMap<Uuid, Content>,
+    /// Id of the request whose call has caused this one too.
+    pub with: Option<Uuid>,
+    /// True if the key was removed, and was that of all the events.
+    pub had_key: bool,
+    /// The site whose recall the order answers.
+    pub recalled_by: Option<SiteId>,
 }
 
 /// Returns true if an event is an order. Definitions cannot be forgotten.
@@ -39,8 +45,15 @@ impl Order {
     /// Reads the data of an order.
     pub fn read(event: &Event) -> Order {
         let data = object(&event.data);
-        let mut order =
-            Order { of: text(data.get("of")).and_then(|id| id.parse().ok()), key: key_in(&data), ..Order::default() };
+        let id = |name| text(data.get(name)).and_then(|id| id.parse().ok());
+        let mut order = Order {
+            of: id("of"),
+            key: key_in(&data),
+            with: id("with"),
+            had_key: data.get("had_key") == Some(&Json::Bool(true)),
+            recalled_by: id("recalled_by").map(SiteId),
+            ..Order::default()
+        };
         if let Some(Json::Array(paths)) = data.get("keep") {
             order.keep = paths.iter().filter_map(|path| text(Some(path))).map(str::to_owned).collect();
         }
@@ -99,6 +112,9 @@ impl Order {
         let events = self.events.iter().map(|(id, left)| (id.to_string(), left.to_json()));
         members([
             ("of", self.of.map(|id| Json::String(id.to_string()))),
+            ("with", self.with.map(|id| Json::String(id.to_string()))),
+            ("had_key", self.had_key.then_some(Json::Bool(true))),
+            ("recalled_by", self.recalled_by.map(|site| Json::String(site.to_string()))),
             ("key", self.key.clone().map(Json::String)),
             ("keep", Some(Json::Array(self.keep.iter().cloned().map(Json::String).collect()))),
             ("events", Some(Json::Object(Object::of(events.collect())))),

@@ -23,8 +23,26 @@ pub struct Record {
     /// Stamp of the order.
     #[serde(with = "as_text")]
     pub hlc: Hlc,
+    /// Id of the request whose call has caused this one too.
+    #[serde(with = "as_text::optional", default)]
+    pub with: Option<Uuid>,
+    /// The site whose recall the order answers.
+    #[serde(with = "as_text::optional", default)]
+    pub recalled_by: Option<SiteId>,
+    /// True if the order names no event.
+    #[serde(default)]
+    pub(super) is_empty: bool,
     /// The key, while the order has it.
     pub key: Option<String>,
+    /// True if the order has a key, or had one.
+    #[serde(default)]
+    pub(super) is_by_key: bool,
+    /// True if the order came without its key, and this site has read the key from its copies of the events.
+    #[serde(default)]
+    pub is_key_inferred: bool,
+    /// True if an event that the order names had another key than the request.
+    #[serde(default)]
+    pub(super) has_other_keys: bool,
     /// Paths to the parts that stay.
     pub keep: Vec<String>,
     /// Time of arrival.
@@ -42,9 +60,35 @@ pub struct Record {
     /// Sites that wrote the events which the order names, as found then.
     #[serde(with = "as_text::each", default)]
     pub(crate) authors: BTreeSet<SiteId>,
+    /// The first of these events in each lane. A site that holds none of them holds no event of the order.
+    #[serde(with = "as_text::each", default)]
+    pub(crate) firsts: BTreeSet<Dot>,
+    /// The result at this site. Only the first order of a request has it.
+    #[serde(default)]
+    pub(crate) receipt: Option<Receipt>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub(super) is_settled: bool,
     pub(super) is_destroyed: bool,
+}
+
+/// The result of a request at one site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Receipt {
+    /// Number of the site's events that the request names.
+    pub events: u64,
+    /// Time at which the site had no content left.
+    pub at_ms: u64,
+}
+
+/// Something outside the stream that may still have the content, by names.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Obstacle {
+    /// Tables with rows that refer to the forgotten row.
+    Tables(Vec<String>),
+    /// Consumers that have read the events, but not the order.
+    Consumers(Vec<String>),
+    /// Peers by courier that are sent the stream, and have never answered.
+    Peers(Vec<String>),
 }
 
 /// The owner's word on destroying content at one site.
@@ -67,8 +111,16 @@ pub enum Progress {
     OpenTransaction,
     /// The waiting time is not over.
     Waiting,
+    /// A consumer has read the events, but not the order.
+    Unread,
+    /// A peer that was sent the events has never answered.
+    Unanswered,
     /// Late events wait to be named by their authors.
     LateEvents,
+    /// Rows of other tables refer to the forgotten row.
+    Referred,
+    /// The site does not believe a recall.
+    Refused,
     /// The owner has stopped the destruction.
     Stopped,
     /// The order takes events of others than its untrusted author.
@@ -95,9 +147,19 @@ impl Record {
         }
     }
 
+    /// Returns true if the originals stay until the owner decides.
+    pub(crate) fn is_hindered(&self) -> bool {
+        self.hindrance().is_some()
+    }
+
+    /// Returns true if the order was compared with the events. Versions before 0.4.0 noted only their authors.
+    pub(crate) fn is_reviewed(&self) -> bool {
+        self.reviewed_ms.is_some() && self.authors.is_empty() == self.firsts.is_empty()
+    }
+
     /// Returns true if upkeep may have work.
     pub fn is_open(&self) -> bool {
-        self.key.is_some() || self.progress != Progress::Destroyed
+        self.key.is_some() || self.progress != Progress::Destroyed || !self.is_reviewed()
     }
 
     /// Returns the order's events: one, unless its site has appended it again.
@@ -120,12 +182,65 @@ pub struct Request {
     pub first: Record,
     /// All orders, that one first.
     pub records: Vec<Record>,
+    /// Late events that no order names yet. Only [`crate::members::Members::requests`] looks for them.
+    pub(crate) late: Vec<Dot>,
+    /// Something outside the stream that may still have the content.
+    pub obstacle: Option<Obstacle>,
 }
 
 impl Request {
     /// Returns the state of the order that is furthest behind.
     pub fn progress(&self) -> Progress {
+        self.recorded().max(self.held_up())
+    }
+
+    fn recorded(&self) -> Progress {
         self.records.iter().map(|record| record.progress).max().unwrap_or(Progress::Waiting)
+    }
+
+    /// Returns the state that follows from what no record has. Readers matter only once the content is destroyed here.
+    pub(crate) fn held_up(&self) -> Progress {
+        match self.obstacle {
+            Some(Obstacle::Tables(_)) => Progress::Referred,
+            _ if !self.late.is_empty() => Progress::LateEvents,
+            Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
+            Some(Obstacle::Peers(_)) if self.recorded() == Progress::Destroyed => Progress::Unanswered,
+            _ => Progress::Destroyed,
+        }
+    }
+
+    /// Returns true if the id is that of this request, or of the request whose call has caused it.
+    pub fn belongs_to(&self, id: Uuid) -> bool {
+        self.first.request == id || self.first.with == Some(id)
+    }
+
+    /// Returns true if the owner's word about an id applies to this request. Any site can claim that its order came
+    /// with another one, and an order that has no content left takes no part.
+    pub fn is_steered_by(&self, id: Uuid) -> bool {
+        let has_content = self.records.iter().any(|record| !record.is_destroyed && !record.is_empty);
+        self.first.request == id || self.belongs_to(id) && self.suspect(&self.first).is_none() && has_content
+    }
+
+    /// Returns true if a person gave a key that no event has had, and has not confirmed it.
+    pub(crate) fn is_unmatched(&self) -> bool {
+        let Record { id, request, with, decision, .. } = self.first;
+        id == request
+            && with.is_none()
+            && decision != Some(Decision::Approve)
+            && self.records.iter().all(|record| record.is_empty)
+    }
+
+    /// Returns the sites whose recalls have brought the request, unless its first order is held.
+    pub(crate) fn recalled_by(&self) -> impl Iterator<Item = SiteId> {
+        self.records.iter().filter_map(|record| record.recalled_by).filter(|_| self.first.id != self.first.request)
+    }
+
+    /// Returns true if whoever holds an event that an order names may take its key for that of the request.
+    pub(super) fn vouches_for_key(&self, record: &Record, own: SiteId) -> bool {
+        (self.first.is_by_key || self.first.key.is_some())
+            && !record.has_other_keys
+            && self.suspect(record).is_none()
+            && [self.first.dot.site, own].contains(&record.dot.site)
     }
 
     /// Returns the untrusted site that is behind an order. Orders that follow from an untrusted one are no better.
@@ -139,7 +254,7 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
     records.sort_by_key(|one| (one.id != one.request, one.id == one.request && !one.is_trusted, one.hlc));
     let mut requests = BTreeMap::new();
     for record in records {
-        let new = || Request { first: record.clone(), records: Vec::new() };
+        let new = || Request { first: record.clone(), records: Vec::new(), late: Vec::new(), obstacle: None };
         requests.entry((record.dot.stream, record.request)).or_insert_with(new).records.push(record);
     }
     let mut requests: Vec<Request> = requests.into_values().collect();

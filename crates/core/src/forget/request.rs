@@ -6,8 +6,8 @@ use uuid::Uuid;
 
 use super::content::{object, without};
 use super::{
-    Content, Decision, HASH, Keep, Log, LogMut, NewEvent, Order, Progress, Record, Request, by_dot, is_order, learn,
-    originals_of, requests,
+    Content, Decision, HASH, Keep, Log, LogMut, NewEvent, Order, Progress, Record, Request, by_dot, former_keys,
+    is_order, later_key, learn, originals_of, requests,
 };
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::limits::KEY_BYTES_MAX;
@@ -36,6 +36,8 @@ pub struct Forgotten {
     pub events: u64,
     /// Paths to keep that lead nowhere in any of the events.
     pub unused: Vec<String>,
+    /// Former keys of the row, under which it is forgotten too.
+    former_keys: Vec<String>,
 }
 
 /// Reason why an owner's action is refused. Nothing was done.
@@ -52,6 +54,12 @@ pub enum ForgetError {
     Definitions,
     #[error("a row of a tracked table can only be forgotten as a whole, with its key")]
     WholeRows,
+    #[error("the key of the row was changed to \"{0}\"")]
+    KeyChanged(String),
+    #[error("the key has rows in tracked tables that do not refer to each other: {}", .0.join(", "))]
+    Ambiguous(Vec<String>),
+    #[error("no stream has events with that key")]
+    NoKey,
     #[error("either a key or ids must be given")]
     Target,
     #[error("a key can have at most {KEY_BYTES_MAX} bytes")]
@@ -69,6 +77,11 @@ pub enum ForgetError {
 }
 
 impl Forgotten {
+    /// Returns the messages that name the former keys.
+    pub fn notices(&self) -> impl Iterator<Item = String> {
+        self.former_keys.iter().map(|key| format!("the row is also forgotten under its former key \"{key}\""))
+    }
+
     /// Returns the messages and hints for a result that may surprise.
     pub fn warnings(&self) -> Vec<(String, &'static str)> {
         let unused = self.unused.iter().map(|path| {
@@ -86,6 +99,11 @@ impl ForgetError {
             ForgetError::Path { .. } => "Write paths such as qty, address.city, @key or @meta.till.".to_owned(),
             ForgetError::Misspelt { similar, .. } => format!("Did you mean \"{similar}\"?"),
             ForgetError::Upcast { .. } => "Name each of its members that may stay.".to_owned(),
+            ForgetError::KeyChanged(_) => "Forget that key. Its former keys are forgotten with it.".to_owned(),
+            ForgetError::Ambiguous(_) => "Name the streams in which it is the person's key.".to_owned(),
+            ForgetError::NoKey => {
+                "Check its spelling. For events that are yet to arrive, name their streams.".to_owned()
+            }
             ForgetError::InForce(_) => "If that order is wrong too, stop it first. Then restore both.".to_owned(),
             ForgetError::TooMany => "Forget them by their ids, in several transactions, and the key last.".to_owned(),
             ForgetError::Gone(_) => "A site that has not destroyed it yet may have it, or a backup.".to_owned(),
@@ -116,48 +134,110 @@ pub fn forget<L: LogMut<Error: From<ForgetError>>>(
     id: Uuid,
     now_ms: u64,
 ) -> Result<Forgotten, L::Error> {
-    if stream == system_stream() {
-        return Err(ForgetError::Definitions.into());
-    }
-    let earlier = requests(log.records()?);
-    let earlier = earlier.iter().filter(|request| request.first.dot.stream == stream);
-    let (key, events) = match target {
-        Target::Key(key) => {
-            let (mut events, mut by_ids) = (events_about(log, stream, key, earlier.clone())?, Vec::new());
-            for request in earlier {
-                let is_trusted = request.records.iter().all(|record| record.is_trusted);
-                if is_trusted { &mut by_ids } else { &mut events }.extend(hidden_with_key(log, request, key)?);
-            }
-            // A key with too many events is forgotten by ids first.
-            if events.len() + by_ids.len() <= EVENTS_MAX {
-                events.append(&mut by_ids);
-            }
-            (Some(key.clone()), by_dot(events).into_values().collect())
+    Orders::begin(log, stream, id, now_ms)?.give(log, target, keep, id)
+}
+
+/// The orders that one call gives in a stream.
+pub struct Orders {
+    stream: StreamId,
+    /// The requests of the stream from before the call.
+    earlier: Vec<Request>,
+    /// Id of the call's first request.
+    first: Uuid,
+    now_ms: u64,
+}
+
+impl Orders {
+    /// Prepares orders that belong to the request with the id `first`.
+    pub fn begin<L: Log<Error: From<ForgetError>>>(
+        log: &L,
+        stream: StreamId,
+        first: Uuid,
+        now_ms: u64,
+    ) -> Result<Orders, L::Error> {
+        if stream == system_stream() {
+            return Err(ForgetError::Definitions.into());
         }
-        Target::Ids(ids) => {
-            let mut ids = ids.clone();
-            for request in earlier {
-                if ids.remove(&request.first.request) {
-                    ids.extend(named_by(log, &request.records)?.iter().map(|event| event.id));
+        let mut earlier = requests(log.records()?);
+        earlier.retain(|request| request.first.dot.stream == stream);
+        Ok(Orders { stream, earlier, first, now_ms })
+    }
+
+    /// Gives an order with a new id, and one for each former key of a row, and carries them out here.
+    pub fn give<L: LogMut<Error: From<ForgetError>>>(
+        &self,
+        log: &mut L,
+        target: &Target,
+        keep: &Keep,
+        id: Uuid,
+    ) -> Result<Forgotten, L::Error> {
+        let former = match target {
+            Target::Key(key) => match later_key(log, self.stream, key)? {
+                Some(later) => return Err(ForgetError::KeyChanged(later).into()),
+                None => former_keys(log, self.stream, key)?,
+            },
+            Target::Ids(_) => Vec::new(),
+        };
+        let (order, events) = self.order(log, target, keep, id)?;
+        let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
+        if id == self.first {
+            refuse_misspelt(&unused, &order.keep, &events)?;
+        }
+        let mut orders = vec![(id, order)];
+        for (number, other) in former.iter().enumerate() {
+            let id = Uuid::new_v5(&id, &(number as u64).to_be_bytes());
+            orders.push((id, self.order(log, &other.target, keep, id)?.0));
+        }
+        let events = orders.iter().map(|(_, order)| order.events.len() as u64).sum();
+        for (id, order) in orders {
+            give(log, self.stream, order, id, self.now_ms)?;
+        }
+        Ok(Forgotten { id, events, unused, former_keys: former.into_iter().map(|other| other.key).collect() })
+    }
+
+    /// Returns the order for a target, and the events that it names.
+    fn order<L: Log<Error: From<ForgetError>>>(
+        &self,
+        log: &L,
+        target: &Target,
+        keep: &Keep,
+        id: Uuid,
+    ) -> Result<(Order, Vec<Event>), L::Error> {
+        let (stream, earlier) = (self.stream, self.earlier.iter());
+        let (key, events) = match target {
+            Target::Key(key) => {
+                let (mut events, mut by_ids) = (events_about(log, stream, key, earlier.clone())?, Vec::new());
+                for request in earlier {
+                    let is_trusted = request.records.iter().all(|record| record.is_trusted);
+                    if is_trusted { &mut by_ids } else { &mut events }.extend(hidden_with_key(log, request, key)?);
                 }
+                // A key with too many events is forgotten by ids first.
+                if events.len() + by_ids.len() <= EVENTS_MAX {
+                    events.append(&mut by_ids);
+                }
+                (Some(key.clone()), by_dot(events).into_values().collect())
             }
-            let mut events = log.events_of_ids(stream, &ids)?;
-            events.retain(|event| !is_order(event));
-            if let Some(missing) = ids.difference(&events.iter().map(|event| event.id).collect()).next() {
-                return Err(ForgetError::NoEvent(*missing).into());
+            Target::Ids(ids) => {
+                let mut ids = ids.clone();
+                for request in earlier {
+                    if ids.remove(&request.first.request) {
+                        ids.extend(named_by(log, &request.records)?.iter().map(|event| event.id));
+                    }
+                }
+                let mut events = log.events_of_ids(stream, &ids)?;
+                events.retain(|event| !is_order(event));
+                if let Some(missing) = ids.difference(&events.iter().map(|event| event.id).collect()).next() {
+                    return Err(ForgetError::NoEvent(*missing).into());
+                }
+                (None, events)
             }
-            (None, events)
+        };
+        if events.len() > EVENTS_MAX {
+            return Err(ForgetError::TooMany.into());
         }
-    };
-    if events.len() > EVENTS_MAX {
-        return Err(ForgetError::TooMany.into());
+        let with = Some(self.first).filter(|first| *first != id);
+        Ok((Order { key, keep: keep.texts(), events: left_of(&events, keep), with, ..Order::default() }, events))
     }
-    let order = Order { of: None, key, keep: keep.texts(), events: left_of(&events, keep) };
-    let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
-    refuse_misspelt(&unused, &order.keep, &events)?;
-    let events = order.events.len() as u64;
-    give(log, stream, order, id, now_ms)?;
-    Ok(Forgotten { id, events, unused })
 }
 
 /// Refuses a path that leads nowhere but resembles a property that would be lost.
@@ -211,7 +291,7 @@ fn hidden_with_key<L: Log>(log: &L, request: &Request, key: &str) -> Result<Vec<
     Ok(events)
 }
 
-fn named_by<L: Log>(log: &L, records: &[Record]) -> Result<Vec<Event>, L::Error> {
+pub(super) fn named_by<L: Log>(log: &L, records: &[Record]) -> Result<Vec<Event>, L::Error> {
     let mut events = Vec::new();
     for record in records {
         events.extend(log.events_of_ids(record.dot.stream, &record.ids(log)?)?);
@@ -242,6 +322,13 @@ pub(super) fn give<L: LogMut>(
         ids.append(&mut learn(log, &event, true, now_ms)?);
     }
     log.hide(stream, &ids)
+}
+
+/// Returns the request with an id, and those that its call has caused.
+pub fn requests_of<L: Log<Error: From<ForgetError>>>(log: &L, id: Uuid) -> Result<Vec<Request>, L::Error> {
+    let mut found = requests(log.records()?);
+    found.retain(|request| request.belongs_to(id));
+    if found.is_empty() { Err(ForgetError::NoRequest(id).into()) } else { Ok(found) }
 }
 
 /// Stops or approves the destruction of a request's content at this site.

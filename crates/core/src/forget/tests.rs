@@ -65,8 +65,8 @@ fn malformed_parts_of_an_order_count_as_missing() {
 fn texts_of_an_order_and_a_shortened_event_never_change() {
     let (whole, keep) = (visit(), keep(&["qty"]).unwrap());
     let left = keep.of(&Content::of(&whole));
-    let order =
-        Order { of: None, key: whole.key.clone(), keep: keep.texts(), events: [(whole.id, left.clone())].into() };
+    let events = [(whole.id, left.clone())].into();
+    let order = Order { key: whole.key.clone(), keep: keep.texts(), events, ..Order::default() };
     let text = r#"{"key": "P-1", "keep": ["qty"], "events": {"ID": {"data": {"qty": 5}}}}"#.replace("ID", ID);
     assert_eq!(order.event(Uuid::nil()).data, text);
     assert_eq!(Order::read(&event(FORGOTTEN, &text, "{}")), order);

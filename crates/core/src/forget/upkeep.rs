@@ -3,17 +3,19 @@
 //! Invariant: an order counts as destroyed only if no original, no late event and no open transaction can have content
 //! that it takes.
 
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::content::{object, text};
 use super::destroy::Concerned;
-use super::request::{events_about, give, left_of};
-use super::{DAY_MS, Decision, Keep, Log, LogMut, Order, Progress, Record, Request, has_seen, is_shortened, requests};
-use crate::tracked::LATE;
-use crate::{Event, Hlc, StreamId};
+use super::late::late_events;
+use super::other_keys::{Follow, other_keys};
+use super::request::{give, left_of, named_by};
+use super::{
+    DAY_MS, Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order,
+    is_shortened, only_key, requests,
+};
+use crate::{Dot, Event, StreamId};
 
 /// Orders that one call reviews or destroys, so that its transaction stays short.
 const ORDERS_AT_ONCE: usize = 20;
@@ -38,6 +40,12 @@ impl Situation {
     /// which a late event is left to its author.
     pub fn day_ms(&self) -> u64 {
         self.forget_after_ms.min(DAY_MS)
+    }
+
+    /// Returns the time of the next look at obstacles, whose end gives no notice.
+    pub fn next_look(&self, requests: &[Request]) -> Option<u64> {
+        let pause_ms = self.day_ms().clamp(LOOK_AGAIN_MS, 60 * LOOK_AGAIN_MS);
+        requests.iter().any(|request| request.obstacle.is_some()).then_some(self.now_ms + pause_ms)
     }
 
     /// Returns true if all transactions have ended that were open at a time.
@@ -82,13 +90,13 @@ impl<L: LogMut> Upkeep<'_, L> {
         if !late.is_empty() {
             return self.follow_up(first, &late).map(|()| false);
         }
-        let mut has_destroyed = false;
+        let (mut has_destroyed, mut after) = (false, Vec::new());
         for before in &request.records {
             let mut record = before.clone();
             if first.decision == Some(Decision::Stop) {
                 record.decision = first.decision;
             }
-            if record.reviewed_ms.is_none() || has_destroyed && !record.is_destroyed {
+            if !record.is_reviewed() || has_destroyed && !record.is_destroyed {
                 if !self.review(request, &mut record)? {
                     return Ok(false);
                 }
@@ -123,19 +131,49 @@ impl<L: LogMut> Upkeep<'_, L> {
             if record != *before {
                 self.log.put_record(&record)?;
             }
+            after.push(record);
+        }
+        if after != request.records && request.records.iter().any(|record| record.progress != Progress::Destroyed) {
+            self.note_receipt(&after, has_destroyed)?;
         }
         Ok(self.orders < ORDERS_AT_ONCE)
     }
 
-    /// Compares an order with the originals. Returns false if this site has repeated it for its own events instead: a
-    /// peer that takes only those would not get the order of another site.
+    /// Notes the result of a request whose records have changed, if it is carried out.
+    fn note_receipt(&mut self, records: &[Record], has_destroyed: bool) -> Result<(), L::Error> {
+        let Some(first) = records.first().filter(|_| records.iter().all(|record| record.is_destroyed)) else {
+            return Ok(());
+        };
+        let events = named_by(self.log, records)?.iter().map(|event| event.id).collect::<BTreeSet<_>>().len() as u64;
+        let at_ms = first.receipt.filter(|_| !has_destroyed).map_or(self.situation.now_ms, |receipt| receipt.at_ms);
+        let receipt = Some(Receipt { events, at_ms });
+        if receipt == first.receipt { Ok(()) } else { self.log.put_record(&Record { receipt, ..first.clone() }) }
+    }
+
+    /// Compares an order with the originals. Returns false if this site has changed the request instead. It repeats an
+    /// order for its own events, since a peer that takes only those would not get the order of another site.
     fn review(&mut self, request: &Request, record: &mut Record) -> Result<bool, L::Error> {
         self.orders += 1;
         let (mut concerned, site) = (Concerned::read(self.log, record)?, self.log.site());
         record.reviewed_ms.get_or_insert(self.situation.now_ms);
         record.doubt = concerned.doubt(request, record);
         record.authors = concerned.events.iter().map(|event| event.dot.site).collect();
+        record.firsts = firsts(&concerned.events);
         record.is_destroyed = concerned.originals.is_empty();
+        let (first, originals) = (&request.first, || concerned.originals.values().filter(|event| !is_order(event)));
+        record.has_other_keys |=
+            first.key.is_some() && originals().any(|one| one.key.is_some() && one.key != first.key);
+        // A site that comes back from a backup may have written about the key since, which the others have removed.
+        if first.key.is_none()
+            && !record.is_hindered()
+            && request.vouches_for_key(record, site)
+            && let key @ Some(_) = only_key(originals())
+        {
+            return self.log.put_record(&Record { key, is_key_inferred: true, ..first.clone() }).map(|()| false);
+        }
+        if !record.is_hindered() && self.follow_changed_keys(request, record, originals())? {
+            return Ok(false);
+        }
         let named = concerned.named_by(&request.records, |other| other.dot.site == site);
         concerned.events.retain(|event| event.dot.site == site && !named.contains(&event.id));
         // Any site can claim that its order follows from the request. Repeating it would lend it this site's trust.
@@ -151,8 +189,48 @@ impl<L: LogMut> Upkeep<'_, L> {
 
     fn follow_up(&mut self, first: &Record, events: &[Event]) -> Result<(), L::Error> {
         let events = left_of(events, &Keep::read(&first.keep));
-        let order = Order { of: Some(first.request), key: first.key.clone(), keep: first.keep.clone(), events };
-        give(self.log, self.stream, order, first.request, self.situation.now_ms)
+        let Record { request, key, keep, with, recalled_by, .. } = first.clone();
+        let order = Order { of: Some(request), key, keep, events, with, recalled_by, had_key: false };
+        give(self.log, self.stream, order, request, self.situation.now_ms)
+    }
+
+    /// Forgets a row under the other keys that late events have given it, or taken from it. Returns true if there are
+    /// any. The author of such an event does this, and the site of the request, for authors that lack the request.
+    fn follow_changed_keys<'e>(
+        &mut self,
+        request: &Request,
+        record: &Record,
+        originals: impl Iterator<Item = &'e Event>,
+    ) -> Result<bool, L::Error> {
+        let (first, site, now_ms) = (&request.first, self.log.site(), self.situation.now_ms);
+        let may_follow = record.id != first.id && first.id == first.request && request.suspect(first).is_none();
+        if !may_follow || first.key.is_none() || first.decision.is_some() {
+            return Ok(false);
+        }
+        let Some(order) = self.log.event(&first.dot)? else { return Ok(false) };
+        let context = self.log.epoch_clock(&order.epoch_id())?.unwrap_or_default();
+        let is_late = |event: &&Event| {
+            event.key == first.key
+                && [event.dot.site, first.dot.site].contains(&site)
+                && !has_seen(&order, &context, &event.dot, event.hlc)
+        };
+        let others = other_keys(self.log, originals.filter(is_late).cloned().collect(), Follow::EarlierAndLater)?;
+        let mut has_given = false;
+        for other in &others {
+            let (key, events) = match &other.target {
+                Target::Key(key) => (Some(key.clone()), self.log.events_of_key(self.stream, key, usize::MAX)?),
+                Target::Ids(ids) => (None, self.log.events_of_ids(self.stream, ids)?),
+            };
+            // Events that their table refuses to shorten keep their keys.
+            let named = self.log.names(self.stream, &events.iter().map(|event| event.id).collect())?;
+            let Some(some) = events.iter().find(|event| !named.iter().any(|(id, _)| *id == event.id)) else { continue };
+            let id = Uuid::new_v5(&some.id, &[site.0.into_bytes(), u128::from(now_ms).to_be_bytes()].concat());
+            let (keep, with) = (first.keep.clone(), first.with.or(Some(first.request)));
+            let order = Order { key, events: left_of(&events, &Keep::read(&keep)), keep, with, ..Order::default() };
+            give(self.log, self.stream, order, id, now_ms)?;
+            has_given = true;
+        }
+        Ok(has_given)
     }
 
     /// Returns whether a time has come; if not, asks to be called then.
@@ -168,43 +246,10 @@ impl<L: LogMut> Upkeep<'_, L> {
     }
 }
 
-/// Returns the events about a request's key whose authors had not seen the request, and which it does not name yet.
-fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request]) -> Result<Vec<Event>, L::Error> {
-    let Request { first, records } = request;
-    let Some(key) = &first.key else { return Ok(Vec::new()) };
-    let others = of_key.iter().copied().filter(|other| other.first.request != first.request);
-    let (mut late, mut contexts) = (Vec::new(), BTreeMap::new());
-    for event in events_about(log, first.dot.stream, key, others)? {
-        // Without the first order, a site cannot tell whether others had seen it.
-        if first.id != first.request && event.dot.site != log.site() {
-            continue;
-        }
-        let context = match contexts.entry(event.epoch_id()) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(log.epoch_clock(&event.epoch_id())?.unwrap_or_default()),
-        };
-        // The author of a change to a tracked table has seen only what the row showed.
-        let row_late_since = text(object(&event.meta).get(LATE)).and_then(|hlc| hlc.parse::<Hlc>().ok());
-        let is_seen = |record: &Record| {
-            row_late_since.is_none_or(|since| record.hlc < since) && has_seen(&event, context, &record.dot, record.hlc)
-        };
-        if !records.iter().any(is_seen) {
-            late.push(event);
-        }
-    }
-    if late.is_empty() { Ok(late) } else { not_taken(log, request, late) }
-}
-
-/// Returns the events that a request does not name, or only in a third site's order that leaves too much.
-fn not_taken<L: Log>(log: &L, request: &Request, mut events: Vec<Event>) -> Result<Vec<Event>, L::Error> {
-    let mut is_surely_taken = BTreeMap::<Uuid, bool>::new();
-    for (id, order) in log.names(request.first.dot.stream, &events.iter().map(|event| event.id).collect())? {
-        for record in request.records.iter().filter(|record| record.id == order) {
-            *is_surely_taken.entry(id).or_default() |= [log.site(), request.first.dot.site].contains(&record.dot.site);
-        }
-    }
-    let keep = Keep::read(&request.first.keep);
-    let has_more = |event: &Event| is_shortened(event) && keep.of_event(event).in_place_of(event) != *event;
-    events.retain(|event| is_surely_taken.get(&event.id).is_none_or(|is_sure| !is_sure && has_more(event)));
-    Ok(events)
+/// Returns the first of these events in each lane.
+fn firsts(events: &[Event]) -> BTreeSet<Dot> {
+    let mut dots: Vec<Dot> = events.iter().map(|event| event.dot).collect();
+    dots.sort_unstable();
+    dots.dedup_by_key(|dot| (dot.site, dot.lane));
+    dots.into_iter().collect()
 }

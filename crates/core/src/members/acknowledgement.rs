@@ -7,19 +7,21 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Members;
-use crate::forget::{DAY_MS, Log, NewEvent, Progress, Record, Situation, has_seen};
+use crate::forget::{DAY_MS, Log, NewEvent, Progress, Receipt, Record, Request, Situation, has_seen};
 use crate::sync::filter::system_stream;
-use crate::{Clock, Event, Run, SiteId, StreamId, as_text};
+use crate::{Clock, Dot, Event, Run, SiteId, StreamId, as_text};
 
 /// Type of acknowledgements.
 pub const ACKNOWLEDGED: &str = "Acknowledged";
 /// Maximum orders with a problem that an acknowledgement lists. The others count as waiting.
 const PROBLEMS_MAX: usize = 100;
+/// Maximum receipts of an acknowledgement.
+const RECEIPTS_MAX: usize = 5_000;
 /// Age of the latest event from which on a site acknowledges no events by itself. Its system clock may have jumped, and
 /// one stamp in the future would drag all later ones along.
 const SILENCE_MAX_MS: u64 = 90 * DAY_MS;
 
-/// The data of an acknowledgement. Its clocks cover the dots of orders.
+/// The data of an acknowledgement. Its clocks cover the dots of orders and of recalls.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Statement {
@@ -32,9 +34,18 @@ pub struct Statement {
     /// Orders that others have acknowledged, in streams of which the site has no event.
     #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
     pub(super) absent: Clock,
-    /// State of orders that wait for more than time, by their ids.
+    /// Orders that others have acknowledged and that the site lacks, in streams of which it has events.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub(super) missed: Clock,
+    /// The site's own events in those streams, which its context may not cover.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub(super) holds: Clock,
+    /// State of orders that wait for more than time, by their ids; that of recalls by their dots.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     problems: BTreeMap<String, Progress>,
+    /// Results that no earlier acknowledgement has told, by the ids of their requests.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) receipts: BTreeMap<String, Receipt>,
 }
 
 /// An acknowledgement that is held.
@@ -54,15 +65,29 @@ pub struct Due {
     pub events_ms: Option<u64>,
 }
 
-fn key_of(site: SiteId) -> String {
+pub(super) fn key_of(site: SiteId) -> String {
     format!("acknowledged/{site}")
 }
 
 impl Statement {
     /// Returns the state of an order at the site, if it holds the order.
     pub(super) fn progress(&self, record: &Record) -> Option<Progress> {
-        let usual = if self.destroyed.covers(&record.dot) { Progress::Destroyed } else { Progress::Waiting };
-        self.heard.covers(&record.dot).then(|| self.problems.get(&record.id.to_string()).copied().unwrap_or(usual))
+        self.progress_of(&record.dot, record.id)
+    }
+
+    /// Returns the state of a recall at the site, if it has reported on the recall.
+    pub(super) fn progress_of_recall(&self, dot: &Dot) -> Option<Progress> {
+        self.progress_of(dot, dot)
+    }
+
+    fn progress_of(&self, dot: &Dot, name: impl ToString) -> Option<Progress> {
+        let usual = if self.destroyed.covers(dot) { Progress::Destroyed } else { Progress::Waiting };
+        self.heard.covers(dot).then(|| self.problems.get(&name.to_string()).copied().unwrap_or(usual))
+    }
+
+    /// Returns the part whose change is a reason to acknowledge.
+    fn news(&self) -> Statement {
+        Statement { holds: Clock::new(), receipts: BTreeMap::new(), ..self.clone() }
     }
 
     /// Returns a site's acknowledgement, with a new id.
@@ -101,25 +126,49 @@ impl Acknowledgement {
 
 impl Members {
     /// Returns the data of an acknowledgement that this site would append now.
-    pub fn statement(&self, records: &[Record]) -> Statement {
-        let mut records: Vec<&Record> = records.iter().collect();
-        records.sort_by_key(|record| record.dot);
-        let (mut statement, mut waiting) = (Statement::default(), BTreeSet::new());
-        for &Record { id, dot, progress, .. } in records {
+    pub fn statement(&self, requests: &[Request]) -> Statement {
+        let (mut statement, mut states) = (Statement::default(), Vec::new());
+        for request in requests {
+            let (first, held_up) = (&request.first, request.held_up());
+            for &Record { id, dot, progress, .. } in &request.records {
+                states.push((dot, id.to_string(), if dot == first.dot { progress.max(held_up) } else { progress }));
+            }
+            let is_news = request.progress() == Progress::Destroyed && !self.has_reported_destroyed(request);
+            if let Some(receipt) = first.receipt.filter(|_| is_news && statement.receipts.len() < RECEIPTS_MAX) {
+                statement.receipts.insert(first.request.to_string(), receipt);
+            }
+        }
+        let recalls = self.recalls.iter().filter(|held| held.dot.site != self.own);
+        states.extend(recalls.filter_map(|held| Some((held.dot, held.dot.to_string(), held.progress(requests)?))));
+        // Orders come first, so that recalls do not take their room among the problems.
+        states.sort_by_key(|(dot, ..)| (dot.stream == system_stream(), *dot));
+        let mut waiting = BTreeSet::new();
+        for (dot, name, progress) in states {
             statement.heard.advance(&dot);
             let lane = (dot.site, dot.stream, dot.lane);
             if progress > Progress::Waiting && statement.problems.len() < PROBLEMS_MAX {
-                statement.problems.insert(id.to_string(), progress);
+                statement.problems.insert(name, progress);
             } else if progress != Progress::Destroyed {
                 waiting.insert(lane);
             } else if !waiting.contains(&lane) {
                 statement.destroyed.advance(&dot);
             }
         }
+        self.add_lacked_orders(&mut statement);
+        statement
+    }
+
+    /// Adds the orders that others have acknowledged, and that have not come here.
+    fn add_lacked_orders(&self, statement: &mut Statement) {
         let held: BTreeSet<StreamId> = self.clock.iter().map(|head| head.stream).collect();
         let heard = self.sites.values().filter_map(|last| last.first()).flat_map(|last| last.statement.heard.iter());
-        statement.absent = heard.filter(|order| !held.contains(&order.stream)).collect();
-        statement
+        for order in heard.filter(|order| order.stream != system_stream() && !self.clock.covers(order)) {
+            if held.contains(&order.stream) { &mut statement.missed } else { &mut statement.absent }.advance(&order);
+        }
+        let streams: BTreeSet<StreamId> = statement.missed.iter().map(|order| order.stream).collect();
+        let last = self.sites.get(&self.own).and_then(|last| last.first()).filter(|_| !self.was_restored);
+        let own = self.clock.iter().filter(|head| head.site == self.own && streams.contains(&head.stream));
+        statement.holds = own.filter(|head| last.is_none_or(|last| !last.context.covers(head))).collect();
     }
 
     /// Returns when this site should acknowledge. `run` is its present run, if it has one.
@@ -136,7 +185,7 @@ impl Members {
         // A restored site has content again that it has said to be destroyed. That cannot wait for a day.
         let is_of_earlier_run = own.first().is_some_and(|last| Some(last.event.dot.lane.run()) != run);
         let retracts = is_of_earlier_run && !said.destroyed.difference(&statement.destroyed).is_empty();
-        let has_news = said != *statement || self.was_restored && said != Statement::default();
+        let has_news = said.news() != statement.news() || self.was_restored && said != Statement::default();
         let orders_ms = has_news.then(|| if retracts { 0 } else { last_ms + situation.day_ms() });
         // An acknowledgement vouches that the transactions have ended that were open at the one before.
         if !situation.has_none_open_since(last_ms) {

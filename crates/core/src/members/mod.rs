@@ -6,11 +6,17 @@
 //! | file | contents |
 //! |---|---|
 //! | `acknowledgement` | the event, and when one is due |
+//! | `recalls` | members that do not get the stream of an order |
+//! | `obstacles` | requests as they stand now, with the readers that may have their content |
+//! | `receipt` | events and time of destruction at each site |
 //! | `retirement` | the end of a membership |
 //! | `standing` | state of a request at each site |
 //! | `stability` | the time up to which all members hold all events |
 
 mod acknowledgement;
+mod obstacles;
+mod recalls;
+mod receipt;
 mod retirement;
 mod stability;
 mod standing;
@@ -21,6 +27,8 @@ use crate::forget::{Log, has_seen};
 use crate::{Clock, Dot, SiteId};
 
 pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
+pub use obstacles::Readers;
+pub use receipt::ReceiptLine;
 pub use retirement::retired;
 pub use stability::Stability;
 pub use standing::Standing;
@@ -32,6 +40,12 @@ pub struct Roll {
     pub retired: BTreeSet<SiteId>,
     /// Direct peers, which may hold events without having written any, each with its software.
     pub peers: BTreeMap<SiteId, String>,
+    /// Sites whose hellos have ever come here. They are members from then on.
+    pub met: BTreeSet<SiteId>,
+    /// Sites whose recalls count, whoever wrote the events.
+    pub authorities: BTreeSet<SiteId>,
+    /// Sites that are revoked.
+    pub revoked: BTreeSet<SiteId>,
 }
 
 /// All known sites, with their last acknowledgements.
@@ -42,6 +56,7 @@ pub struct Members {
     roll: Roll,
     /// Up to two acknowledgements of each site, the last one first.
     sites: BTreeMap<SiteId, Vec<Acknowledgement>>,
+    recalls: Vec<recalls::Held>,
     /// True if other sites do not count this site's last acknowledgement.
     was_restored: bool,
 }
@@ -51,7 +66,7 @@ impl Members {
     pub fn read<L: Log>(log: &L, roll: Roll) -> Result<Members, L::Error> {
         let (own, clock) = (log.site(), log.clock()?);
         let mut heads: BTreeMap<SiteId, Vec<Dot>> =
-            roll.peers.keys().chain([&own]).map(|site| (*site, Vec::new())).collect();
+            roll.peers.keys().chain(&roll.met).chain([&own]).map(|site| (*site, Vec::new())).collect();
         clock.iter().for_each(|head| heads.entry(head.site).or_default().push(head));
         let (mut sites, mut restored) = (BTreeMap::new(), false);
         for (site, heads) in heads {
@@ -64,7 +79,8 @@ impl Members {
             }
             sites.insert(site, last);
         }
-        Ok(Members { own, clock, roll, sites, was_restored: restored })
+        let recalls = recalls::Held::all(log, &clock, &roll)?;
+        Ok(Members { own, clock, roll, sites, recalls, was_restored: restored })
     }
 
     /// Returns all known sites, also the retired ones.

@@ -1,7 +1,7 @@
 //! The state of a request to forget at each site, and the words for it.
 
 use super::{Acknowledgement, Members};
-use crate::forget::{DAY_MS, Progress, Record, Request};
+use crate::forget::{DAY_MS, Obstacle, Progress, Record, Request};
 use crate::health::{Commands, Finding, Status};
 use crate::{Hlc, SiteId, quantity};
 
@@ -15,8 +15,22 @@ const FORGETS_SINCE: [u32; 3] = [0, 3, 3];
 pub enum Standing {
     /// The site holds the request.
     Heard(Progress),
+    /// This site holds the request, and something outside the stream may still have the content.
+    HeldUp(Obstacle),
+    /// The site has carried out a request that names no event.
+    Unmatched,
     /// The site has no event of the stream.
     Absent,
+    /// The site lacks the request, and has none of its events.
+    Unconcerned,
+    /// The site lacks the request, and has not reported on a recall of its events.
+    Recalled,
+    /// The site lacks the request, and has events that this site cannot search for the key.
+    Unseen,
+    /// This site has only a recall of the request, so it cannot tell.
+    Unknown,
+    /// A site that can tell has said that the site is done.
+    Vouched,
     /// The site was retired before it was done.
     Retired,
     /// The site runs this software, which passes over orders.
@@ -28,16 +42,25 @@ pub enum Standing {
 impl Standing {
     /// Returns true if the site has none of the content.
     pub fn is_destroyed(&self) -> bool {
-        matches!(self, Standing::Heard(Progress::Destroyed) | Standing::Absent)
+        use Standing::{Absent, Heard, Unconcerned, Unmatched, Vouched};
+        matches!(self, Heard(Progress::Destroyed) | Unmatched | Absent | Unconcerned | Vouched)
     }
 
     fn is_awaited(&self) -> bool {
         !self.is_destroyed() && *self != Standing::Retired
     }
 
+    /// Returns a number that is the greater the further a site is from having destroyed the content.
+    pub(super) fn backlog(&self) -> (usize, bool) {
+        let rank =
+            ["destroyed", "unmatched", "retired", "hidden", "stopped"].iter().position(|one| *one == self.state());
+        (rank.unwrap_or(usize::MAX), matches!(self, Standing::Heard(_)))
+    }
+
     /// Returns the word that users see.
     pub fn state(&self) -> &'static str {
         match self {
+            Standing::Unmatched => "unmatched",
             _ if self.is_destroyed() => "destroyed",
             Standing::Retired => "retired",
             Standing::Heard(Progress::Stopped | Progress::Untrusted | Progress::Altered) => "stopped",
@@ -57,7 +80,20 @@ impl Standing {
             Standing::Heard(Progress::Untrusted) => "the order needs approval: it came from a peer with accept = own",
             Standing::Heard(Progress::Altered) => "the order needs approval: it changes values that it keeps",
             Standing::Heard(Progress::Pending) => "a table or view has not taken what is left; see its pending events",
+            Standing::Heard(Progress::Unread) => "a consumer has read the events, but not the order",
+            Standing::Heard(Progress::Unanswered) => "it has sent the events to a peer that has never answered",
+            Standing::Heard(Progress::Referred) => "rows of other tables refer to the forgotten row",
+            Standing::Heard(Progress::Refused) => {
+                "it does not get the order, nor trust its recall; give the order there"
+            }
+            Standing::HeldUp(obstacle) => return Some(obstacle.reason()),
+            Standing::Unmatched => "no event had the key; check its spelling",
             Standing::Absent => "it does not have the stream",
+            Standing::Unconcerned => "it has none of the events",
+            Standing::Recalled => "it does not get the stream, and has not acknowledged the recall of its events",
+            Standing::Unseen => "it does not get the order, and has events of the stream that have not come here",
+            Standing::Unknown => "only sites that get the stream know; ask there",
+            Standing::Vouched => "a site that gets the stream says so",
             Standing::Retired => "it was retired, and may still have the content",
             Standing::Unable(software) => return Some(format!("{software} cannot forget; update it")),
             Standing::Silent => "it has not acknowledged the order",
@@ -65,18 +101,39 @@ impl Standing {
     }
 }
 
+impl Obstacle {
+    fn reason(&self) -> String {
+        match self {
+            Obstacle::Tables(names) => format!("rows of {} refer to the forgotten row", names.join(", ")),
+            Obstacle::Consumers(names) => format!("the order is unread by consumer {}", names.join(", ")),
+            Obstacle::Peers(names) => {
+                format!("a courier may bring the events to {}, which has never answered", names.join(", "))
+            }
+        }
+    }
+}
+
 impl Acknowledgement {
+    /// Returns the state of a request at the site, if the orders that it needs have come to it.
+    pub(super) fn heard(&self, request: &Request) -> Option<Progress> {
+        let progress = request.records.iter().filter_map(|record| self.statement.progress(record)).max();
+        progress.filter(|_| self.has_heard_enough(request))
+    }
+
     /// Returns true if the site holds the first order of a request. A site that takes only its peers' own events may
     /// never get that. It then needs an order of each author concerned whose events it may hold.
-    fn has_heard_enough(&self, Request { first, records }: &Request) -> bool {
+    fn has_heard_enough(&self, Request { first, records, .. }: &Request) -> bool {
         let is_heard = |record: &Record| self.statement.heard.covers(&record.dot);
+        // The answer to a recall names only what was recalled.
+        let is_repeated = |record: &Record| record.recalled_by.is_none() && is_heard(record);
         let may_hold = |author: &&SiteId| {
             **author == self.event.dot.site
                 || self.context.iter().any(|head| (head.site, head.stream) == (**author, first.dot.stream))
         };
         let mut authors = records.iter().flat_map(|record| &record.authors).filter(may_hold);
         is_heard(first)
-            || authors.all(|author| records.iter().any(|record| record.dot.site == *author && is_heard(record)))
+            || records.iter().any(is_repeated)
+                && authors.all(|author| records.iter().any(|record| record.dot.site == *author && is_repeated(record)))
     }
 }
 
@@ -85,13 +142,17 @@ impl Members {
     pub fn standings(&self, request: &Request) -> impl Iterator<Item = (SiteId, Standing, Option<Hlc>)> {
         self.sites.iter().map(move |(&site, last)| {
             if site == self.own {
-                return (site, Standing::Heard(request.progress()), None);
+                return (site, own_standing(request), None);
             }
-            let said = last.first().and_then(|last| {
-                let progress = request.records.iter().filter_map(|record| last.statement.progress(record)).max();
-                let absent = last.statement.absent.covers(&request.first.dot).then_some(Standing::Absent);
-                progress.filter(|_| last.has_heard_enough(request)).map(Standing::Heard).or(absent)
-            });
+            let said = if request.recalled_by().next().is_some() {
+                let is_done = self.is_reported_done(request) && !self.roll.retired.contains(&site);
+                Some(if is_done { Standing::Vouched } else { Standing::Unknown })
+            } else {
+                last.first().and_then(|last| match last.heard(request) {
+                    Some(progress) => Some(heard(request, progress)),
+                    None => self.standing_without_order(request, last),
+                })
+            };
             let standing = match (said, self.roll.peers.get(&site)) {
                 (Some(said), _) if said.is_destroyed() => said,
                 _ if self.roll.retired.contains(&site) => Standing::Retired,
@@ -105,8 +166,11 @@ impl Members {
 
     /// Returns true if the orders of a request have a key that no member needs any more.
     pub fn are_done_with_key(&self, request: &Request) -> bool {
-        request.records.iter().any(|record| record.key.is_some())
-            && self.standings(request).all(|(_, standing, _)| !standing.is_awaited())
+        request.records.iter().any(|record| record.key.is_some()) && self.are_done(request)
+    }
+
+    pub(super) fn are_done(&self, request: &Request) -> bool {
+        self.standings(request).all(|(_, standing, _)| !standing.is_awaited())
     }
 
     /// Returns the health check `forgotten`.
@@ -125,6 +189,21 @@ impl Members {
             let message = format!("{count} to forget cannot be carried out. The first is from {by}, and {reason}.");
             return finding(Status::Critical, message, &commands.for_order(first.request, request.progress()));
         }
+        for request in requests {
+            let (id, is_own) = (request.first.request, request.first.dot.site == self.own);
+            for (site, standing, _) in self.standings(request) {
+                let advice = match standing {
+                    Standing::HeldUp(Obstacle::Tables(_)) | Standing::Heard(Progress::Referred) => {
+                        "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them.".to_owned()
+                    }
+                    Standing::Unmatched if is_own && site == self.own => commands.for_unmatched_order(id),
+                    _ => continue,
+                };
+                let reason = standing.reason().unwrap_or_default();
+                let message = format!("Order {id} has not forgotten everything at {}: {reason}.", name(site));
+                return finding(Status::Warning, message, &advice);
+            }
+        }
         let awaited = |request| self.standings(request).find(|(_, standing, _)| standing.is_awaited());
         let open: Vec<_> = requests.iter().filter_map(|request| Some((&request.first, awaited(request)?))).collect();
         let Some((oldest, (site, standing, _))) = open.first() else {
@@ -134,6 +213,23 @@ impl Members {
         let message = format!("{count} to forget. The oldest waits for {}: {reason}.", name(*site));
         let is_overdue = now_ms > oldest.since_ms + OVERDUE_DAYS * DAY_MS;
         finding(if is_overdue { Status::Warning } else { Status::Ok }, message, commands.for_overdue_orders)
+    }
+}
+
+fn own_standing(request: &Request) -> Standing {
+    match (request.progress(), &request.obstacle) {
+        (Progress::Unread | Progress::Unanswered | Progress::Referred, Some(obstacle)) => {
+            Standing::HeldUp(obstacle.clone())
+        }
+        (progress, _) => heard(request, progress),
+    }
+}
+
+fn heard(request: &Request, progress: Progress) -> Standing {
+    if progress == Progress::Destroyed && request.is_unmatched() {
+        Standing::Unmatched
+    } else {
+        Standing::Heard(progress)
     }
 }
 

@@ -62,6 +62,10 @@ pub const CLOSES: &str = "gundb.closes";
 pub const LATE: &str = "gundb.late";
 /// Member of an event's meta: the clock of events that arrived in its own transaction, which its epoch does not cover.
 pub const SEEN: &str = "gundb.seen";
+/// Member of the meta of an insert by which a row changes its key: the former key.
+pub const WAS: &str = "gundb.was";
+/// Member of the meta of a delete by which a row changes its key: the new key.
+pub const BECAME: &str = "gundb.became";
 
 /// Namespace of the ids of rows that a table had before it was tracked: `uuid_v5(NAMESPACE_URL, 'gundb:row')`. Part of
 /// the format: it never changes.

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::command::Context;
 use crate::error::Result;
-use crate::site::forgetting::{Forgetting, ORDER_COLUMNS};
+use crate::site::forgetting::{Forgetting, ORDER_COLUMNS, RECEIPT_COLUMNS};
 use crate::site::postgres::connection::Connection;
 use crate::store::Edge;
 
@@ -42,6 +42,8 @@ enum Action {
     Approve(Order),
     /// Append the content of an order anew, for all sites
     Restore(Order),
+    /// Show for each site the number of events of an order, and when it destroyed their content
+    Receipt(Order),
     /// Set the time between the arrival of an order and the destruction of the content
     After {
         /// A number with s, min, h or d; at first it is 7d
@@ -86,19 +88,25 @@ impl Forgotten {
                 let events = open(context)?.restore(id)?;
                 context.out.tell(json!({ "events": events }), format!("{} appended anew", quantity(events, "event")))
             }
-            None => {
-                // Opening a store for writing destroys what is due. If a daemon has it, the daemon does.
-                let orders = match open(context) {
-                    Err(_) if context.url().is_none() => {
-                        Edge::open_to_read(&context.store, context.options)?.orders()?
-                    }
-                    site => site?.orders()?,
-                };
-                let rows = orders.into_iter().map(|row| row.into_iter().map(Value::from).collect());
-                context.out.table(&ORDER_COLUMNS, &rows.collect::<Vec<_>>())
-            }
+            Some(Action::Receipt(Order { id })) => list(context, &RECEIPT_COLUMNS, |site| site.receipt(id)),
+            None => list(context, &ORDER_COLUMNS, |site| site.orders()),
         }
     }
+}
+
+/// Prints the rows that a site returns.
+fn list(
+    context: &mut Context,
+    columns: &[&str],
+    read: impl Fn(&dyn Forgetting) -> Result<Vec<Vec<Option<String>>>>,
+) -> Result<()> {
+    // Opening a store for writing destroys what is due. If a daemon has it, the daemon does.
+    let rows = match open(context) {
+        Err(_) if context.url().is_none() => read(&Edge::open_to_read(&context.store, context.options)?)?,
+        site => read(&*site?)?,
+    };
+    let rows = rows.into_iter().map(|row| row.into_iter().map(Value::from).collect());
+    context.out.table(columns, &rows.collect::<Vec<_>>())
 }
 
 impl Acknowledge {

@@ -1,6 +1,5 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
-use gundb_core::forget::{Log, requests};
 use gundb_core::health::{Commands, Facts, Finding, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::Stability;
@@ -23,7 +22,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     ];
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
     let (members, name) = (log.members()?, |site| definitions.site_name(site));
-    let forgotten = members.finding(&requests(log.records()?), now_ms, &Commands::SHELL, name);
+    let forgotten = members.finding(&log.requests(&members)?, now_ms, &Commands::SHELL, name);
     let history = Stability::finding(members.stability(&log)?, name);
     let interval_ms = edge.self_check_interval.as_millis() as u64;
     let walks = self_check::finding(&edge.checked()?, now_ms, interval_ms, &Commands::SHELL);

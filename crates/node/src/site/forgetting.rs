@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use gundb_core::forget::{Decision, Log, Target, requests};
+use gundb_core::forget::{Decision, ForgetError, Target};
+use gundb_core::members::ReceiptLine;
+use gundb_core::timestamp::Micros;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -11,6 +13,9 @@ use crate::store::Edge;
 
 /// Columns of [`Forgetting::orders`], as in `gundb.forgotten`.
 pub const ORDER_COLUMNS: [&str; 7] = ["id", "stream", "key", "ordered_by", "site", "state", "reason"];
+
+/// Columns of [`Forgetting::receipt`], as in `gundb.forget_receipt`.
+pub const RECEIPT_COLUMNS: [&str; 5] = ["site", "state", "events", "destroyed", "reason"];
 
 /// An order that was given.
 pub struct Ordered {
@@ -27,6 +32,8 @@ pub trait Forgetting {
     fn restore(&self, id: Uuid) -> Result<u64>;
     /// Returns a row for each order and site.
     fn orders(&self) -> Result<Vec<Vec<Option<String>>>>;
+    /// Returns a row for each site about the orders of one call.
+    fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>>;
     fn set_forget_after(&self, time: Duration) -> Result<()>;
     fn acknowledge(&self) -> Result<()>;
     fn retire_site(&self, name: &str) -> Result<()>;
@@ -35,7 +42,8 @@ pub trait Forgetting {
 impl Forgetting for Edge {
     fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
         let forgotten = Edge::forget(self, stream, target, keep)?;
-        let warnings = forgotten.warnings().into_iter().map(|(message, _)| message).collect();
+        let warnings =
+            forgotten.warnings().into_iter().map(|(message, _)| message).chain(forgotten.notices()).collect();
         Ok(Ordered { id: forgotten.id, events: forgotten.events, warnings })
     }
 
@@ -50,7 +58,7 @@ impl Forgetting for Edge {
     fn orders(&self) -> Result<Vec<Vec<Option<String>>>> {
         let (log, definitions, mut rows) = (self.log()?, self.shown().definitions, Vec::new());
         let members = log.members()?;
-        for request in requests(log.records()?) {
+        for request in log.requests(&members)? {
             let (first, from) = (&request.first, rows.len());
             rows.extend(members.standings(&request).map(|(site, standing, _)| {
                 vec![
@@ -65,6 +73,22 @@ impl Forgetting for Edge {
             }));
             rows[from..].sort();
         }
+        Ok(rows)
+    }
+
+    fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>> {
+        let (log, definitions) = (self.log()?, self.shown().definitions);
+        let members = log.members()?;
+        let requests: Vec<_> = log.requests(&members)?.into_iter().filter(|request| request.belongs_to(id)).collect();
+        if requests.is_empty() {
+            return Err(ForgetError::NoRequest(id).into());
+        }
+        let row = |ReceiptLine { site, standing, events, destroyed_ms }| {
+            let (site, state) = (Some(definitions.site_name(site)), Some(standing.state().to_owned()));
+            vec![site, state, events.map(|events| events.to_string()), destroyed_ms.and_then(time), standing.reason()]
+        };
+        let mut rows: Vec<_> = members.receipt(&log, &requests)?.into_iter().map(row).collect();
+        rows.sort();
         Ok(rows)
     }
 
@@ -111,6 +135,18 @@ impl Forgetting for Connection {
         self.rows(&statement, &[])?.iter().map(row).collect()
     }
 
+    fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>> {
+        let statement =
+            "SELECT site, state, events::text, (pg_catalog.date_part('epoch', destroyed) * 1000)::bigint::text, reason
+                           FROM gundb.forget_receipt($1::uuid) ORDER BY site COLLATE \"C\"";
+        let row = |row: &Record| {
+            let text = |at| Ok::<_, Error>(row.optional(at)?.map(str::to_owned));
+            let destroyed = row.optional(3)?.and_then(|ms| time(ms.parse().ok()?));
+            Ok(vec![text(0)?, text(1)?, text(2)?, destroyed, text(4)?])
+        };
+        self.rows(statement, &[Value::Text(&id.to_string())])?.iter().map(row).collect()
+    }
+
     fn set_forget_after(&self, time: Duration) -> Result<()> {
         Err(Error::new(Kind::Usage, "at a PostgreSQL site the waiting time is a setting of the server")
             .hint(format!("ALTER SYSTEM SET gundb.forget_after = '{}s'; SELECT pg_reload_conf();", time.as_secs())))
@@ -123,4 +159,9 @@ impl Forgetting for Connection {
     fn retire_site(&self, name: &str) -> Result<()> {
         self.rows("SELECT FROM gundb.retire_site($1)", &[Value::Text(name)]).map(drop)
     }
+}
+
+/// Returns the text of a time, given in milliseconds since 1970.
+fn time(ms: u64) -> Option<String> {
+    Micros::new(i64::try_from(ms).ok()?.checked_mul(1_000)?).map(|micros| micros.to_string())
 }

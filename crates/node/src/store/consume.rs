@@ -59,6 +59,7 @@ impl Edge {
         let consumer = consumer.to_owned();
         self.writer.call(false, move |writing| {
             writing.change();
+            writing.state.needs_upkeep |= !writing.state.forgetting.is_empty();
             writing.tables.consumer.insert(consumer.as_str(), kept.as_slice())?;
             Ok(())
         })

@@ -35,6 +35,13 @@ pub struct Keys<'a, L = ReadLog> {
     directory: Option<&'a Path>,
 }
 
+impl<'a, L> Keys<'a, L> {
+    /// Returns the keyring without its secrets and invitations.
+    pub(super) fn of(log: &'a L) -> Keys<'a, L> {
+        Keys { log, directory: None }
+    }
+}
+
 impl From<Denial> for Error {
     fn from(denial: Denial) -> Error {
         let kind = match denial.kind {

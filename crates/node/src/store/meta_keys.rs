@@ -74,6 +74,11 @@ pub fn walked(view: u32) -> String {
     format!("walked {view}")
 }
 
+/// Key of the note that parcels were addressed to an invited peer.
+pub fn invited(peer: &str) -> String {
+    format!("invited {peer}")
+}
+
 /// Key of a note about the keys of sites.
 pub fn trust(name: &str) -> String {
     format!("trust {name}")

@@ -83,7 +83,11 @@ impl Store for Edge {
     }
 
     fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<Result<Recipient, Denial>, StoreError> {
-        Ok(self.read_keys(|keys| gundb_trust::recipient(keys, peer, expected))?)
+        let recipient = self.read_keys(|keys| gundb_trust::recipient(keys, peer, expected))?;
+        if let Ok(Recipient::Invited(key)) = &recipient {
+            self.note_invited(peer, key)?;
+        }
+        Ok(recipient)
     }
 
     fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, StoreError> {

@@ -200,7 +200,8 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         Arc::make_mut(&mut self.state.clock).advance(&event.dot);
         if event.dot.stream == system_stream() {
             self.defines |= event.kind != ACKNOWLEDGED;
-            self.state.needs_upkeep |= event.kind == ACKNOWLEDGED || !self.state.forgetting.is_empty();
+            self.state.needs_upkeep |= [ACKNOWLEDGED, gundb_core::forget::RECALLED].contains(&&*event.kind)
+                || !self.state.forgetting.is_empty();
         }
         Ok(place)
     }

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use gundb_core::forget::{Content, DAY_MS, FORGET_AFTER_MS, Order, is_order, is_shortened, unexplained};
-use gundb_core::members::{Members, Standing};
+use gundb_core::forget::{
+    Content, DAY_MS, FORGET_AFTER_MS, Order, RECALLED, Request, is_order, is_shortened, unexplained,
+};
+use gundb_core::members::{ACKNOWLEDGED, Members, Standing};
 use gundb_core::{Chain, Dot, Event, Hlc, SiteId, digest, verify_chain};
 use uuid::Uuid;
 
@@ -33,9 +35,13 @@ impl World {
             self.tell(at, format_args!("writes {} {} {:?} {}", event.id, event.kind, event.key, event.data));
             self.counts.events += 1;
             self.counts.transactions += u64::from(event.xact == event.hlc);
-            if event.dot.stream != *STREAM {
+            if event.kind == RECALLED {
+                self.counts.hit("recall");
+                ensure(!event.data.contains('#'), "a recall tells no content", &self.sites[at], &event)?;
+            } else if event.kind == ACKNOWLEDGED {
                 self.counts.hit("acknowledgement");
-                let before = self.oracle.events.get(&Dot { seq: event.dot.seq - 1, ..event.dot });
+                let earlier = self.oracle.events.range(Dot { seq: 1, ..event.dot }..event.dot);
+                let before = earlier.map(|(_, before)| before).rfind(|before| before.kind == ACKNOWLEDGED);
                 let is_rare = before.is_none_or(|before| before.hlc.millis() + DAY_MS <= event.hlc.millis());
                 ensure(is_rare, RARE, &self.sites[at], &event)?;
             }
@@ -99,13 +105,18 @@ impl World {
     }
 
     /// Checks what a site says about the other members.
-    pub(super) fn check_reports(&mut self, at: usize, members: &Members) -> Result<(), Failure> {
+    pub(super) fn check_reports(&mut self, at: usize, members: &Members, requests: &[Request]) -> Result<(), Failure> {
         let (site, holds) = (&self.sites[at], self.sites[at].holds());
-        for request in site.requests() {
-            for (member, standing, stamp) in members.standings(&request) {
-                let Some(stamp) = stamp.filter(|_| standing.is_destroyed()) else { continue };
+        for request in requests {
+            for (member, standing, stamp) in members.standings(request) {
+                // The site that vouches was checked when it did.
+                let Some(stamp) = stamp.filter(|_| standing.is_destroyed() && standing != Standing::Vouched) else {
+                    continue;
+                };
                 self.counts.hit("reported destroyed");
-                self.oracle.absent.extend((standing == Standing::Absent).then_some(member));
+                self.oracle
+                    .absent
+                    .extend(matches!(standing, Standing::Absent | Standing::Unconcerned).then_some(member));
                 let (then, what) = (&self.oracle.acknowledgements[&(member, stamp)], (member, request.first.id));
                 ensure(!self.knows_of_restore(site, then), "no acknowledgement counts after a restore", site, what)?;
                 ensure(!request.records.iter().any(|record| then.undone.contains(&record.dot)), TRUE, site, what)?;
@@ -118,6 +129,25 @@ impl World {
         let Some(until) = members.stability(site)?.and_then(|stability| stability.until) else { return Ok(()) };
         self.counts.hit("reported stable");
         self.sites.iter().try_for_each(|member| self.check_stable(site, member, until))
+    }
+
+    /// Returns the dots of the orders that a site carries out without the word of its owner.
+    pub(super) fn trusted_orders(&self, at: usize) -> Vec<Dot> {
+        let mut requests = self.sites[at].requests();
+        requests.retain(|request| request.records.iter().all(|one| one.is_trusted && one.decision.is_none()));
+        let dots = requests.iter().flat_map(|request| &request.records).map(|record| record.dot);
+        dots.filter(|dot| !self.oracle.forged.contains(&self.oracle.events[dot].id)).collect()
+    }
+
+    /// Checks that a site shows nothing that these orders of the hub take, although it may not hold them.
+    pub(super) fn check_hidden_by(&self, at: usize, orders: &[Dot]) -> Result<(), Failure> {
+        let (hub, site) = (&self.sites[HUB], &self.sites[at]);
+        let (holds, hindered) = (hub.holds(), hub.hindered());
+        let found = parts_by_id(&site.select(*STREAM, |event| !is_order(event) && holds.covers(&event.dot)));
+        let given = orders.iter().map(|dot| &self.oracle.orders[dot]);
+        let mut in_force = given.filter(|given| hindered.iter().all(|request| request.first.request != given.request));
+        let leak = in_force.find_map(|given| given.leak(&found));
+        ensure(leak.is_none(), "orders reach a site that does not take their stream", site, leak)
     }
 
     /// Returns true if a site holds an event that a member wrote after it had lost an acknowledgement.
@@ -136,7 +166,7 @@ impl World {
         let last = all.rev().find(|((_, stamp), then)| here.covers(&then.dot) && !is_new(stamp));
         let Some(((_, stamp), then)) = last else { return Ok(()) };
         let is_outdated = self.oracle.restored_ms.get(&member.id).is_some_and(|ms| *ms > stamp.millis());
-        if !then.has_stream || is_outdated && !self.knows_of_restore(site, then) {
+        if !then.has_stream || self.oracle.has_filters || is_outdated && !self.knows_of_restore(site, then) {
             return Ok(());
         }
         let mut stable = self.oracle.events.values().filter(|event| event.dot.stream == *STREAM && event.hlc < until);
@@ -156,7 +186,8 @@ impl World {
             (BTreeSet::new(), !self.roll.peers.keys().all(|site| self.is_intact(*site)));
         for at in 0..self.sites.len() {
             self.sites[at].wake();
-            let members = self.sites[at].upkeep(&self.roll, self.random.uuid())?;
+            let roll = self.roll_of(at);
+            let (members, _) = self.sites[at].upkeep(&roll, self.random.uuid())?;
             let site = &self.sites[at];
             ensure(site.written.is_empty(), RARE, site, &site.written)?;
             let shown = site.select(*STREAM, |_| true);

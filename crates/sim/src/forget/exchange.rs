@@ -31,9 +31,15 @@ impl World {
     pub(super) fn session(&mut self, dials: usize, answers: usize, calls_max: u64) -> Result<(), Failure> {
         self.counts.connections += 1;
         let (bundle_bytes_max, limits) = (*self.random.pick(&BUNDLE_BYTES), WireLimits::default());
-        let link = |accept| LinkConfiguration { accept, bundle_bytes_max, compression: 0, ..LinkConfiguration::all() };
-        let mut client = ClientSession::new("server", link(self.accept(dials, answers)), limits);
-        let mut server = ServerSession::new("client", link(self.accept(answers, dials)), limits);
+        let link = |to, from| LinkConfiguration {
+            accept: self.accept(to, from),
+            pull: if self.narrowed == Some(to) { Filter::default() } else { Filter::all() },
+            bundle_bytes_max,
+            compression: 0,
+            ..LinkConfiguration::all()
+        };
+        let mut client = ClientSession::new("server", link(dials, answers), limits);
+        let mut server = ServerSession::new("client", link(answers, dials), limits);
         client.connected();
         for _ in 0..calls_max {
             let (here, there) = (&self.sites[dials], &self.sites[answers]);
@@ -82,7 +88,9 @@ impl World {
 
     pub(super) fn read_stick(&mut self, at: usize) -> Result<(), Failure> {
         let stick = self.sticks.get(self.random.index(self.sticks.len()));
-        let Some(stick) = stick.filter(|stick| self.are_linked(at, stick.from)) else { return Ok(()) };
+        let Some(stick) = stick.filter(|stick| self.are_linked(at, stick.from) && self.narrowed != Some(at)) else {
+            return Ok(());
+        };
         let (site, origin) = (&self.sites[at], Origin { peer: String::new(), accept: self.accept(at, stick.from) });
         for bundle in stick.bundles.iter().filter(|bundle| !site.is_old || bundle[VERSION_AT] == 1) {
             import_bundle(site, &origin, bundle, &WireLimits::default()).map_err(undelivered)?;

@@ -32,6 +32,8 @@ use site::Site;
 const STEPS: [usize; 6] = [16, 20, 24, 28, 32, 50];
 /// Rounds of exchanges and upkeep within which the sites must come to rest.
 const ROUNDS_MAX: usize = 40;
+/// Rounds within which a recall must have been answered.
+const RECALL_ROUNDS: usize = 5;
 const MINUTE_MS: u64 = 60_000;
 /// Index of the only peer of a stolen device.
 const HUB: usize = 0;
@@ -70,6 +72,8 @@ struct World {
     own_only: Vec<(usize, usize)>,
     /// Index of the stolen device, if there is one.
     stolen: Option<usize>,
+    /// Index of the site that takes the stream from nobody, if there is one.
+    narrowed: Option<usize>,
     roll: Roll,
     oracle: Oracle,
     counts: Counts,
@@ -98,6 +102,7 @@ impl World {
         World {
             own_only: pairs.filter(|_| random.percent(own_percent)).collect(),
             stolen: random.percent(40).then_some(2),
+            narrowed: None,
             roll: Roll { peers: sites.iter().map(|site| (site.id, String::new())).collect(), ..Roll::default() },
             counts: Counts { nodes: count as u64, ..Counts::default() },
             backups: sites.clone(),
@@ -138,6 +143,10 @@ impl World {
                 self.sites.iter_mut().for_each(Site::wake);
             }
             49..52 => self.update(at)?,
+            52..55 if at != HUB && self.narrowed.is_none() => {
+                self.hit(at, "filter narrowed");
+                (self.narrowed, self.oracle.has_filters) = (Some(at), true);
+            }
             _ => self.act(at)?,
         }
         for at in 0..self.sites.len() {
@@ -158,17 +167,25 @@ impl World {
 
     /// Does a site's upkeep, if it has news or has asked to be woken by now.
     fn upkeep(&mut self, at: usize) -> Result<(), Failure> {
+        let roll = self.roll_of(at);
         let site = &mut self.sites[at];
         if site.is_old || site.wakes_ms.is_none_or(|at_ms| at_ms > site.now_ms) {
             return Ok(());
         }
-        let members = site.upkeep(&self.roll, self.random.uuid())?;
+        let (members, requests) = site.upkeep(&roll, self.random.uuid())?;
         self.observe(at)?;
-        self.check_reports(at, &members)
+        self.check_reports(at, &members, &requests)
+    }
+
+    /// Returns the roll with the authorities of a site.
+    fn roll_of(&self, at: usize) -> Roll {
+        let trusted = (0..self.sites.len()).filter(|from| self.accept(at, *from) == Accept::Any);
+        Roll { authorities: trusted.map(|from| self.sites[from].id).collect(), ..self.roll.clone() }
     }
 
     fn come_to_rest(&mut self) -> Result<(), Failure> {
-        (self.stolen, self.own_only) = (None, Vec::new());
+        self.check_reach()?;
+        (self.stolen, self.own_only, self.narrowed) = (None, Vec::new(), None);
         for at in 0..self.sites.len() {
             self.sites[at].shortens_without_order = false;
             self.update(at)?;
@@ -193,6 +210,23 @@ impl World {
             self.pass(FORGET_AFTER_MS);
         }
         Err(Failure::new(RESTS, format!("the sites still have work after {ROUNDS_MAX} rounds")))
+    }
+
+    /// Lets the hub and a site that does not take the stream talk for some weeks, and checks that orders get there.
+    fn check_reach(&mut self) -> Result<(), Failure> {
+        let Some(at) = self.narrowed.filter(|at| *at < self.sites.len() && self.accept(*at, HUB) == Accept::Any) else {
+            return Ok(());
+        };
+        self.update(at)?;
+        self.commit(at)?;
+        let orders = self.trusted_orders(HUB);
+        for _ in 0..RECALL_ROUNDS {
+            self.pass(DAY_MS);
+            self.upkeep(HUB)?;
+            self.session(at, HUB, u64::MAX)?;
+            self.upkeep(at)?;
+        }
+        self.check_hidden_by(at, &orders)
     }
 
     fn pass_random_time(&mut self) {

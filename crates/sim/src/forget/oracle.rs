@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::{Content, Order, is_order, is_shortened};
+use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, SiteId, happened_before};
 use uuid::Uuid;
 
@@ -35,6 +36,8 @@ pub struct Oracle {
     pub restored_ms: BTreeMap<SiteId, u64>,
     /// Sites that were reported not to have the stream, and so were not waited for.
     pub absent: BTreeSet<SiteId>,
+    /// True once a filter was narrowed. Stable history makes no promise across filters.
+    pub has_filters: bool,
 }
 
 /// An order as it was given.
@@ -64,7 +67,7 @@ impl Oracle {
                 order.events.values().for_each(|left| kept |= parts_of(left));
             }
             self.orders.insert(event.dot, Given { request: order.of.unwrap_or(event.id), order, kept });
-        } else if event.dot.stream != *STREAM {
+        } else if event.kind == ACKNOWLEDGED {
             let shown = site.select(*STREAM, |_| true);
             let whole =
                 shown.iter().filter(|event| !is_shortened(event) && !is_order(event)).map(|event| event.dot).collect();
@@ -84,7 +87,9 @@ impl Oracle {
     /// Returns the orders of which a site has content anywhere.
     fn undone(&self, site: &Site, shown: &[Event]) -> BTreeSet<Dot> {
         let found = parts_by_id(shown.iter().chain(site.originals.values()).chain(site.uncommitted()));
-        let has_key = |dot: &Dot| site.records.values().any(|record| record.dot == *dot && record.key.is_some());
+        let has_key = |dot: &Dot| {
+            site.records.values().any(|record| record.dot == *dot && record.key.is_some() && !record.is_key_inferred)
+        };
         // A site believes its own orders, also one by which a thief has named a late event and taken nothing.
         let is_own_forgery = |dot: &Dot| dot.site == site.id && self.forged.contains(&self.events[dot].id);
         let is_shielded =

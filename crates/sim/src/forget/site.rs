@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use gundb_core::forget::{
     self, DAY_MS, FORGET_AFTER_MS, LogMut, NewEvent, Progress, Record, Request, Situation, is_order,
 };
-use gundb_core::members::{Members, Roll};
+use gundb_core::members::{Members, Readers, Roll};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Event, Lane, Limits, Run, SiteId, StreamId, canonical_text};
 use gundb_replication::memory::MemoryStore;
@@ -187,21 +187,31 @@ impl Site {
     }
 
     /// Does all that is due. `id` is for an acknowledgement.
-    pub fn upkeep(&mut self, roll: &Roll, id: Uuid) -> Result<Members, Failure> {
+    pub fn upkeep(&mut self, roll: &Roll, id: Uuid) -> Result<(Members, Vec<Request>), Failure> {
         let now_ms = self.now_ms;
         let open_since_ms =
             self.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
         let situation = Situation { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..Situation::default() };
         self.is_in_upkeep = true;
-        if self.attends_ms.is_some_and(|at_ms| at_ms <= now_ms) {
-            self.attends_ms = self.attend(&situation)?;
-        }
-        let members = Members::read(self, roll.clone())?;
+        let members = loop {
+            if self.attends_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+                self.attends_ms = self.attend(&situation)?;
+            }
+            let members = Members::read(self, roll.clone())?;
+            match members.unanswered().first() {
+                Some(unanswered) => unanswered.answer(self, now_ms)?,
+                None => break members,
+            }
+        };
+        let requests = members.requests(self, &Readers::default())?;
         self.is_in_upkeep = false;
-        for request in self.requests().iter().filter(|request| members.are_done_with_key(request)) {
+        for (number, recall) in members.recalls_due(self, &requests)?.iter().enumerate() {
+            self.append(system_stream(), vec![recall.event(Uuid::new_v5(&id, &number.to_be_bytes()))])?;
+        }
+        for request in requests.iter().filter(|request| members.are_done_with_key(request)) {
             forget::drop_keys(self, request)?;
         }
-        let statement = members.statement(&self.records.values().cloned().collect::<Vec<_>>());
+        let statement = members.statement(&requests);
         let run = self.store.contents().identity.run;
         let due = members.due(self, &statement, Some(run), &situation)?;
         let due_ms = due.orders_ms.into_iter().chain(due.events_ms).min();
@@ -209,7 +219,7 @@ impl Site {
         if due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
             self.append(system_stream(), vec![statement.event(self.id, id)])?;
         }
-        Ok(members)
+        Ok((members, requests))
     }
 
     fn attend(&mut self, situation: &Situation) -> Result<Option<u64>, Failure> {

@@ -150,7 +150,13 @@ impl World {
             1 => (Content::of(&self.oracle.events[&victim.dot]), "forged: takes nothing"),
             _ => (Content::of(&Event { data: r#"{"n": 500}"#.to_owned(), ..victim.clone() }), "forged: alters"),
         };
-        let order = Order { of: real.map(|real| real.request), key, keep, events: [(victim.id, left)].into() };
+        let order = Order {
+            of: real.map(|real| real.request),
+            key,
+            keep,
+            events: [(victim.id, left)].into(),
+            ..Order::default()
+        };
         let mut event = order.event(self.random.uuid());
         if self.random.percent(25) {
             let (own, id, unknown) = (event.id, victim.id, Uuid::nil());

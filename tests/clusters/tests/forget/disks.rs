@@ -11,13 +11,20 @@ use std::process::Command;
 /// Stands in the person's key, data and meta.
 const MARKER: &str = "Zq7Xanthippe";
 const COLUMNS: &str = r#"{"name": {"fold": "lww", "value": "name"}, "n": {"fold": "sum", "value": "qty"}}"#;
-const SETTINGS: [(&str, &str); 5] = [
+const SETTINGS: [(&str, &str); 4] = [
     ("gundb.forget_after", "1s"),
     ("max_worker_processes", "24"),
     ("wal_level", "replica"),
-    ("wal_recycle", "off"),
     // Statements of the test name the marker.
     ("log_min_error_statement", "panic"),
+];
+
+/// The steps of docs/how-to/forget.md.
+const CLEAR_WAL: [&str; 4] = [
+    "ALTER SYSTEM SET wal_recycle = off",
+    "SELECT pg_reload_conf()",
+    "SELECT count(*) FROM (SELECT pg_logical_emit_message(false, 'gundb', ''), pg_switch_wal() FROM pg_ls_waldir()) s",
+    "CHECKPOINT",
 ];
 
 /// Runs the program on a store, and returns what it prints.
@@ -155,7 +162,12 @@ async fn forgotten_marker_is_in_no_file_of_ten_sites() {
             files_with_marker(&server.data()).into_iter().find(|file| !file.contains("/pg_wal/"))
         })
         .await;
+        // The checkpoint renames the segments that have the marker, for later use.
         for statement in ["SELECT pg_switch_wal()", "CHECKPOINT"] {
+            sites[number].run(statement).await;
+        }
+        assert!(!files_with_marker(&server.data()).is_empty(), "recycled segments keep their bytes");
+        for statement in CLEAR_WAL {
             sites[number].run(statement).await;
         }
         assert_eq!(files_with_marker(&server.data()), [""; 0], "the WAL is gone too");

@@ -2,6 +2,7 @@
 
 mod disks;
 mod peers;
+mod reach;
 #[path = "../scripted/mod.rs"]
 mod scripted;
 
@@ -53,4 +54,9 @@ async fn forgotten_content_is_destroyed_and_acknowledged() {
 #[tokio::test]
 async fn forgotten_rows_leave_tracked_tables() {
     SCRIPT.run("tables", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn forgotten_persons_leave_former_keys_consumers_and_referring_rows() {
+    SCRIPT.run("persons", &Postgres::all()).await;
 }

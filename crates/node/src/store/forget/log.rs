@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::bundle::decode_hello;
-use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record};
-use gundb_core::members::{self, Members, Roll};
+use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
+use gundb_core::members::{self, Members, Readers, Roll};
 use gundb_core::record::{decode_event, encode_event};
 use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, SiteId, StreamId};
+use gundb_trust::{Expected, Key};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::store::keys::distrust;
+use crate::store::keys::{Keys, distrust};
 use crate::store::reader::{ReadSnapshot, Reader};
 use crate::store::tables::{Place, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
-use crate::store::{Definitions, Shown, append, apply, meta_keys};
+use crate::store::{Definitions, Shown, append, apply, consume, meta_keys};
 use crate::view;
 
 /// A snapshot of the store.
@@ -176,7 +177,23 @@ pub fn members(log: &(impl Log<Error = Error> + Parts)) -> Result<Members> {
     let hellos = reader.metas(&meta_keys::hello_key(""))?;
     let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &apply::limits()).ok());
     let peers = hellos.map(|hello| (hello.site, hello.software)).collect();
-    Members::read(log, Roll { retired: members::retired(log, |site| reader.is_definer(&site.0))?, peers })
+    let retired = members::retired(log, |site| reader.is_definer(&site.0))?;
+    Members::read(log, Roll { retired, peers, ..gundb_trust::roll(&Keys::of(log))? })
+}
+
+/// Returns the requests as they stand now, with all that may still have their content.
+pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> Result<Vec<Request>> {
+    let ((reader, _, definitions), mut readers) = (log.parts(), Readers::default());
+    for (name, kept) in reader.consumers()? {
+        readers.consumers.push((name, consume::read(&kept)?.1));
+    }
+    for note in reader.metas(&meta_keys::invited(""))? {
+        let (name, key): (String, Key) = serde_json::from_slice(&note).map_err(Error::damaged)?;
+        if !gundb_trust::has_answered(&Keys::of(log), &name, Some(Expected::Key(key)))? {
+            readers.unanswered_peers.push((name, definitions.streams.values().map(|stream| stream.id).collect()));
+        }
+    }
+    members.requests(log, &readers)
 }
 
 /// Returns the originals that are set aside for these dots.

@@ -14,13 +14,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gundb_core::SiteId;
-use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, LogMut, Request, Target, requests};
+use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, LogMut, Request, Target};
 use gundb_core::members::Members;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::TABLE_TRACKED;
+use gundb_trust::Key;
 use uuid::Uuid;
 
-use crate::error::Result;
+use crate::error::{Error, Kind, Result};
+use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::{Edge, meta_keys};
 
@@ -45,12 +47,16 @@ impl Edge {
 
     /// Stops or approves the destruction of an order's content in this store.
     pub fn decide_forgetting(&self, id: Uuid, decision: Decision) -> Result<()> {
-        self.writer.call(true, move |writing| forget::decide(writing, &request(writing, id)?, decision))
+        self.writer.call(true, move |writing| {
+            steered(writing, id)?.iter().try_for_each(|request| forget::decide(writing, request, decision))
+        })
     }
 
     /// Appends the content of an order anew. Returns the number of new events.
     pub fn restore_forgotten(&self, id: Uuid) -> Result<u64> {
-        self.writer.call(true, move |writing| Ok(forget::restore(writing, &request(writing, id)?)?.len() as u64))
+        self.writer.call(true, move |writing| {
+            steered(writing, id)?.iter().map(|request| Ok(forget::restore(writing, request)?.len() as u64)).sum()
+        })
     }
 
     /// Sets the time between the arrival of an order and the destruction of the content.
@@ -65,9 +71,19 @@ impl Edge {
     /// Appends an acknowledgement now.
     pub fn acknowledge(&self) -> Result<()> {
         self.writer.call(true, |writing| {
-            let statement = log::members(writing)?.statement(&writing.records()?);
+            let members = log::members(writing)?;
+            let statement = members.statement(&log::requests(writing, &members)?);
             writing.append(system_stream(), vec![statement.event(writing.state.site, uuid_v7(now_ms())?)])
         })
+    }
+
+    /// Notes that parcels are addressed to the code of an invited peer, which is no member until it answers.
+    pub(super) fn note_invited(&self, peer: &str, key: &Key) -> Result<()> {
+        let (name, note) = (meta_keys::invited(peer), serde_json::to_vec(&(peer, key)).map_err(Error::damaged)?);
+        if self.snapshot()?.meta(&name)?.as_ref() == Some(&note) {
+            return Ok(());
+        }
+        self.writer.call(true, move |writing| writing.put_meta(&name, &note))
     }
 
     /// Tells all sites to wait no longer for the site with this name or UUID.
@@ -77,7 +93,14 @@ impl Edge {
             let sites = writing.state.definitions.sites.iter();
             let named: Vec<_> = sites.filter(|(_, other)| **other == name).map(|(site, _)| *site).collect();
             let event = log::members(writing)?.retirement(&name, &named, uuid_v7(now_ms())?);
-            writing.append(system_stream(), vec![event.map_err(|why| crate::Error::new(crate::Kind::Invalid, why))?])
+            let was_invited = writing.tables.meta(&meta_keys::invited(&name))?.is_some();
+            writing.remove_meta(&meta_keys::invited(&name))?;
+            writing.state.needs_upkeep = true;
+            match event {
+                Ok(event) => writing.append(system_stream(), vec![event]),
+                Err(_) if was_invited => Ok(()),
+                Err(why) => Err(Error::new(Kind::Invalid, why)),
+            }
         })
     }
 
@@ -96,9 +119,14 @@ impl ReadLog {
     pub fn members(&self) -> Result<Members> {
         log::members(self)
     }
+
+    /// Returns the requests as they stand now.
+    pub fn requests(&self, members: &Members) -> Result<Vec<Request>> {
+        log::requests(self, members)
+    }
 }
 
-fn request(writing: &StoreTransaction<'_, '_>, id: Uuid) -> Result<Request> {
-    let found = requests(writing.records()?).into_iter().find(|request| request.first.request == id);
-    Ok(found.ok_or(ForgetError::NoRequest(id))?)
+/// Returns the requests to which the owner's word about an id applies.
+fn steered(writing: &StoreTransaction<'_, '_>, id: Uuid) -> Result<Vec<Request>> {
+    Ok(forget::requests_of(writing, id)?.into_iter().filter(|request| request.is_steered_by(id)).collect())
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::{
-    self, DAY_MS, FORGET_AFTER_MS, Log, LogMut, Situation, fill_in, is_order, is_shortened, learn, requests,
+    self, DAY_MS, FORGET_AFTER_MS, Log, LogMut, Situation, fill_in, is_order, is_shortened, learn,
 };
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Event, StreamId, Transaction};
@@ -68,9 +68,20 @@ pub fn attend(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
         next.extend(forget::attend(writing, stream, &situation)?);
     }
     if next.iter().all(|next_ms| *next_ms > situation.now_ms) {
-        let (members, records) = (log::members(writing)?, writing.records()?);
-        let statement = members.statement(&records);
-        for request in requests(records).iter().filter(|request| members.are_done_with_key(request)) {
+        let members = log::members(writing)?;
+        let mut unanswered = members.unanswered();
+        unanswered.retain(|one| writing.group_of(one.recall.order.stream).is_some());
+        if !unanswered.is_empty() {
+            unanswered.iter().try_for_each(|one| one.answer(writing, situation.now_ms))?;
+            return Ok(Some(situation.now_ms));
+        }
+        let requests = log::requests(writing, &members)?;
+        let statement = members.statement(&requests);
+        for recall in members.recalls_due(writing, &requests)? {
+            writing.append(system_stream(), vec![recall.event(uuid_v7(now_ms())?)])?;
+        }
+        next.extend(situation.next_look(&requests));
+        for request in requests.iter().filter(|request| members.are_done_with_key(request)) {
             forget::drop_keys(writing, request)?;
         }
         let due = members.due(writing, &statement, writing.state.run, &situation)?;

@@ -1,0 +1,53 @@
+//! Requests as they stand now: records say only what upkeep last found, and know nothing of copies outside the stream.
+
+use super::Members;
+use crate::forget::{Log, Obstacle, Progress, Request, late_dots, requests};
+use crate::{Clock, StreamId};
+
+/// Readers that this site has given events to, and that write no acknowledgements.
+#[derive(Debug, Clone, Default)]
+pub struct Readers {
+    /// Name and position of each consumer.
+    pub consumers: Vec<(String, Clock)>,
+    /// Name of each peer by courier that has never answered, with the streams that it is sent.
+    pub unanswered_peers: Vec<(String, Vec<StreamId>)>,
+}
+
+impl Members {
+    /// Returns all requests, with their late events and with the readers that may still have the content.
+    pub fn requests<L: Log>(&self, log: &L, readers: &Readers) -> Result<Vec<Request>, L::Error> {
+        let mut requests = requests(log.records()?);
+        let late = late_dots(log, &requests)?;
+        for (request, late) in requests.iter_mut().zip(late) {
+            request.late = late;
+            // Whoever began to read afterwards has got nothing.
+            if !self.has_reported_destroyed(request) {
+                request.obstacle = readers.obstacle(request);
+            }
+        }
+        Ok(requests)
+    }
+
+    /// Returns true if this site's last acknowledgement has told of the present destruction.
+    pub(super) fn has_reported_destroyed(&self, Request { first, records, .. }: &Request) -> bool {
+        self.sites.get(&self.own).and_then(|last| last.first()).is_some_and(|last| {
+            first.receipt.is_none_or(|receipt| receipt.at_ms <= last.event.hlc.millis())
+                && records.iter().all(|record| last.statement.progress(record) == Some(Progress::Destroyed))
+        })
+    }
+}
+
+impl Readers {
+    fn obstacle(&self, Request { first, records, .. }: &Request) -> Option<Obstacle> {
+        let has_copies = |position: &Clock| {
+            records.iter().flat_map(|record| &record.firsts).any(|dot| position.covers(dot))
+                && !records.iter().all(|record| position.covers(&record.dot))
+        };
+        let consumers: Vec<_> =
+            self.consumers.iter().filter(|one| has_copies(&one.1)).map(|one| one.0.clone()).collect();
+        let peers = self.unanswered_peers.iter().filter(|(_, streams)| streams.contains(&first.dot.stream));
+        let peers: Vec<_> = peers.map(|(name, _)| name.clone()).collect();
+        let consumers = (!consumers.is_empty()).then_some(Obstacle::Consumers(consumers));
+        consumers.or((!peers.is_empty()).then_some(Obstacle::Peers(peers)))
+    }
+}

@@ -1,0 +1,188 @@
+//! Members that do not get the stream of an order: which recalls they need, and how far they are.
+//!
+//! Such a member learns from the acknowledgements of others that it has missed an order, and says so in its own. A
+//! direct peer that holds the order then writes a recall.
+//!
+//! Invariants: a recall counts if an authority wrote it, or if its author recalls only its own events. Otherwise a site
+//! could have events destroyed in a stream to which it may not write. A member that cannot know the key is done only if
+//! this site has seen all of its events.
+
+use super::{Acknowledgement, Members, Roll, Standing};
+use crate::forget::{Log, Progress, Recall, Request, Unanswered, requests};
+use crate::{Clock, Dot, Event, SiteId};
+
+/// A recall that this site holds.
+#[derive(Debug, Clone)]
+pub(super) struct Held {
+    pub dot: Dot,
+    pub recall: Recall,
+    state: State,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// The site holds none of the events.
+    Unconcerned,
+    /// The site holds the order, or orders of the request name all of the events that it holds.
+    Answered,
+    Unanswered,
+    /// The recall does not count here.
+    Refused,
+}
+
+impl Held {
+    pub fn all<L: Log>(log: &L, clock: &Clock, roll: &Roll) -> Result<Vec<Held>, L::Error> {
+        let recalls = Recall::all(log)?;
+        let requests = if recalls.is_empty() { Vec::new() } else { requests(log.records()?) };
+        let mut all = Vec::new();
+        for (dot, mut recall) in recalls {
+            let request = requests.iter().find(|request| recall.is_of(request));
+            let is_authority = roll.authorities.contains(&dot.site);
+            recall.by_key &= is_authority;
+            let state = if !recall.dots.iter().any(|dot| clock.covers(dot)) {
+                State::Unconcerned
+            } else if clock.covers(&recall.order) {
+                State::Answered
+            } else {
+                match recall.unnamed(log, request)?.as_slice() {
+                    [] => State::Answered,
+                    _ if is_authority => State::Unanswered,
+                    events if !roll.revoked.contains(&dot.site) && are_all_of(log, dot.site, events)? => {
+                        State::Unanswered
+                    }
+                    _ => State::Refused,
+                }
+            };
+            all.push(Held { dot, recall, state });
+        }
+        Ok(all)
+    }
+
+    /// Returns the state that this site reports for the recall; None if there is nothing to report.
+    pub fn progress(&self, requests: &[Request]) -> Option<Progress> {
+        let request = requests.iter().find(|request| self.recall.is_of(request));
+        match self.state {
+            State::Unconcerned => None,
+            State::Answered => Some(request.map_or(Progress::Pending, Request::progress)),
+            State::Unanswered => Some(Progress::Pending),
+            State::Refused => Some(Progress::Refused),
+        }
+    }
+}
+
+/// Returns true if a site wrote all events that have the ids of these. An order takes every event of an id.
+fn are_all_of<L: Log>(log: &L, site: SiteId, events: &[Event]) -> Result<bool, L::Error> {
+    let Some(first) = events.first().filter(|_| events.iter().all(|event| event.dot.site == site)) else {
+        return Ok(false);
+    };
+    let all = log.events_of_ids(first.dot.stream, &events.iter().map(|event| event.id).collect())?;
+    Ok(all.iter().all(|event| event.dot.site == site))
+}
+
+impl Acknowledgement {
+    /// Returns true if the site holds an event, or has written it since.
+    fn may_hold(&self, dot: &Dot) -> bool {
+        dot.site == self.event.dot.site || self.context.covers(dot)
+    }
+}
+
+impl Members {
+    /// Returns the recalls that this site has to answer.
+    pub fn unanswered(&self) -> Vec<Unanswered> {
+        let due = self.recalls.iter().filter(|held| held.state == State::Unanswered);
+        due.map(|held| Unanswered { recall: held.recall.clone(), author: held.dot.site }).collect()
+    }
+
+    /// Returns the recalls that this site has to append, before it drops any key.
+    pub fn recalls_due<L: Log>(&self, log: &L, requests: &[Request]) -> Result<Vec<Recall>, L::Error> {
+        let mut due = Vec::new();
+        for request in requests {
+            let own: Vec<&Held> = self.recalls_of(request).filter(|held| held.dot.site == self.own).collect();
+            let is_recalled = |dot: &Dot| own.iter().any(|held| held.recall.dots.contains(dot));
+            let peers: Vec<&Acknowledgement> = self.peers_without(request).collect();
+            for record in request.records.iter().filter(|record| record.is_reviewed() && !record.is_hindered()) {
+                let needs = |peer: &&Acknowledgement| {
+                    peer.statement.progress(record).is_none()
+                        && record.firsts.iter().any(|dot| peer.may_hold(dot) && !is_recalled(dot))
+                };
+                if peers.iter().any(needs) {
+                    due.extend(Recall::of_order(log, request, record)?);
+                }
+            }
+            let is_missed = |peer: &&Acknowledgement| peer.statement.missed.covers(&request.first.dot);
+            let is_expected = !own.is_empty() || request.first.key.is_some() && peers.iter().any(is_missed);
+            if is_expected && !own.iter().any(|held| held.recall.done) && self.are_done(request) {
+                due.push(Recall::done(request));
+            }
+        }
+        Ok(due)
+    }
+
+    /// Returns the last acknowledgements of the direct peers that lack a request, and do not get its stream.
+    fn peers_without(&self, request: &Request) -> impl Iterator<Item = &Acknowledgement> {
+        self.sites.values().filter_map(|last| last.first()).filter(move |last| {
+            let (site, statement) = (last.event.dot.site, &last.statement);
+            let mut lacked = statement.missed.iter().chain(statement.absent.iter());
+            site != self.own
+                && (self.roll.peers.contains_key(&site) || self.roll.met.contains(&site))
+                && !self.roll.retired.contains(&site)
+                && lacked.any(|order| order.stream == request.first.dot.stream)
+                && last.heard(request).is_none()
+                && !request.recalled_by().any(|author| author == site)
+        })
+    }
+
+    fn recalls_of(&self, request: &Request) -> impl Iterator<Item = &Held> {
+        self.recalls.iter().filter(move |held| held.recall.is_of(request))
+    }
+
+    /// Returns true if a site that knows more has said that all members have carried a request out.
+    pub(super) fn is_reported_done(&self, request: &Request) -> bool {
+        let counts = |site| self.roll.authorities.contains(&site) || request.recalled_by().any(|other| other == site);
+        self.recalls_of(request).any(|held| held.recall.done && held.dot.site != self.own && counts(held.dot.site))
+    }
+
+    /// Returns the state of a request at a site that has said that it lacks the first order.
+    pub(super) fn standing_without_order(&self, request: &Request, last: &Acknowledgement) -> Option<Standing> {
+        let (Request { first, records, .. }, statement) = (request, &last.statement);
+        let is_absent = statement.absent.covers(&first.dot);
+        if !is_absent && !statement.missed.covers(&first.dot) {
+            return None;
+        }
+        let (mut worst, mut knows_key) = (None, false);
+        for record in records {
+            if let Some(progress) = statement.progress(record) {
+                worst = worst.max(Some(progress));
+                continue;
+            }
+            if !record.is_reviewed() && !is_absent {
+                return Some(Standing::Recalled);
+            }
+            for dot in record.firsts.iter().filter(|dot| last.may_hold(dot)) {
+                let listing = self.recalls_of(request).filter(|held| held.recall.dots.contains(dot));
+                let said =
+                    listing.filter_map(|held| Some((statement.progress_of_recall(&held.dot)?, !held.recall.by_key)));
+                let Some((progress, lacks_key)) = said.min() else { return Some(Standing::Recalled) };
+                (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key);
+            }
+        }
+        if request.late.iter().any(|dot| last.may_hold(dot)) {
+            return Some(Standing::Recalled);
+        }
+        let is_unseen = |head: Dot| {
+            head.stream == first.dot.stream
+                && !self.clock.covers(&head)
+                && !(knows_key && head.site == last.event.dot.site)
+        };
+        let may_have_more = first.key.is_some() || first.id != first.request;
+        Some(match worst {
+            Some(progress) if progress != Progress::Destroyed => Standing::Heard(progress),
+            _ if may_have_more && last.context.iter().chain(statement.holds.iter()).any(is_unseen) => {
+                if self.is_reported_done(request) { Standing::Vouched } else { Standing::Unseen }
+            }
+            Some(progress) => Standing::Heard(progress),
+            None if is_absent => Standing::Absent,
+            None => Standing::Unconcerned,
+        })
+    }
+}

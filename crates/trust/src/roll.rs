@@ -1,0 +1,25 @@
+//! The facts about other sites that forgetting takes from their keys.
+
+use gundb_core::SiteId;
+use gundb_core::members::Roll;
+
+use crate::register::{Register, site_of_peer};
+use crate::{Expected, Keyring};
+
+/// Returns a roll with the sites that this one has met, its authorities, and the revoked sites.
+pub fn roll<K: Keyring>(keyring: &K) -> Result<Roll, K::Error> {
+    let register = Register::read(keyring)?;
+    let counting = register.revocations.iter().filter(|revocation| revocation.counts);
+    let revoked = counting.map(|revocation| revocation.data.site).collect();
+    let met = register.known.keys().copied().filter(|site| !register.is_self(*site)).collect();
+    Ok(Roll { met, authorities: &register.authorities() - &revoked, revoked, ..Roll::default() })
+}
+
+/// Returns true if a hello has come from a peer. With `expected`, only a site that has or had this key counts.
+pub fn has_answered<K: Keyring>(keyring: &K, peer: &str, expected: Option<Expected>) -> Result<bool, K::Error> {
+    let register = Register::read(keyring)?;
+    let fits = |site: SiteId| {
+        expected.is_none_or(|expected| register.all_keys().any(|(owner, key)| owner == site && expected.matches(&key)))
+    };
+    Ok(register.admitted_as(peer).into_iter().chain(site_of_peer(keyring, peer)?).any(fits))
+}

@@ -1,0 +1,31 @@
+-- ====================================================================================================================
+-- gundb: forgetting all that one key reaches, and the receipt
+-- ====================================================================================================================
+
+CREATE FUNCTION gundb.forget_preview(key text, streams text[] DEFAULT NULL)
+    RETURNS TABLE (stream text, "table" regclass, row_key text, events bigint, action text, reason text)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 SET row_security = off AS 'MODULE_PATHNAME', 'gundb_forget_preview';
+COMMENT ON FUNCTION gundb.forget_preview(text, text[]) IS
+    'Lists what gundb.forget_all would do, and changes nothing: the streams and tracked tables that have the key, the '
+    'former keys of its rows, and all rows that refer to those by foreign keys, also in untracked tables. action: '
+    'forget, by an order for all sites; delete, at this site; or unlink, for a foreign key with ON DELETE SET NULL or '
+    'SET DEFAULT. streams: look for the key only in these. The caller must own the tables of the streams.';
+
+CREATE FUNCTION gundb.forget_all(
+    key text, streams text[] DEFAULT NULL, keep json DEFAULT '{}', OUT id uuid, OUT events bigint, OUT rows bigint
+)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE SET row_security = off AS 'MODULE_PATHNAME', 'gundb_forget_all';
+COMMENT ON FUNCTION gundb.forget_all(text, text[], json) IS
+    'Forgets all that gundb.forget_preview lists, up to 10,000 keys and rows. keep: the paths or columns that stay, by '
+    'stream, such as {"visits": ["sku", "qty"]}. Returns an id that stands for all the orders, the number of events, '
+    'and the number of rows that were deleted or unlinked, which cannot be undone. Without streams, error 22023 if no '
+    'stream has the key, or if tracked tables have it that do not refer to each other.';
+
+CREATE FUNCTION gundb.forget_receipt(id uuid)
+    RETURNS TABLE (site text, state text, events bigint, destroyed timestamptz, reason text)
+    LANGUAGE c STABLE STRICT PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_forget_receipt';
+COMMENT ON FUNCTION gundb.forget_receipt(uuid) IS
+    'Returns a row for each site about all orders that one call of gundb.forget or gundb.forget_all has caused: the '
+    'state of the one that is furthest behind, and once all are destroyed, the number of their events at that site '
+    'and the time of destruction by its clock. A site before 0.4.0 tells no number, and the time is that of its '
+    'acknowledgement. For owners of the streams, and members of pg_monitor.';

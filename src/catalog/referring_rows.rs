@@ -1,0 +1,219 @@
+//! Rows that refer to others by foreign keys. Values are passed as the texts that their types print and read.
+
+use crate::catalog::argument::texts;
+use crate::catalog::key_index_of;
+use crate::error::Result;
+use crate::pg::spi::{self, Arg, Mode, Row, arg};
+use pgrx::pg_sys::Oid;
+use std::collections::BTreeMap;
+
+/// Values of some columns of a row, by their positions, counted from 0. NULL is left out.
+pub type Values = BTreeMap<usize, String>;
+
+/// A foreign key.
+#[derive(Clone)]
+pub struct ForeignKey {
+    pub name: String,
+    /// The table that refers.
+    pub child: Oid,
+    pub pairs: Vec<ColumnPair>,
+    /// Both tables, as FROM takes them.
+    child_label: String,
+    parent_label: String,
+    /// The assignments of ON DELETE SET NULL or SET DEFAULT, by which a row outlives its parent.
+    assignments: Option<String>,
+}
+
+/// A column that refers, and the parent's column that it refers to.
+#[derive(Clone)]
+pub struct ColumnPair {
+    pub child_place: usize,
+    pub parent_place: usize,
+    child_name: String,
+    parent_name: String,
+    parent_type: String,
+    /// The operator, with the parent's value on its left.
+    equals: String,
+}
+
+/// A column of the key of a table, or one that a foreign key refers to.
+pub struct NamingColumn {
+    pub place: usize,
+    pub is_key: bool,
+    name: String,
+    kind: String,
+}
+
+/// Returns the foreign keys that refer to a table.
+pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
+    let statement = "
+        SELECT k.oid, k.conname::text, k.conrelid, concat(CASE WHEN t.relkind <> 'p' THEN 'ONLY ' END, k.conrelid::regclass),
+               'ONLY ' || k.confrelid::regclass,
+               (SELECT string_agg(quote_ident(a.attname) || CASE k.confdeltype WHEN 'n' THEN ' = NULL' WHEN 'd' THEN ' = DEFAULT' END, ', ')
+                  FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (coalesce(k.confdelsetcols, k.conkey))),
+               u.child::integer, u.parent::integer, quote_ident(c.attname), quote_ident(p.attname), format_type(p.atttypid, -1),
+               format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname)
+          FROM pg_constraint k JOIN pg_class t ON t.oid = k.conrelid
+         CROSS JOIN unnest(k.conkey, k.confkey, k.conpfeqop) AS u (child, parent, equals)
+          JOIN pg_attribute c ON c.attrelid = k.conrelid AND c.attnum = u.child
+          JOIN pg_attribute p ON p.attrelid = k.confrelid AND p.attnum = u.parent
+          JOIN pg_operator o ON o.oid = u.equals
+         WHERE k.contype = 'f' AND k.conparentid = 0 AND k.confrelid = $1 ORDER BY 4, 2, 7";
+    let of_row = |row: Row| {
+        let pair = ColumnPair {
+            child_place: row.int4(7)? as usize - 1,
+            parent_place: row.int4(8)? as usize - 1,
+            child_name: row.text(9)?,
+            parent_name: row.text(10)?,
+            parent_type: row.text(11)?,
+            equals: row.text(12)?,
+        };
+        let (name, child, child_label, parent_label) = (row.text(2)?, row.oid(3)?, row.text(4)?, row.text(5)?);
+        let key = ForeignKey { name, child, pairs: vec![pair], child_label, parent_label, assignments: row.text(6) };
+        Some((row.oid(1)?, key))
+    };
+    let mut found: Vec<(Oid, ForeignKey)> = spi::connect(|spi| {
+        Ok(spi.run(statement, &[arg::oid(parent)], Mode::Read, 0)?.iter().filter_map(of_row).collect())
+    })?;
+    found.dedup_by(|(oid, key), (same, first)| {
+        if oid == same {
+            first.pairs.append(&mut key.pairs);
+        }
+        oid == same
+    });
+    Ok(found.into_iter().map(|(_, key)| key).collect())
+}
+
+/// Returns the columns by which the rows of a table are named.
+pub fn naming_columns(table: Oid) -> Result<Vec<NamingColumn>> {
+    let statement = format!(
+        "SELECT a.attnum::integer, k.is_key, quote_ident(a.attname), format_type(a.atttypid, -1)
+           FROM pg_attribute a,
+                LATERAL (SELECT EXISTS (SELECT FROM pg_index i WHERE i.indexrelid = {}
+                                           AND a.attnum = ANY ((i.indkey::smallint[])[0:i.indnkeyatts - 1]))) k (is_key)
+          WHERE a.attrelid = $1
+            AND (k.is_key OR EXISTS (SELECT FROM pg_constraint f WHERE f.confrelid = $1 AND a.attnum = ANY (f.confkey)))
+          ORDER BY 1",
+        key_index_of("$1")
+    );
+    let of_row = |row: Row| {
+        Some(NamingColumn {
+            place: row.int4(1)? as usize - 1,
+            is_key: row.bool(2)?,
+            name: row.text(3)?,
+            kind: row.text(4)?,
+        })
+    };
+    spi::connect(|spi| Ok(spi.run(&statement, &[arg::oid(table)], Mode::Read, 0)?.iter().filter_map(of_row).collect()))
+}
+
+/// Returns the values of the row with a key, if it exists. `label` names its table.
+pub fn values_of_row(label: &str, columns: &[NamingColumn], key: &Values) -> Result<Option<Values>> {
+    let (mut conditions, mut args) = (Vec::new(), Vec::new());
+    for (column, text) in columns.iter().filter_map(|column| Some((column, key.get(&column.place)?))) {
+        args.push(arg::text(text));
+        conditions.push(format!("c.{} = ${}::{}", column.name, args.len(), column.kind));
+    }
+    let statement = format!("SELECT {} FROM ONLY {label} c WHERE {}", select_list(columns), conditions.join(" AND "));
+    spi::connect_as_caller(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().map(|row| values(row, columns))))
+}
+
+impl ForeignKey {
+    /// Returns true if rows that refer outlive their parent.
+    pub fn unlinks(&self) -> bool {
+        self.assignments.is_some()
+    }
+
+    /// Returns the rows that refer to any of these, each with a text that tells it from the other rows of its table.
+    pub fn rows(&self, parents: &[Values], columns: &[NamingColumn], rows_max: usize) -> Result<Vec<(String, Values)>> {
+        let (source, condition, args) = matching(&self.pairs, parents);
+        let statement = format!(
+            "SELECT {} FROM {} c WHERE EXISTS (SELECT FROM {source} WHERE {condition})",
+            select_list(columns),
+            self.child_label
+        );
+        let of_row = |row: Row| Some((row.text(1)?, values(row, columns)));
+        spi::connect(|spi| {
+            Ok(spi.run(&statement, &args, Mode::Read, rows_max as i64)?.iter().filter_map(of_row).collect())
+        })
+    }
+
+    /// Returns the indexes of those missing parents to which rows refer. Of the parents only some values are known. If
+    /// the foreign key needs others too, any row without a parent that agrees in the known ones counts.
+    pub fn referred(&self, parents: &[Values]) -> Result<Vec<usize>> {
+        let is_known = |pair: &&ColumnPair| parents.iter().all(|values| values.contains_key(&pair.parent_place));
+        let known: Vec<ColumnPair> = self.pairs.iter().filter(is_known).cloned().collect();
+        let (source, mut condition, args) = matching(&known, parents);
+        if known.len() < self.pairs.len() {
+            let present = self.pairs.iter().map(|pair| format!(" AND c.{} IS NOT NULL", pair.child_name));
+            let equal =
+                self.pairs.iter().map(|pair| format!("p.{} {} c.{}", pair.parent_name, pair.equals, pair.child_name));
+            condition.extend(present);
+            let equal = equal.collect::<Vec<_>>().join(" AND ");
+            condition += &format!(" AND NOT EXISTS (SELECT FROM {} p WHERE {equal})", self.parent_label);
+        }
+        let statement =
+            format!("SELECT v.n FROM {source} WHERE EXISTS (SELECT FROM {} c WHERE {condition})", self.child_label);
+        let index = |row: Row| Some(row.int8(1)? as usize - 1);
+        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(index).collect()))
+    }
+
+    /// Returns the keys of the deleted rows of a tracked table that last referred to any of these. `history` names the
+    /// table with its events, which have the referring columns as `properties`.
+    pub fn deleted_rows(&self, parents: &[Values], history: &str, properties: &[&str]) -> Result<Vec<String>> {
+        let (source, _, mut args) = matching(&self.pairs, parents);
+        let (mut lasts, mut equal) = (String::new(), Vec::new());
+        for (number, property) in properties.iter().enumerate() {
+            args.push(arg::text(property));
+            let name = format!("${}", args.len());
+            lasts +=
+                &format!(", (array_agg(data->>{name} ORDER BY hlc DESC) FILTER (WHERE data ? {name}))[1] AS v{number}");
+            equal.push(format!("e.v{number} = v.v{number}"));
+        }
+        let statement = format!(
+            "SELECT e.key FROM (
+                 SELECT key, (array_agg(type = 'Deleted' AND NOT meta ? 'gundb.became' ORDER BY hlc DESC))[1] AS is_deleted {lasts}
+                   FROM ONLY {history} WHERE key IN (SELECT key FROM ONLY {history} WHERE data->>${} = ANY ($2)) GROUP BY key) e
+              WHERE e.is_deleted AND EXISTS (SELECT FROM {source} WHERE {}) ORDER BY 1",
+            self.pairs.len() + 2,
+            equal.join(" AND ")
+        );
+        spi::connect(|spi| {
+            Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect())
+        })
+    }
+
+    /// Deletes the rows that refer to any of these, or unlinks them if the foreign key says so.
+    pub fn clear(&self, parents: &[Values]) -> Result<()> {
+        let ((source, condition, args), child) = (matching(&self.pairs, parents), &self.child_label);
+        let change = match &self.assignments {
+            Some(assignments) => format!("UPDATE {child} c SET {assignments}"),
+            None => format!("DELETE FROM {child} c"),
+        };
+        let statement = format!("{change} WHERE EXISTS (SELECT FROM {source} WHERE {condition})");
+        spi::connect_as_caller(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop))
+    }
+}
+
+/// Returns the parents as a relation `v`, the condition under which a row `c` refers to one, and the parameters.
+fn matching(pairs: &[ColumnPair], parents: &[Values]) -> (String, String, Vec<Arg>) {
+    let (mut source, mut names) = ("pg_catalog.generate_series(1, $1)".to_owned(), "n".to_owned());
+    let (mut condition, mut args) = ("true".to_owned(), vec![arg::int8(parents.len() as i64)]);
+    for (number, pair) in pairs.iter().enumerate() {
+        args.push(texts(parents.iter().map(|values| values.get(&pair.parent_place).map(String::as_str))));
+        source += &format!(", pg_catalog.unnest(${})", args.len());
+        names += &format!(", v{number}");
+        condition += &format!(" AND v.v{number}::{} {} c.{}", pair.parent_type, pair.equals, pair.child_name);
+    }
+    (format!("ROWS FROM ({source}) AS v ({names})"), condition, args)
+}
+
+/// Returns the identity of a row `c`, and these columns.
+fn select_list(columns: &[NamingColumn]) -> String {
+    let columns = columns.iter().map(|column| format!(", c.{}::pg_catalog.text", column.name));
+    columns.fold("pg_catalog.concat(c.tableoid, c.ctid)".to_owned(), |list, column| list + &column)
+}
+
+fn values(row: Row, columns: &[NamingColumn]) -> Values {
+    columns.iter().enumerate().filter_map(|(i, column)| Some((column.place, row.text(i + 2)?))).collect()
+}

@@ -1,0 +1,87 @@
+//! SQL functions that list, and forget, everything that one key reaches.
+
+use crate::error::{Error, Result, state};
+use crate::forget::reach::{Action, Reach};
+use crate::forget::request::{Giver, new_id};
+use crate::pg::call::{Call, ret};
+use crate::{sql_function, tracking};
+use gundb_core::StreamId;
+use gundb_core::forget::{ForgetError, Target};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+sql_function! {
+    /// `forget_preview(key, streams)`
+    fn gundb_forget_preview(call) {
+        let (reach, rows) = (reach(call)?, call.rows());
+        for item in &reach.items {
+            let action = match item.action {
+                Action::Forget | Action::FormerKey => "forget",
+                Action::Delete => "delete",
+                Action::Unlink => "unlink",
+            };
+            let reason = match (&item.foreign_key, item.action) {
+                (Some(name), _) => format!("foreign key {name}"),
+                (None, Action::FormerKey) => "former key".to_owned(),
+                (None, _) => "key".to_owned(),
+            };
+            rows.push(&[
+                item.stream.as_ref().map(|stream| ret::text(&stream.name)),
+                Some(item.table.into()),
+                Some(ret::text(&item.key)),
+                item.stream.as_ref().map(|_| ret::int8(item.events as i64)),
+                Some(ret::text(action)),
+                Some(ret::text(&reason)),
+            ]);
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
+    /// `forget_all(key, streams, keep)`
+    fn gundb_forget_all(call) {
+        let keep = keep(call.text(2).unwrap_or("{}"))?;
+        tracking::capture::write_all()?;
+        let Reach { mut items, references, unrelated, .. } = reach(call)?;
+        if !unrelated.is_empty() {
+            return Err(ForgetError::Ambiguous(unrelated).into());
+        }
+        if items.is_empty() {
+            return Err(ForgetError::NoKey.into());
+        }
+        // An order that names no event is reported as unmatched only if it is the first.
+        items.sort_by_key(|item| item.events == 0);
+        let (first, mut givers, mut events) = (new_id()?, BTreeMap::<StreamId, Giver>::new(), 0);
+        let keys = items.iter().filter(|item| item.action == Action::Forget);
+        for (number, (stream, key)) in keys.filter_map(|item| Some((item.stream.as_ref()?, &item.key))).enumerate() {
+            let giver = match givers.entry(stream.stream) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => entry.insert(Giver::open(stream.clone(), first)?),
+            };
+            let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
+            events += giver.give(&Target::of(Some(key), Vec::new())?, paths.map_or(&[], Vec::as_slice), id)?.events;
+        }
+        givers.values().try_for_each(Giver::warn_of_refusal)?;
+        references.iter().rev().try_for_each(|(foreign_key, parents)| {
+            let _settings = tracking::pinned::Settings::pin();
+            foreign_key.clear(parents)
+        })?;
+        let rows = items.iter().filter(|item| item.stream.is_none()).count();
+        call.row(&[Some(ret::uuid(first.as_bytes())), Some(ret::int8(events as i64)), Some(ret::int8(rows as i64))])
+    }
+}
+
+fn reach(call: Call) -> Result<Reach> {
+    Reach::of(call.required(call.text(0), "key")?, call.text_array(1)?)
+}
+
+/// Parses the paths that stay, by the names of streams.
+fn keep(text: &str) -> Result<BTreeMap<String, Vec<String>>> {
+    let keep: BTreeMap<String, Vec<String>> = serde_json::from_str(text).map_err(|_| {
+        Error::new(state::INVALID_PARAMETER, "invalid value for \"keep\"")
+            .hint(r#"Give the paths that stay by stream, such as '{"visits": ["sku", "qty"]}'."#)
+    })?;
+    keep.keys().try_for_each(|name| crate::admin::table_of(name).map(drop))?;
+    Ok(keep)
+}
