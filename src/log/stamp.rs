@@ -245,8 +245,11 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
             let expectation = Expectation { key, version, site, run, hlc, has_appended };
             if let Some(conflict) = expectation.check(relation, &stream)? {
                 // A retry expects the version of its first attempt, which may have committed during the check.
-                let is_retry = may_vanish && duplicate::exists(relation, &stream, &id);
-                return if is_retry { Ok(Datum::null()) } else { Err(conflict.into()) };
+                if may_vanish && duplicate::exists(relation, &stream, &id) {
+                    return Ok(Datum::null());
+                }
+                transaction::with(|t| t.was_refused(conflict.clone()));
+                return Err(conflict.into());
             }
         }
         if data_text.capacity().max(meta_text.capacity()) <= TEXT_KEPT_BYTES {

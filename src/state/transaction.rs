@@ -111,6 +111,8 @@ struct Capture {
     nest_level: i32,
     expected_version: Option<i64>,
     stamped: Option<Stamped>,
+    /// The error that the stamp trigger has raised because of the expected version.
+    conflict: Option<Error>,
 }
 
 thread_local! {
@@ -202,6 +204,13 @@ impl Transaction {
         capture.expected_version
     }
 
+    /// Passes the error about its expected version to the call of `append` whose row was stamped last.
+    pub fn was_refused(&mut self, conflict: Error) {
+        if let Some(capture) = self.captures.last_mut() {
+            capture.conflict = Some(conflict);
+        }
+    }
+
     /// Forgets all lanes and stamps of the run, because this transaction has ended it.
     pub fn forget_run(&mut self) {
         self.xact = None;
@@ -262,10 +271,16 @@ pub fn capture(
 ) -> Result<(bool, Option<Stamped>)> {
     // SAFETY: reads a counter.
     let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
-    let capture = Capture { table, trigger_depth: trigger_depth(), nest_level, expected_version, stamped: None };
+    let capture =
+        Capture { table, trigger_depth: trigger_depth(), nest_level, expected_version, stamped: None, conflict: None };
     with(|t| t.captures.push(capture));
     let inserted = insert();
-    let stamped = with(|t| t.captures.pop()).and_then(|capture| capture.stamped);
+    let (stamped, conflict) = with(|t| t.captures.pop()).map_or((None, None), |it| (it.stamped, it.conflict));
+    if let Some(conflict) = conflict {
+        // The trigger's error names the INSERT as its context, which the user has not written.
+        inserted.err().into_iter().for_each(Failure::free);
+        return Err(conflict.into());
+    }
     Ok((inserted? > 0, stamped))
 }
 
