@@ -171,10 +171,10 @@ CREATE PROCEDURE bench.make_keyed(name text, events integer) LANGUAGE plpgsql AS
 DECLARE
     stream regclass := gundb.create_stream(name);
 BEGIN
-    FOR first IN 1..events BY 1000 LOOP
+    FOR low IN 1..events BY 1000 LOOP
         EXECUTE format('INSERT INTO %s (type, key, data)
                         SELECT ''ItemMoved'', CASE n %% $2 WHEN 500 THEN ''short'' ELSE ''k'' || n / 4 END, bench.data()
-                          FROM generate_series($1, $1 + 999) AS n', stream) USING first, events / 4;
+                          FROM generate_series($1, $1 + 999) AS n', stream) USING low, events / 4;
         COMMIT;
     END LOOP;
 END
