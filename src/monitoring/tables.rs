@@ -63,6 +63,7 @@ const SESSION_TABLES: [&str; 16] = [
     "peer_state",
     "contact",
     "trust_note",
+    "storage_key",
     "invitation",
 ];
 

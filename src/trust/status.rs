@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Opens the keyring, or raises an error that says who locks it.
 fn open() -> Result<Keys> {
     ensure_readable(catalog::SITE_NAME_TABLES)?;
-    ensure_readable(&["trust_note"])?;
+    ensure_readable(&["trust_note", "storage_key"])?;
     Keys::open()
 }
 
@@ -59,7 +59,7 @@ sql_function! {
 sql_function! {
     /// `judge_keys()`
     fn gundb_judge_keys(call) {
-        ensure_readable(&["peer", "invitation"])?;
+        ensure_readable(&["peer", "invitation", "left_stream"])?;
         let (keys, mut couriers) = (open()?, Vec::new());
         for peer in catalog::peers()? {
             if !peer.is_paused && PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) {
