@@ -80,7 +80,7 @@ def main(program: str, server: str) -> None:
             times.append(time.monotonic() - begun)
         row("… made from the last reading", statistics.median(times) * 1000, "ms", 50)
         with console.watched():
-            print(f"{'50 viewers, console and database, of a core':<52} {share_of_core(pids, 3 * SECONDS):7.2f} %")
+            row("50 viewers, console and database, of a core", share_of_core(pids, 3 * SECONDS), "%", 2)
         time.sleep(EVERY)
         row("no viewer, the console", share_of_core(pids[:1], SECONDS), "%", 0)
     finally:
