@@ -47,7 +47,7 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 16] = [
+const SESSION_TABLES: [&str; 17] = [
     "definition",
     "definer",
     "own_run",
