@@ -8,7 +8,7 @@
 //! this site has seen all of its events.
 
 use super::{Acknowledgement, Members, Roll, Standing};
-use crate::forget::{Log, Progress, Recall, Request, Unanswered, requests};
+use crate::forget::{Log, Progress, Recall, Record, Request, Unanswered, requests};
 use crate::{Clock, Dot, Event, SiteId};
 
 /// A recall that this site holds.
@@ -23,6 +23,8 @@ pub(super) struct Held {
 enum State {
     /// The site holds none of the events.
     Unconcerned,
+    /// The site holds none of the events, but wrote some before it was restored. Others wait for its word.
+    Lost,
     /// The site holds the order, or orders of the request name all of the events that it holds.
     Answered,
     Unanswered,
@@ -40,7 +42,7 @@ impl Held {
             let is_authority = roll.authorities.contains(&dot.site);
             recall.by_key &= is_authority;
             let state = if !recall.dots.iter().any(|dot| clock.covers(dot)) {
-                State::Unconcerned
+                if recall.dots.iter().any(|dot| dot.site == log.site()) { State::Lost } else { State::Unconcerned }
             } else if clock.covers(&recall.order) {
                 State::Answered
             } else {
@@ -63,6 +65,7 @@ impl Held {
         let request = requests.iter().find(|request| self.recall.is_of(request));
         match self.state {
             State::Unconcerned => None,
+            State::Lost => Some(Progress::Destroyed),
             State::Answered => Some(request.map_or(Progress::Pending, Request::progress)),
             State::Unanswered => Some(Progress::Pending),
             State::Refused => Some(Progress::Refused),
@@ -82,7 +85,19 @@ fn are_all_of<L: Log>(log: &L, site: SiteId, events: &[Event]) -> Result<bool, L
 impl Acknowledgement {
     /// Returns true if the site holds an event, or has written it since.
     fn may_hold(&self, dot: &Dot) -> bool {
-        dot.site == self.event.dot.site || self.context.covers(dot)
+        dot.site == self.event.dot.site || self.holds(dot)
+    }
+
+    /// Returns true if the site has not heard of an order, and other orders of the request do not make up for it.
+    fn needs_recall(&self, request: &Request, record: &Record) -> bool {
+        let statement = &self.statement;
+        // A filter may have been narrowed after the first order has come.
+        let is_cut_off = statement.progress(&request.first).is_some() && statement.missed.covers(&record.dot);
+        statement.progress(record).is_none() && (is_cut_off || self.heard(request).is_none())
+    }
+
+    fn holds(&self, dot: &Dot) -> bool {
+        self.context.covers(dot) || self.statement.holds.covers(dot)
     }
 }
 
@@ -102,14 +117,16 @@ impl Members {
             let peers: Vec<&Acknowledgement> = self.peers_without(request).collect();
             for record in request.records.iter().filter(|record| record.is_reviewed() && !record.is_hindered()) {
                 let needs = |peer: &&Acknowledgement| {
-                    peer.statement.progress(record).is_none()
+                    peer.needs_recall(request, record)
                         && record.firsts.iter().any(|dot| peer.may_hold(dot) && !is_recalled(dot))
                 };
                 if peers.iter().any(needs) {
                     due.extend(Recall::of_order(log, request, record)?);
                 }
             }
-            let is_missed = |peer: &&Acknowledgement| peer.statement.missed.covers(&request.first.dot);
+            let is_missed = |peer: &&Acknowledgement| {
+                peer.statement.missed.covers(&request.first.dot) && peer.heard(request).is_none()
+            };
             let is_expected = !own.is_empty() || request.first.key.is_some() && peers.iter().any(is_missed);
             if is_expected && !own.iter().any(|held| held.recall.done) && self.are_done(request) {
                 due.push(Recall::done(request));
@@ -118,7 +135,7 @@ impl Members {
         Ok(due)
     }
 
-    /// Returns the last acknowledgements of the direct peers that lack a request, and do not get its stream.
+    /// Returns the last acknowledgements of the direct peers that do not get the stream of a request.
     fn peers_without(&self, request: &Request) -> impl Iterator<Item = &Acknowledgement> {
         self.sites.values().filter_map(|last| last.first()).filter(move |last| {
             let (site, statement) = (last.event.dot.site, &last.statement);
@@ -127,7 +144,6 @@ impl Members {
                 && (self.roll.peers.contains_key(&site) || self.roll.met.contains(&site))
                 && !self.roll.retired.contains(&site)
                 && lacked.any(|order| order.stream == request.first.dot.stream)
-                && last.heard(request).is_none()
                 && !request.recalled_by().any(|author| author == site)
         })
     }
@@ -142,17 +158,18 @@ impl Members {
         self.recalls_of(request).any(|held| held.recall.done && held.dot.site != self.own && counts(held.dot.site))
     }
 
-    /// Returns the state of a request at a site that has said that it lacks the first order.
-    pub(super) fn standing_without_order(&self, request: &Request, last: &Acknowledgement) -> Option<Standing> {
+    /// Returns the state of a request at another site; None if its acknowledgement does not speak of the request.
+    pub(super) fn standing_at(&self, request: &Request, last: &Acknowledgement) -> Option<Standing> {
         let (Request { first, records, .. }, statement) = (request, &last.statement);
         let is_absent = statement.absent.covers(&first.dot);
-        if !is_absent && !statement.missed.covers(&first.dot) {
+        let is_heard = last.heard(request).is_some();
+        if !is_heard && !is_absent && !statement.missed.covers(&first.dot) {
             return None;
         }
         let (mut worst, mut knows_key) = (None, false);
         for record in records {
-            if let Some(progress) = statement.progress(record) {
-                worst = worst.max(Some(progress));
+            if !last.needs_recall(request, record) {
+                worst = worst.max(statement.progress(record));
                 continue;
             }
             if !record.is_reviewed() && !is_absent {
@@ -163,10 +180,10 @@ impl Members {
                 let said =
                     listing.filter_map(|held| Some((statement.progress_of_recall(&held.dot)?, !held.recall.by_key)));
                 let Some((progress, lacks_key)) = said.min() else { return Some(Standing::Recalled) };
-                (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key);
+                (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key && last.holds(dot));
             }
         }
-        if request.late.iter().any(|dot| last.may_hold(dot)) {
+        if !is_heard && request.late.iter().any(|dot| last.may_hold(dot)) {
             return Some(Standing::Recalled);
         }
         let is_unseen = |head: Dot| {
@@ -174,13 +191,13 @@ impl Members {
                 && !self.clock.covers(&head)
                 && !(knows_key && head.site == last.event.dot.site)
         };
-        let may_have_more = first.key.is_some() || first.id != first.request;
+        let may_have_more = !is_heard && (first.key.is_some() || first.id != first.request);
         Some(match worst {
             Some(progress) if progress != Progress::Destroyed => Standing::Heard(progress),
             _ if may_have_more && last.context.iter().chain(statement.holds.iter()).any(is_unseen) => {
                 if self.is_reported_done(request) { Standing::Vouched } else { Standing::Unseen }
             }
-            Some(progress) => Standing::Heard(progress),
+            Some(progress) => Standing::of(request, progress),
             None if is_absent => Standing::Absent,
             None => Standing::Unconcerned,
         })

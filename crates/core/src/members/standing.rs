@@ -40,6 +40,15 @@ pub enum Standing {
 }
 
 impl Standing {
+    /// Returns the state of a request at a site that reports this progress.
+    pub(super) fn of(request: &Request, progress: Progress) -> Standing {
+        if progress == Progress::Destroyed && request.is_unmatched() {
+            Standing::Unmatched
+        } else {
+            Standing::Heard(progress)
+        }
+    }
+
     /// Returns true if the site has none of the content.
     pub fn is_destroyed(&self) -> bool {
         use Standing::{Absent, Heard, Unconcerned, Unmatched, Vouched};
@@ -148,10 +157,7 @@ impl Members {
                 let is_done = self.is_reported_done(request) && !self.roll.retired.contains(&site);
                 Some(if is_done { Standing::Vouched } else { Standing::Unknown })
             } else {
-                last.first().and_then(|last| match last.heard(request) {
-                    Some(progress) => Some(heard(request, progress)),
-                    None => self.standing_without_order(request, last),
-                })
+                last.first().and_then(|last| self.standing_at(request, last))
             };
             let standing = match (said, self.roll.peers.get(&site)) {
                 (Some(said), _) if said.is_destroyed() => said,
@@ -221,15 +227,7 @@ fn own_standing(request: &Request) -> Standing {
         (Progress::Unread | Progress::Unanswered | Progress::Referred, Some(obstacle)) => {
             Standing::HeldUp(obstacle.clone())
         }
-        (progress, _) => heard(request, progress),
-    }
-}
-
-fn heard(request: &Request, progress: Progress) -> Standing {
-    if progress == Progress::Destroyed && request.is_unmatched() {
-        Standing::Unmatched
-    } else {
-        Standing::Heard(progress)
+        (progress, _) => Standing::of(request, progress),
     }
 }
 

@@ -50,6 +50,10 @@ fn write(device: &Path, key: &str, name: &str) {
     gundb(device, &["append", "s", "Got", "--key", key, "--data", &format!(r#"{{"name": "{name}"}}"#)]);
 }
 
+fn copy(store: &Path, backup: &Path) {
+    assert!(Command::new("cp").arg("-a").args([store, backup]).status().expect("cp").success());
+}
+
 fn shows(device: &Path, text: &str) -> bool {
     gundb(device, &["read", "s"]).contains(text)
 }
@@ -124,7 +128,7 @@ async fn device_from_a_backup_forgets_what_it_writes_after_the_key_is_gone() {
     let fleet = Fleet::start().await;
     fleet.hub.run(ANN).await;
     let (van, backup) = (fleet.device("van", "").await, fleet.directory.path().join("backup"));
-    assert!(Command::new("cp").arg("-a").args([&van, &backup]).status().expect("cp").success());
+    copy(&van, &backup);
     fleet.hub.run("SELECT gundb.forget('s', 'ann')").await;
     let is_done = "SELECT bool_and(state = 'destroyed' AND key IS NULL) FROM gundb.forgotten";
     fleet.sync_until(&[&van], is_done, "t").await;
@@ -135,6 +139,17 @@ async fn device_from_a_backup_forgets_what_it_writes_after_the_key_is_gone() {
     fleet.sync_until(&[&backup], names, "Bob").await;
     fleet.sync_until(&[&backup], is_done, "t").await;
     assert!(!shows(&backup, "Ann"));
+}
+
+#[tokio::test]
+async fn device_behind_a_filter_that_has_lost_its_events_is_done() {
+    let fleet = Fleet::start().await;
+    let (scale, backup) = (fleet.device("scale", ", pull => '{}'").await, fleet.directory.path().join("backup"));
+    copy(&scale, &backup);
+    write(&scale, "ann", "Ann");
+    fleet.sync_until(&[&scale], "SELECT count(*) FROM s", "1").await;
+    fleet.hub.run("SELECT gundb.forget('s', 'ann')").await;
+    fleet.sync_until(&[&backup], STATES, "hub destroyed, scale destroyed").await;
 }
 
 #[tokio::test]
