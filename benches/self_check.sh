@@ -41,8 +41,10 @@ for relation in product by_key by_data; do
     printf '%-44s %8.1f s of a core\n' "gundb.self_check('$relation')" "$(seconds "SELECT gundb.self_check('$relation')")"
 done
 
-worker=$(sql -c "SELECT pid FROM pg_stat_activity WHERE backend_type LIKE 'gundb worker%' AND datname = current_database()")
-sql -c 'DELETE FROM gundb.walk'
+# The worker may have begun to walk by now, so the measurement takes a new one.
+worker_pid() { sql -c "SELECT pid FROM pg_stat_activity WHERE backend_type LIKE 'gundb worker%' AND datname = current_database()"; }
+sql -c "SELECT pg_terminate_backend($(worker_pid), 60000)" -c 'DELETE FROM gundb.walk' >/dev/null
+until worker=$(worker_pid) && [[ $worker ]]; do sleep 0.1; done
 before=$(clocks)
 set_interval 1s
 # The worker has made its list once it has noted that the walks are due.
