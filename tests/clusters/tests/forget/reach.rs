@@ -172,6 +172,36 @@ async fn site_is_open_while_a_stick_is_under_way_to_a_device_that_has_not_joined
 }
 
 #[tokio::test]
+async fn edge_node_waits_for_its_consumer_and_for_a_device_that_only_sends_by_stick() {
+    let (directory, stick) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a stick"));
+    let (depot, ship) = (directory.path().join("depot"), directory.path().join("ship"));
+    let address = format!("file://{}", stick.path().display());
+    gundb(&depot, &["init", "--name", "depot"]);
+    gundb(&depot, &["stream", "create", "s"]);
+    gundb(&depot, &["forgotten", "after", "0s"]);
+    write(&depot, "ann", "Ann");
+    gundb(&depot, &["consume", "s", "letters"]);
+    let code = gundb(&depot, &["invite", "ship", "--address", &address, "--pull", "news"]);
+    gundb(&depot, &["sync", "--once"]);
+    gundb(&depot, &["forget", "s", "--key", "ann"]);
+    let lacks = |text: &str| Some(gundb(&depot, &["forgotten"])).filter(|rows| !rows.contains(text));
+    eventually(async || lacks("unread by consumer letters")).await;
+    gundb(&depot, &["consume", "s", "letters"]);
+    eventually(async || lacks("to ship, which has never answered")).await;
+
+    gundb(&ship, &["join", &code, "--address", &address]);
+    gundb(&ship, &["forgotten", "after", "0s"]);
+    write(&ship, "ann", "Anna");
+    eventually(async || {
+        [&ship, &depot].iter().for_each(|store| drop(gundb(store, &["sync", "--once"])));
+        gundb(&depot, &["consume", "s", "letters"]);
+        Some(gundb(&depot, &["forgotten"])).filter(|rows| rows.matches("destroyed").count() != 2)
+    })
+    .await;
+    assert!(!shows(&ship, "Ann") && !shows(&depot, "Ann"));
+}
+
+#[tokio::test]
 async fn database_behind_a_filter_forgets_and_waits_for_the_word_of_the_hub() {
     let fleet = Fleet::start().await;
     let (hub, branch, away) = (&fleet.hub, fleet.server.database("branch").await, fleet.server.database("away").await);
