@@ -90,7 +90,7 @@ fn answers(node: &Node, which: u8, bytes: &[u8]) {
             if let Some(request) = read::<AppendBatchRequest>(bytes) {
                 let count = request.events.len();
                 if let Ok(appended) = node.counter.append(&guest, request) {
-                    assert_eq!(appended.len(), count);
+                    assert_eq!(appended.appended.len(), count);
                 }
             }
         }
