@@ -95,6 +95,10 @@ storm: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked 
 	@$(PROGRAM)
 	@tests/storm.sh --seeds $(or $(SEEDS),1-$(or $(LIVES),1000))
 
+storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices: forgetting, revoking, restores (LIVES=300, or SEEDS=7,20-29)
+	@$(PROGRAM)
+	@tests/storm.sh fleet --seeds $(or $(SEEDS),1-$(or $(LIVES),300))
+
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
@@ -286,6 +290,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-schema test-upgrade test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm test-storm \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm storm-fleet test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)

@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
+from enum import Enum
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -18,11 +19,11 @@ from storm.fleet import oracles
 from storm.fleet.database import PREPARE_TEMPLATE
 from storm.fleet.life import OCCASIONAL, Life, draw_life
 from storm.fleet.world import World
-from storm.server import CRASH, Server, Session, wait_until
+from storm.server import CRASH, TIMEOUT, Server, Session, holds_within
 from storm.verdict import Finding, Verdict
 
 VERDICTS = (*oracles.Breach, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
-LABELS = {Verdict.ERROR: "command that failed"}
+LABELS: dict[Enum, str] = {Verdict.ERROR: "command that failed"}
 
 Servers = dict[int, Server]
 
@@ -81,11 +82,14 @@ def carry_out(life: Life, world: World) -> None:
         world.end_loss()
         world.retire(Dice(""))
         world.exchange_with_all()
+        for site in (world.hub, world.north):
+            site.consume()
         oracles.check_step(world)
-        return oracles.are_orders_done(world)
+        return not oracles.awaited_sites(world)
 
     world.exchange_with_all()
-    wait_until(has_settled, "all sites have carried out the orders")
+    if not holds_within(has_settled, TIMEOUT):
+        raise Finding(Verdict.STUCK, f"orders are not done at: {'; '.join(oracles.awaited_sites(world))}")
     oracles.consumers_get_every_id(world)
     oracles.check_step(world)
 

@@ -79,7 +79,9 @@ class Database:
         return f"postgres://{user}{'@' if user else ''}127.0.0.1:{self.server.port}/{self.name}"
 
     def append(self, stream: str, key: str, data: dict[str, object], event: UUID) -> None:
-        self.session.run(f"SELECT FROM gundb.append('{stream}', 'Seen', '{json.dumps(data)}', '{key}', id => '{event}')")
+        self.session.run(
+            f"SELECT FROM gundb.append('{stream}', 'Seen', '{json.dumps(data)}', '{key}', id => '{event}')"
+        )
 
     def consume(self) -> None:
         for consumer in CONSUMERS:

@@ -28,12 +28,12 @@ def check_step(world: World) -> None:
 
 def destroyed_texts_show_nowhere(world: World) -> None:
     for marker, order in world.orders.items():
-        states = dict(world.hub.session.ask("SELECT ARRAY[site, state] FROM gundb.forgotten WHERE id = %s", order))
-        if not states or set(states.values()) - {"destroyed", "retired"}:
+        states = world.hub.session.ask("SELECT ARRAY[site, state] FROM gundb.forgotten WHERE id = %s", order)
+        if not states or any(state not in ("destroyed", "retired") for _, state in states):
             continue
         for member in world.members():
             # A site that is listed as retired may still have the content.
-            is_retired = member in world.knowledge.revoked and "retired" in states.values()
+            is_retired = [member.name, "retired"] in states and member not in world.admitted()
             if member in world.unseen or is_retired or not (places := member.places_with(marker)):
                 continue
             if world.hub.health("forgotten")[0] == "OK":
@@ -80,7 +80,9 @@ def consumers_get_every_id(world: World) -> None:
             raise Finding(Breach.NOT_ONCE, f"at {site.name}, these never came: {', '.join(missed)}")
 
 
-def are_orders_done(world: World) -> bool:
-    """Returns whether the hub waits for no site any more, or its health says that somebody must act."""
-    waits = world.hub.session.ask("SELECT 1 FROM gundb.forgotten WHERE state NOT IN ('destroyed', 'retired')")
-    return not waits or world.hub.health("forgotten")[0] != "OK"
+def awaited_sites(world: World) -> list[str]:
+    """Returns the sites for whose acknowledgements the hub waits, unless its health says that somebody must act."""
+    awaited = (
+        "SELECT concat_ws(', ', site, state, reason) FROM gundb.forgotten WHERE state NOT IN ('destroyed', 'retired')"
+    )
+    return world.hub.session.ask(awaited) if world.hub.health("forgotten")[0] == "OK" else []

@@ -10,13 +10,17 @@ from uuid import UUID
 from storm.dice import Dice
 from storm.fleet.database import Database
 from storm.fleet.device import WAYS, Device, Gateway
-from storm.server import Server, wait_until
+from storm.server import Server, run_program, wait_until
 
 Member = Database | Device
 
 PERSONS = (1, 2, 3)
 DEVICES_MAX = 5
 EXPECTED_SECONDS = 1
+
+# The stream, key and marker text of each person that a site shows.
+SUBJECTS = """SELECT ARRAY['patient', number, name] FROM patient
+               UNION SELECT ARRAY['visits', key, data->>'name'] FROM visits WHERE data ? 'name' ORDER BY 1"""
 
 
 @dataclass
@@ -83,7 +87,7 @@ class World:
     # --- The application ----------------------------------------------------------------------------------------------
 
     def may_write(self, member: Member, marker: str) -> bool:
-        """A site that has heard of an order writes no more about the person, so the order covers all that has the text."""
+        """A site that holds an order writes no more about the person, so the order covers each such text."""
         return marker not in self.orders or self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
@@ -115,11 +119,10 @@ class World:
         dice.pick("site", (self.hub, self.north)).consume()
 
     def forget(self, dice: Dice) -> None:
-        site, person = dice.pick("site", (self.hub, self.hub, self.north)), dice.pick("person", PERSONS)
-        rows = site.session.ask("SELECT ARRAY['patient', number, name] FROM patient ORDER BY number")
-        visits = [["visits", f"P-{person}", f"Visitor{person}x"]]
-        stream, key, marker = dice.pick("subject", rows + visits)
-        if marker not in self.orders and site.session.ask("SELECT 1 FROM gundb.event WHERE key = %s", key):
+        site = dice.pick("site", (self.hub, self.hub, self.north))
+        subjects = [subject for subject in site.session.ask(SUBJECTS) if subject[2] not in self.orders]
+        if subjects:
+            stream, key, marker = dice.pick("subject", subjects)
             [self.orders[marker]] = site.session.run(f"SELECT id FROM gundb.forget('{stream}', key => '{key}')")
 
     # --- Devices ------------------------------------------------------------------------------------------------------
@@ -129,11 +132,11 @@ class World:
             return
         number, way = len(self.devices), dice.pick("way", WAYS)
         device = Device(name or f"{way}{number}", way, self.gateway, self.directory / str(number), self.tell)
-        pull = "'{prices}'" if dice.chance("pull", 25) else "NULL"
-        call = f"SELECT gundb.invite('{device.name}', '{device.address(self.hub)}', pull => {pull})"
-        self.hub.note(call)
+        pull = ["--pull=prices"] if dice.chance("pull", 25) else []
+        arguments = ["invite", device.name, f"--address={device.address(self.hub)}", *pull]
+        self.hub.note(f"gundb {' '.join(arguments)}")
         with device.stick_in_hub():
-            [device.code] = self.hub.session.ask(call)
+            device.code = run_program([*self.gateway.command, *arguments]).strip()
         self.devices.append(device)
         self.knowledge = replace(self.knowledge, invited=self.knowledge.invited | {device})
         if way == "stick":
@@ -154,7 +157,7 @@ class World:
     def expect(self, dice: Dice) -> None:
         if self.admitted():
             device = dice.pick("device", self.admitted())
-            self.hub.session.run(f"SELECT gundb.expect_contact('{device.site}', '{EXPECTED_SECONDS} s')")
+            self.hub.session.run(f"SELECT gundb.expect_contact('{device.name}', '{EXPECTED_SECONDS} s')")
             self.knowledge = replace(self.knowledge, expected=self.knowledge.expected | {device})
 
     def revoke(self, dice: Dice) -> None:
@@ -175,8 +178,10 @@ class World:
             self.invite(dice, old.name)
 
     def retire(self, _: Dice) -> None:
+        """Retires the devices that are revoked, and those whose invitations a restore has undone."""
+        known = self.hub.session.ask("SELECT site::text FROM gundb.site")
         for device in self.joined():
-            if device in self.knowledge.revoked:
+            if device.site in known and device not in self.admitted():
                 self.hub.session.run(f"SELECT gundb.retire_site('{device.site}')")
 
     # --- Exchanges ----------------------------------------------------------------------------------------------------
@@ -230,7 +235,7 @@ class World:
         """Notes what the hub can know now, and does what its health asks for."""
         if has_succeeded:
             self.unseen.discard(member)
-        is_trusted = member is self.north or member in self.admitted() and member not in self.revocations
+        is_trusted = member is self.north or (member in self.admitted() and member not in self.revocations)
         for device, revocation in self.revocations.items():
             if revocation.after is None and is_trusted and member.has_heard_of_revocation(device.site):
                 revocation.after = self.serial
@@ -254,7 +259,8 @@ class World:
     def back_up(self, dice: Dice) -> None:
         for site in (self.hub, self.north):
             site.back_up(is_dump=dice.chance(site.name, 50))
-        self.backed_up = self.knowledge
+        # Devices that join later may need a new invitation after a restore.
+        self.backed_up = replace(self.knowledge, invited=self.knowledge.invited & set(self.joined()))
         for device in self.joined():
             device.back_up()
 
