@@ -3,6 +3,7 @@
 use crate::error::{Error, Result, state};
 use crate::forget::reach::{Action, Reach};
 use crate::forget::request::{Giver, new_id};
+use crate::pg::boundary::warning_with_hint;
 use crate::pg::call::{Call, ret};
 use crate::{sql_function, tracking};
 use gundb_core::StreamId;
@@ -61,6 +62,10 @@ sql_function! {
             };
             let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
             events += giver.give(&Target::of(Some(key), Vec::new())?, paths.map_or(&[], Vec::as_slice), id)?.events;
+        }
+        if events == 0 {
+            let hint = "Check the key. The orders stand for events that other sites have written.";
+            warning_with_hint("this site has no events with that key", hint)?;
         }
         givers.values().try_for_each(Giver::warn_of_refusal)?;
         references.iter().rev().try_for_each(|(foreign_key, parents)| {

@@ -180,9 +180,7 @@ impl Orders {
         };
         let (order, events) = self.order(log, target, keep, id)?;
         let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
-        if id == self.first {
-            refuse_misspelt(&unused, &order.keep, &events)?;
-        }
+        refuse_misspelt(&unused, &order.keep, &events)?;
         let mut orders = vec![(id, order)];
         for (number, other) in former.iter().enumerate() {
             let id = Uuid::new_v5(&id, &(number as u64).to_be_bytes());
