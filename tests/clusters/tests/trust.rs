@@ -321,7 +321,12 @@ async fn device_is_replaced_after_a_withdrawn_code_and_follows_its_hub() {
     assert!(invite(&["tablet"]).contains("is admitted already"));
     gundb(&new, &["join", invite(&["tablet", "--replace"]).trim()]).expect("a join");
     assert_eq!(hub.value("SELECT name FROM gundb.revocation WHERE counts").await, "tablet");
-    until_says(&hub, KEYS, "OK").await;
+    // The new device says in a later session that it has heard of the revocation.
+    eventually(async || {
+        gundb(&new, &["sync", "--once"]).expect("a session");
+        Some(hub.rows(KEYS).await.concat().concat()).filter(|said| !said.contains("OK"))
+    })
+    .await;
 }
 
 /// Case 13.
