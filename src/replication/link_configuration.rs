@@ -56,6 +56,18 @@ pub fn bound_streams(role: Oid) -> Result<Vec<String>> {
     Ok(bound)
 }
 
+/// Returns the streams that a role's grant carries and that row security keeps from it, each with that role.
+pub fn stopped_streams() -> Result<Vec<(String, String)>> {
+    let mut stopped = Vec::new();
+    for (name, grant) in catalog::grants()? {
+        let Some(role) = catalog::find_role(&name)? else { continue };
+        let (push, pull) = (filter(&grant.push, &[])?, filter(&grant.pull, &[])?);
+        let carried = bound_streams(role)?.into_iter().filter(|stream| push.matches(stream) || pull.matches(stream));
+        stopped.extend(carried.map(|stream| (stream, name.clone())));
+    }
+    Ok(stopped)
+}
+
 fn is_bound(table: Oid, role: Oid) -> bool {
     // SAFETY: a cache lookup; with `noError` it does not fail for row_security = off.
     unsafe { pg_sys::check_enable_rls(table, role, true) == pg_sys::CheckEnableRlsResult::RLS_ENABLED as i32 }

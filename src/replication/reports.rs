@@ -10,12 +10,13 @@ use crate::log::run;
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
 use crate::pg::{spi, subtransaction};
+use crate::replication::link_configuration;
 use crate::replication::store::Database;
 use crate::trust::{keyring, status};
 use crate::{admin, catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
-use gundb_core::health::Commands;
+use gundb_core::health::{Commands, Finding, Status};
 use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, peers_finding, reports_finding, survey};
 use gundb_replication::reports::Reporter;
 use gundb_trust::Key;
@@ -124,7 +125,9 @@ sql_function! {
     /// `judge_sites(check)`
     fn gundb_judge_sites(call) {
         let finding = match call.required(call.text(0), "check")? {
-            "peers" => surveyed(|own, held, known, gone| peers_finding(own, held, known, gone, &Commands::SQL))?,
+            "peers" => with_stopped_streams(surveyed(|own, held, known, gone| {
+                peers_finding(own, held, known, gone, &Commands::SQL)
+            })?)?,
             "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
             _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers or reports").into()),
         };
@@ -133,6 +136,23 @@ sql_function! {
         let texts = [Some(finding.status.name()), Some(message.as_str()), finding.what_to_do.as_deref()];
         call.row(&texts.map(|text| text.map(ret::text)))
     }
+}
+
+/// Adds a warning of streams that row security keeps from peers. Sessions treat them as filtered out, and say nothing.
+fn with_stopped_streams(finding: Finding) -> Result<Finding> {
+    let stopped = spi::as_owner(link_configuration::stopped_streams)?;
+    let Some((stream, role)) = stopped.first() else { return Ok(finding) };
+    let more =
+        if stopped.len() > 1 { format!(", and in {} more such cases", stopped.len() - 1) } else { String::new() };
+    let message = format!("Row-level security stops the exchange of stream \"{stream}\" with role \"{role}\"{more}.");
+    let advice = "Give the role BYPASSRLS, or leave the stream out of push and pull by gundb.grant_peer.";
+    Ok(match &finding.what_to_do {
+        None => Finding::new("peers", Status::Warning, message, advice),
+        Some(other) => {
+            let (message, advice) = (format!("{} {message}", finding.message), format!("{other} {advice}"));
+            Finding::new("peers", finding.status.max(Status::Warning), message, &advice)
+        }
+    })
 }
 
 fn row(site: &SiteStatus) -> [Option<Datum>; 13] {

@@ -296,6 +296,10 @@ async fn peer_with_accept_own_delivers_only_its_own_events() {
     until(&lima, "SELECT count(*) FROM gundb.stream_table WHERE name = 'secret'", "1").await;
     exchange(&cluster, "paris", &cluster, "lima").await;
     assert_eq!(lima.value("SELECT count(*) FROM secret").await, "0");
+    let warns = "SELECT status <> 'OK' AND message LIKE '%stream \"secret\"%' FROM gundb.check_health('peers')";
+    assert_eq!(paris.value(warns).await, "t");
+    paris.run(&format!("SELECT gundb.grant_peer('{ROLE}', push => '{{*,!secret}}', pull => '{{*,!secret}}')")).await;
+    assert_eq!(paris.value(warns).await, "f");
 }
 
 #[tokio::test]
