@@ -158,9 +158,10 @@ impl ForeignKey {
         spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(index).collect()))
     }
 
-    /// Returns the keys of the deleted rows of a tracked table that last referred to any of these. `history` names the
-    /// table with its events, which have the referring columns as `properties`.
-    pub fn deleted_rows(&self, parents: &[Values], history: &str, properties: &[&str]) -> Result<Vec<String>> {
+    /// Returns the keys of a tracked table whose events last referred to any of these, each with the parent's index.
+    /// Their rows may be gone, but have not moved to other keys. `history` names the table with the events, which have
+    /// the referring columns as `properties`.
+    pub fn keys_in(&self, history: &str, properties: &[&str], parents: &[Values]) -> Result<Vec<(String, usize)>> {
         let (source, _, mut args) = matching(&self.pairs, parents);
         let (mut lasts, mut equal) = (String::new(), Vec::new());
         for (number, property) in properties.iter().enumerate() {
@@ -171,16 +172,15 @@ impl ForeignKey {
             equal.push(format!("e.v{number} = v.v{number}"));
         }
         let statement = format!(
-            "SELECT e.key FROM (
-                 SELECT key, (array_agg(type = 'Deleted' AND NOT meta ? 'gundb.became' ORDER BY hlc DESC))[1] AS is_deleted {lasts}
+            "SELECT e.key, v.n FROM (
+                 SELECT key, (array_agg(meta ? 'gundb.became' ORDER BY hlc DESC))[1] AS has_moved {lasts}
                    FROM ONLY {history} WHERE key IN (SELECT key FROM ONLY {history} WHERE data->>${} = ANY ($2)) GROUP BY key) e
-              WHERE e.is_deleted AND EXISTS (SELECT FROM {source} WHERE {}) ORDER BY 1",
+               JOIN {source} ON {} WHERE NOT e.has_moved ORDER BY 1",
             self.pairs.len() + 2,
             equal.join(" AND ")
         );
-        spi::connect(|spi| {
-            Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect())
-        })
+        let of_row = |row: Row| Some((row.text(1)?, row.int8(2)? as usize - 1));
+        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect()))
     }
 
     /// Deletes the rows that refer to any of these, or unlinks them if the foreign key says so.

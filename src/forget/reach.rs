@@ -5,7 +5,7 @@
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
-use crate::tracking::forget::{key_of, tracked_by, values_of_key};
+use crate::tracking::forget::{former_children, key_of, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::{self, Tracked};
 use crate::{admin, tracking};
@@ -114,7 +114,7 @@ impl Reach {
             for (_, values) in rows {
                 added.extend(self.add_row(log, tracked, &key_of(tracked, &values)?, values, name)?);
             }
-            for key in deleted_rows(tracked, foreign_key, parents)? {
+            for (key, _) in former_children(tracked, foreign_key, parents)? {
                 added.extend(self.add_row(log, tracked, &key, values_of_key(tracked, &key)?, name)?);
             }
             return Ok(added);
@@ -217,15 +217,4 @@ fn has_one_source(log: &Database, tables: &[&Tracked], key: &str) -> Result<bool
         }
     }
     Ok(false)
-}
-
-/// Returns the keys of the deleted rows that referred to some parents, and that the history still has.
-fn deleted_rows(tracked: &Tracked, foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<String>> {
-    let property = |place| tracked.columns.iter().find(|column| column.place == place).map(|one| one.property.as_str());
-    match foreign_key.pairs.iter().map(|pair| property(pair.child_place)).collect::<Option<Vec<_>>>() {
-        Some(properties) => {
-            foreign_key.deleted_rows(parents, &catalog::table_label(tracked.stream_table()?)?, &properties)
-        }
-        None => Ok(Vec::new()),
-    }
 }

@@ -1,6 +1,6 @@
 //! Prepares an order to forget a row of a tracked table, and finds the rows that refer to forgotten ones.
 
-use crate::catalog::{self, Values};
+use crate::catalog::{self, ForeignKey, Values};
 use crate::error::{Error, Result, state};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::{advisory, spi};
@@ -85,8 +85,33 @@ unsafe fn spell(tracked: &Tracked, values: impl Iterator<Item = Option<Datum>>) 
     })
 }
 
-/// Returns, for each key of a row that is gone, the tables with rows that refer to it. A table that cannot be read now
-/// may have some.
+/// Returns the keys of the rows that last referred to some parents, and that only the history still has, since they
+/// were deleted or reverted. Each comes with the index of its parent.
+pub fn former_children(child: &Tracked, foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<(String, usize)>> {
+    let property = |place| child.columns.iter().find(|column| column.place == place).map(|one| one.property.as_str());
+    let properties = foreign_key.pairs.iter().map(|pair| property(pair.child_place)).collect::<Option<Vec<_>>>();
+    let Some(properties) = properties else { return Ok(Vec::new()) };
+    let (label, columns) = (catalog::table_label(child.table)?, catalog::naming_columns(child.table)?);
+    let mut gone = Vec::new();
+    for (key, parent) in foreign_key.keys_in(&catalog::table_label(child.stream_table()?)?, &properties, parents)? {
+        if catalog::values_of_row(&label, &columns, &values_of_key(child, &key)?)?.is_none() {
+            gone.push((key, parent));
+        }
+    }
+    Ok(gone)
+}
+
+/// Returns the indexes of the missing parents to which rows refer, or did when they were deleted.
+fn referred(foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<usize>> {
+    let mut found = foreign_key.referred(parents)?;
+    if let Some(child) = table::find(foreign_key.child)?.filter(|_| !foreign_key.unlinks()) {
+        found.extend(former_children(&child, foreign_key, parents)?.into_iter().map(|(_, parent)| parent));
+    }
+    Ok(found)
+}
+
+/// Returns, for each key of a row that is gone, the tables with rows that refer to it, also in their histories. A table
+/// that cannot be read now may have some.
 pub fn tables_referring(tracked: &Tracked, keys: &[&str]) -> Result<Vec<BTreeSet<String>>> {
     let (mut tables, foreign_keys) = (vec![BTreeSet::new(); keys.len()], catalog::foreign_keys_to(tracked.table)?);
     let (_settings, mut indexes, mut parents) = (Settings::pin(), Vec::new(), Vec::new());
@@ -98,7 +123,7 @@ pub fn tables_referring(tracked: &Tracked, keys: &[&str]) -> Result<Vec<BTreeSet
         }
     }
     for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
-        let search = || spi::as_table_owner(foreign_key.child, || foreign_key.referred(&parents));
+        let search = || spi::as_table_owner(foreign_key.child, || referred(foreign_key, &parents));
         let (found, label) = match attempt(LockTimeout::Short, search)? {
             Ok(found) => (found, catalog::quoted_table(foreign_key.child)?),
             Err(why) => {

@@ -46,8 +46,8 @@ pub mod parcel;
 mod register;
 pub mod report;
 pub mod revocation;
-pub mod stored;
 mod roll;
+pub mod stored;
 
 pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};
 pub use code::{Code, Invite};
