@@ -23,22 +23,3 @@ $$;
 COMMENT ON FUNCTION gundb.history(text, text) IS
     'Returns the events of one key, oldest first, in an order that is the same at every site. An id that several sites '
     'have accepted is returned once, so the number of rows is the key''s version. Needs SELECT on the stream''s table.';
-
-CREATE FUNCTION gundb.version(stream text, key text) RETURNS bigint
-    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    version bigint;
-BEGIN
-    IF stream IS NULL OR key IS NULL THEN
-        RAISE EXCEPTION 'arguments "stream" and "key" must not be null' USING ERRCODE = '22004';
-    END IF;
-    EXECUTE format('SELECT count(DISTINCT id) FROM ONLY %s WHERE key = $1', gundb.stream_regclass(stream))
-       INTO version USING key;
-    RETURN version;
-END
-$$;
-COMMENT ON FUNCTION gundb.version(text, text) IS
-    'Returns the version of a key, to pass as expected_version: the number of rows of gundb.history. Needs SELECT on '
-    'the stream''s table. expected_version also counts events that row security hides.';

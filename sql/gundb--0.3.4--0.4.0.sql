@@ -11,9 +11,11 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 062-history.sql
 
+-- include 063-version.sql
+
 -- include 064-consume-next.sql
 
--- include 132-flush.sql
+-- include 133-flush.sql
 
 COMMENT ON FUNCTION gundb.sync_now(text, interval) IS
     'Connects to a peer at once, and waits until nothing is left to send or receive, and none of the exchanged events '

@@ -1,5 +1,5 @@
-//! A walk through one relation, in steps that may each have a transaction of their own. It verifies the events, compares
-//! all rows, then once more those that differed, and stores its result.
+//! A walk through one relation, in steps that may each have a transaction of their own. It verifies the events,
+//! compares all rows, then once more those that differed, and stores its result.
 //!
 //! Must hold: the keys that are stored were compared in the same transaction, while nothing was forgotten.
 
