@@ -381,7 +381,7 @@ fn creating_a_view_warns_of_a_type_that_its_closed_stream_lacks() {
     );
 }
 
-/// With time by the square of the columns, this would take many minutes.
+/// Would take many minutes if the time grew with the square of the columns.
 #[test]
 fn csv_may_have_many_columns() {
     let directory = tempdir().unwrap();
