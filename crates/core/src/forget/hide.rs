@@ -79,7 +79,7 @@ impl Naming {
         log.records_of(stream, &self.orders.iter().map(|(event, _)| event.id).collect())
     }
 
-    /// Returns the events that are named. An order cannot be.
+    /// Returns the events that the orders name, except other orders.
     pub fn events<L: Log>(&self, log: &L, stream: StreamId) -> Result<Vec<Event>, L::Error> {
         let mut events = log.events_of_ids(stream, &self.left.keys().copied().collect())?;
         events.retain(|event| !is_order(event));
@@ -91,8 +91,9 @@ impl Naming {
 pub fn hide<L: LogMut>(log: &mut L, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<(), L::Error> {
     let naming = Naming::read(log, stream, ids)?;
     let Some((_, cause)) = naming.orders.iter().map(|(event, _)| event.total_order_key()).max() else { return Ok(()) };
-    let mut changes = Vec::new();
-    for event in naming.events(log, stream)? {
+    let (mut changes, events) = (Vec::new(), naming.events(log, stream)?);
+    let dots: Vec<(Uuid, Dot)> = events.iter().map(|event| (event.id, event.dot)).collect();
+    for event in events {
         let after = naming.left.get(&event.id).map(|left| left.in_place_of(&event));
         changes.extend(after.filter(|after| *after != event).map(|after| (event, after)));
     }
@@ -106,7 +107,7 @@ pub fn hide<L: LogMut>(log: &mut L, stream: StreamId, ids: &BTreeSet<Uuid>) -> R
         }
     }
     if changes.is_empty() {
-        return Ok(());
+        return review_for_new_lanes(log, stream, &naming, &dots);
     }
     let before = || changes.iter().map(|(before, _)| before);
     let aside = originals_of(log, before())?;
@@ -115,6 +116,24 @@ pub fn hide<L: LogMut>(log: &mut L, stream: StreamId, ids: &BTreeSet<Uuid>) -> R
         log.put_record(&Record { reviewed_ms: None, is_destroyed: false, progress: Progress::Waiting, ..record })?;
     }
     log.replace(&cause, &changes)
+}
+
+/// Has upkeep review the orders again that name an event in a lane which their records lack. Such an event has come
+/// shortened, so nothing changes here, but its author may still have it whole.
+fn review_for_new_lanes<L: LogMut>(
+    log: &mut L,
+    stream: StreamId,
+    naming: &Naming,
+    events: &[(Uuid, Dot)],
+) -> Result<(), L::Error> {
+    for record in naming.records(log, stream)?.into_iter().filter(|record| record.reviewed_ms.is_some()) {
+        let Some((_, order)) = naming.orders.iter().find(|(event, _)| event.dot == record.dot) else { continue };
+        let lanes: BTreeSet<_> = record.firsts.iter().map(|dot| (dot.site, dot.lane)).collect();
+        if events.iter().any(|(id, dot)| !lanes.contains(&(dot.site, dot.lane)) && order.events.contains_key(id)) {
+            log.put_record(&Record { reviewed_ms: None, ..record })?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns those of these events that are shortened, but do not say what the orders here leave: their order has not
