@@ -52,12 +52,12 @@ pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request
     if late.is_empty() { Ok(late) } else { not_taken(log, request, late) }
 }
 
-/// Returns the events that a request does not name, or only in a third site's order that leaves too much.
+/// Returns the events that a request does not name, or only in another site's later order that leaves too much.
 fn not_taken<L: Log>(log: &L, request: &Request, mut events: Vec<Event>) -> Result<Vec<Event>, L::Error> {
     let mut is_surely_taken = BTreeMap::<Uuid, bool>::new();
     for (id, order) in log.names(request.first.dot.stream, &events.iter().map(|event| event.id).collect())? {
         for record in request.records.iter().filter(|record| record.id == order) {
-            *is_surely_taken.entry(id).or_default() |= [log.site(), request.first.dot.site].contains(&record.dot.site);
+            *is_surely_taken.entry(id).or_default() |= record.dot.site == log.site() || record.dot == request.first.dot;
         }
     }
     let keep = Keep::read(&request.first.keep);
