@@ -155,6 +155,12 @@ impl Commands {
             .replace("ID", &id.to_string())
     }
 
+    /// Returns the advice for an order to forget of which only a recall is left.
+    pub(crate) fn for_lost_order(&self, id: uuid::Uuid) -> String {
+        format!("Forget the same again at the restored site. Then run there {}", self.approve)
+            .replace("ID", &id.to_string())
+    }
+
     /// Returns the advice for rows that differ from their events.
     pub(crate) fn for_differences(&self, name: &str, is_view: bool) -> String {
         if is_view {

@@ -18,6 +18,26 @@ fn sites_come_to_rest_with_nothing_left_of_what_was_forgotten() {
     }
 }
 
+/// Returns the counts of a seed whose life is too rare for the seeds above.
+fn rare(seed: u64) -> Counts {
+    run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}"))
+}
+
+#[test]
+fn order_of_which_a_restore_has_left_only_the_recall_is_reported_and_can_be_closed() {
+    assert!(rare(15_891).hits.contains_key("order lost"));
+}
+
+#[test]
+fn author_of_a_repeated_id_is_awaited_although_its_event_came_shortened() {
+    assert!(rare(17_561).hits.contains_key("came shortened"));
+}
+
+#[test]
+fn second_order_of_a_thief_does_not_shield_a_late_event() {
+    assert!(rare(7_620).hits.contains_key("forged: takes nothing"));
+}
+
 #[test]
 fn same_seed_reproduces_the_same_run() {
     assert_eq!(run(1, None, false), run(1, None, false));

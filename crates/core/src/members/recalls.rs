@@ -8,7 +8,7 @@
 //! this site has seen all of its events.
 
 use super::{Acknowledgement, Members, Roll, Standing};
-use crate::forget::{Log, Progress, Recall, Record, Request, Unanswered, requests};
+use crate::forget::{Decision, Log, Progress, Recall, Record, Request, Unanswered, requests};
 use crate::{Clock, Dot, Event, SiteId};
 
 /// A recall that this site holds.
@@ -152,8 +152,32 @@ impl Members {
         self.recalls.iter().filter(move |held| held.recall.is_of(request))
     }
 
+    /// Returns the state of all other sites if only recalls have brought a request here; None if this site can judge.
+    pub(super) fn standing_by_hearsay(&self, request: &Request) -> Option<Standing> {
+        request.recalled_by().next()?;
+        if self.is_reported_done(request) {
+            Some(Standing::Vouched)
+        } else if !self.is_lost(request) {
+            Some(Standing::Unknown)
+        } else {
+            (request.first.decision != Some(Decision::Approve)).then_some(Standing::Lost)
+        }
+    }
+
+    /// Returns true if no member has the first order of a request: the authors of its recalls have acknowledged the
+    /// answer, and nobody speaks of an order in that stream which this site lacks.
+    fn is_lost(&self, request: &Request) -> bool {
+        let is_other = |site: &SiteId| *site != self.own && !self.roll.retired.contains(site);
+        let said_by = |site: &SiteId| self.sites.get(site).and_then(|last| last.first()).map(|last| &last.statement);
+        let has_answer = |site| said_by(&site).is_some_and(|said| said.progress(&request.first).is_some());
+        let mut orders = (self.sites.keys().filter(|site| is_other(site)).filter_map(said_by))
+            .flat_map(|said| said.heard.iter().chain(said.missed.iter()));
+        request.recalled_by().filter(is_other).all(has_answer)
+            && orders.all(|order| order.stream != request.first.dot.stream || self.clock.covers(&order))
+    }
+
     /// Returns true if a site that knows more has said that all members have carried a request out.
-    pub(super) fn is_reported_done(&self, request: &Request) -> bool {
+    fn is_reported_done(&self, request: &Request) -> bool {
         let counts = |site| self.roll.authorities.contains(&site) || request.recalled_by().any(|other| other == site);
         self.recalls_of(request).any(|held| held.recall.done && held.dot.site != self.own && counts(held.dot.site))
     }

@@ -29,6 +29,8 @@ pub enum Standing {
     Unseen,
     /// This site has only a recall of the request, so it cannot tell.
     Unknown,
+    /// Only recalls of the request are left: its first order was lost before another site had got it.
+    Lost,
     /// A site that can tell has said that the site is done.
     Vouched,
     /// The site was retired before it was done.
@@ -102,6 +104,7 @@ impl Standing {
             Standing::Recalled => "it does not get the stream, and has not acknowledged the recall of its events",
             Standing::Unseen => "it does not get the order, and has events of the stream that have not come here",
             Standing::Unknown => "only sites that get the stream know; ask there",
+            Standing::Lost => "the order was lost in a restore, and only its recall is left",
             Standing::Vouched => "a site that gets the stream says so",
             Standing::Retired => "it was retired, and may still have the content",
             Standing::Unable(software) => return Some(format!("{software} cannot forget; update it")),
@@ -149,15 +152,15 @@ impl Acknowledgement {
 impl Members {
     /// Returns the state of a request at each site, with the stamp of the acknowledgement that says so.
     pub fn standings(&self, request: &Request) -> impl Iterator<Item = (SiteId, Standing, Option<Hlc>)> {
+        let hearsay = self.standing_by_hearsay(request);
         self.sites.iter().map(move |(&site, last)| {
             if site == self.own {
                 return (site, own_standing(request), None);
             }
-            let said = if request.recalled_by().next().is_some() {
-                let is_done = self.is_reported_done(request) && !self.roll.retired.contains(&site);
-                Some(if is_done { Standing::Vouched } else { Standing::Unknown })
-            } else {
-                last.first().and_then(|last| self.standing_at(request, last))
+            let said = match &hearsay {
+                Some(_) if self.roll.retired.contains(&site) => None,
+                Some(hearsay) => Some(hearsay.clone()),
+                None => last.first().and_then(|last| self.standing_at(request, last)),
             };
             let standing = match (said, self.roll.peers.get(&site)) {
                 (Some(said), _) if said.is_destroyed() => said,
@@ -203,6 +206,7 @@ impl Members {
                         "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them.".to_owned()
                     }
                     Standing::Unmatched if is_own && site == self.own => commands.for_unmatched_order(id),
+                    Standing::Lost => commands.for_lost_order(id),
                     _ => continue,
                 };
                 let reason = standing.reason().unwrap_or_default();

@@ -19,8 +19,8 @@ mod site;
 mod store;
 mod users;
 
-use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS};
-use gundb_core::members::Roll;
+use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS, Request};
+use gundb_core::members::{Members, Roll, Standing};
 use gundb_core::sync::message::Accept;
 
 use crate::random::Random;
@@ -199,7 +199,7 @@ impl World {
             }
             for at in 0..self.sites.len() {
                 self.upkeep(at)?;
-                for request in self.sites[at].hindered() {
+                for request in self.sites[at].hindered().into_iter().chain(self.lost_requests(at)?) {
                     self.decide(at, &request, Decision::Approve)?;
                 }
             }
@@ -212,13 +212,30 @@ impl World {
         Err(Failure::new(RESTS, format!("the sites still have work after {ROUNDS_MAX} rounds")))
     }
 
+    /// Returns the requests whose first order a site reports as lost, and checks that no site holds that order.
+    fn lost_requests(&mut self, at: usize) -> Result<Vec<Request>, Failure> {
+        let members = Members::read(&self.sites[at], self.roll_of(at))?;
+        let mut lost = self.sites[at].requests();
+        lost.retain(|request| members.standings(request).any(|(_, standing, _)| standing == Standing::Lost));
+        for request in &lost {
+            self.hit(at, "order lost");
+            let id = request.first.request;
+            if let Some(site) = self.sites.iter().find(|site| site.records.values().any(|record| record.id == id)) {
+                return Err(Failure::new("an order is reported lost only if it is", format!("{} has {id}", site.id)));
+            }
+        }
+        Ok(lost)
+    }
+
     /// Lets the hub and a site that does not take the stream talk for some weeks, and checks that orders get there.
     fn check_reach(&mut self) -> Result<(), Failure> {
         let Some(at) = self.narrowed.filter(|at| *at < self.sites.len() && self.accept(*at, HUB) == Accept::Any) else {
             return Ok(());
         };
         self.update(at)?;
+        // A site does not acknowledge while an old transaction is open, and recalls follow from acknowledgements.
         self.commit(at)?;
+        self.commit(HUB)?;
         let orders = self.trusted_orders(HUB);
         for _ in 0..RECALL_ROUNDS {
             self.pass(DAY_MS);
