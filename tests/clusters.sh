@@ -8,7 +8,9 @@ cd "$(dirname "$0")/.."
 source tests/cluster.sh
 GUNDB_PG15=$(cluster_tree 15)
 GUNDB_PG18=$(cluster_tree 18)
-export GUNDB_PG15 GUNDB_PG18
+GUNDB_TEMPLATES=$cluster_home/templates
+cluster_as_server mkdir "$GUNDB_TEMPLATES"
+export GUNDB_PG15 GUNDB_PG18 GUNDB_TEMPLATES
 if command -v cargo-nextest >/dev/null; then
     # Servers and clients mostly wait for each other, so run 1.5 tests per core.
     # shellcheck disable=SC2086 # several words

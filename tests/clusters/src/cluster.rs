@@ -6,6 +6,7 @@
 use crate::machine::Machine;
 use crate::postgres::{Postgres, as_server_user, run};
 use crate::session::Session;
+use crate::template::create_data_directory;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -62,22 +63,12 @@ impl Cluster {
     }
 
     fn begun(self, settings: &[(&str, &str)]) -> Cluster {
-        let cluster = self;
-        run(cluster.postgres.program("initdb").arg("-D").arg(cluster.data()).args([
-            "-U",
-            "postgres",
-            "-A",
-            "trust",
-            "-E",
-            "UTF8",
-            "--locale=C.UTF-8",
-            "--no-sync",
-        ]));
+        create_data_directory(&self.postgres, &self.data());
         let base = [("shared_preload_libraries", "gundb"), ("fsync", "off"), ("log_line_prefix", "%m [%p] %d ")];
         let lines: String = base.iter().chain(settings).map(|(name, value)| format!("{name} = '{value}'\n")).collect();
-        cluster.configure(&lines);
-        cluster.launch();
-        cluster
+        self.configure(&lines);
+        self.launch();
+        self
     }
 
     /// Creates the temporary directory without a data directory.

@@ -27,6 +27,7 @@ pub mod seed;
 pub mod session;
 pub mod sites;
 pub mod subject;
+mod template;
 pub mod wire;
 
 pub use cluster::{Cluster, Stop};
