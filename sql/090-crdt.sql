@@ -65,7 +65,7 @@ BEGIN
             COMMENT ON FUNCTION gundb.%1$s_out(gundb.%1$I) IS 'Prints the text form of %1$s.';
             COMMENT ON FUNCTION gundb.%1$s_recv(internal) IS 'Reads the binary form of %1$s. 22P03 if it is malformed.';
             COMMENT ON FUNCTION gundb.%1$s_send(gundb.%1$I) IS 'Prints the binary form of %1$s.';
-            $sql$, kind.name, kind.meaning || ' A column of this type does not replicate by itself; only streams do. '
+            $sql$, kind.name, kind.meaning || ' A column of this type replicates only in a tracked table. '
                 'The empty value is ''{}''. To copy a value to another row, use gundb.reissue().');
 
         -- Values are compared by their bytes. The order means nothing, but DISTINCT, GROUP BY and UNIQUE need one.

@@ -32,6 +32,17 @@ COMMENT ON TYPE gundb.hlc IS
     'Timestamp of a hybrid logical clock: 48 bits of milliseconds since 1970 and a counter of 16 bits, up to the end '
     'of year 9999. Text form: 2026-11-23T00:41:07.123Z-0005; a time with an offset is read too. Cast it to timestamptz '
     'for the plain time. It compares with timestamptz as that time does.';
+DO $$
+DECLARE
+    kind text;
+BEGIN
+    FOREACH kind IN ARRAY '{gcounter,pncounter,bcounter,lww,mv,gset,set,rw_set,flag,dw_flag,map}'::text[] LOOP
+        EXECUTE format('COMMENT ON TYPE gundb.%I IS %L', kind, replace(
+            obj_description(format('gundb.%I', kind)::regtype, 'pg_type'),
+            'does not replicate by itself; only streams do', 'replicates only in a tracked table'));
+    END LOOP;
+END
+$$;
 COMMENT ON FUNCTION gundb.read(text, gundb.clock, integer, text[], text) IS
     'Returns a page of events that a clock does not cover yet, from one stream or from all that the caller may read. '
     'To get the next page, pass next of the last row as after. Transactions are returned whole, ordered by their last '

@@ -36,7 +36,7 @@ CREATE TABLE all_kinds (a gundb.gcounter, b gundb.pncounter DEFAULT '{}', c gund
 INSERT INTO all_kinds VALUES ('{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', '{}', ARRAY['{}'::gundb.set, NULL]);
 SELECT * FROM all_kinds;
 DROP TABLE all_kinds;
-SELECT kind, obj_description(('gundb.' || quote_ident(kind))::regtype, 'pg_type') LIKE '%does not replicate by itself; only streams do%' AS says FROM kinds WHERE kind IN ('set', 'map');
+SELECT kind, obj_description(('gundb.' || quote_ident(kind))::regtype, 'pg_type') LIKE '%replicates only in a tracked table%' AS says FROM kinds WHERE kind IN ('set', 'map');
 
 -- A value of each kind from this site, one with other replicas, and the result of merging both.
 CREATE TABLE samples (kind text, value text);
