@@ -48,11 +48,11 @@ readonly days='{
 
 one_airport() {
     act "One airport"
-    tell "A database becomes a site. A stream is a real table; a view is current state, kept by gundb as events are appended."
+    tell "A database becomes a site. A stream is a table of events. A view is a table with the current state, which gundb updates."
     show ewr "CREATE EXTENSION gundb;"
     show ewr "SELECT gundb.set_site_name('ewr'), gundb.create_stream('flights');"
     show ewr "SELECT gundb.create_view('carriers', 'flights', key => 'carrier', columns => '$carriers');"
-    tell "Newark's first departure of 2013, by plain SQL. What happened, happened: it is never changed."
+    tell "Plain SQL appends Newark's first departure of 2013. Events cannot be updated."
     show ewr "INSERT INTO flights (type, key, data) VALUES ('Departed', 'N14228', '{\"carrier\": \"UA\", \"flight\": 1545, \"to\": \"IAH\",
     \"day\": 1, \"late\": 2, \"at\": \"2013-01-01T10:17Z\", \"status\": \"left EWR for IAH\"}');"
     show ewr "SELECT * FROM carriers;"
@@ -73,7 +73,7 @@ SQL
 three_airports() {
     local airport
     act "Three airports and a weather station"
-    tell "Kennedy and La Guardia are sites too. Newark dials Kennedy, that La Guardia, that Newark: a ring. Streams come by themselves."
+    tell "Kennedy and La Guardia become sites too, and the three connect in a ring. The new sites get Newark's streams automatically."
     at ewr -c "SELECT gundb.create_stream('weather')" >/dev/null
     for airport in jfk lga; do
         at "$airport" -c 'CREATE EXTENSION gundb' -c "SELECT gundb.set_site_name('$airport')" >/dev/null
@@ -85,13 +85,13 @@ three_airports() {
         until_true "$airport" "SELECT to_regclass('flights') IS NOT NULL AND to_regclass('weather') IS NOT NULL"
         at "$airport" -c "SELECT gundb.create_view('carriers', 'flights', key => 'carrier', columns => '$carriers')" >/dev/null
     done
-    tell "A view of the aircraft: of two words about one, the later by its own \"at\" counts, whichever comes last."
+    tell "This view shows the status of each aircraft. The report with the latest \"at\" wins, in whatever order reports arrive."
     show ewr "SELECT gundb.create_view('aircraft', 'flights', '$aircraft');"
     for airport in "${airports[@]}"; do more_views "$airport"; done
     until_true ewr "SELECT bool_and(state = 'connected') AND count(*) = 2 FROM gundb.peer_status"
     show ewr "SELECT peer, role, state, push FROM gundb.peer_status;"
 
-    tell "The station has no PostgreSQL: one program, one file. It calls La Guardia now and then, for the weather alone."
+    tell "The weather station has no PostgreSQL, only the program gundb. It connects to La Guardia now and then, and exchanges only the weather."
     lay weather lga
     at lga -c 'CREATE ROLE peer_weather LOGIN' -c "SELECT gundb.grant_peer('peer_weather', push => '{weather}', pull => '{weather}')" >/dev/null
     station init --name weather
@@ -103,7 +103,7 @@ three_airports() {
 
 first_days() {
     act "The first days"
-    tell "The first four days: each airport appends its own departures, the station its readings. A backup of Kennedy is made after the second."
+    tell "For four days, each airport appends its departures, and the station its readings. Kennedy is backed up after the second day."
     fly 1 2 1 "${airports[@]}"
     agree
     cluster_as_server "$(cluster_tree 15)/bin/pg_basebackup" --host="$cluster_home/jfk" --port="$(<"$cluster_home/jfk/port")" --username=postgres \
@@ -120,8 +120,8 @@ first_days() {
 an_ordinary_table() {
     local airport
     local table='CREATE TABLE spare (id serial PRIMARY KEY, name text NOT NULL, tag text UNIQUE, price integer, on_hand integer NOT NULL);'
-    act "An ordinary table, at all three"
-    tell "The airports share their spare parts. That table has an application already, which knows nothing of events."
+    act "An ordinary table at all three airports"
+    tell "The airports share a table of spare parts. Its application uses plain SQL, and knows nothing of events."
     show ewr "$table"
     show ewr "INSERT INTO spare (name, tag, price, on_hand) VALUES ('Tyre', 'S-1', 900, 10);"
     show ewr "SELECT gundb.track_table_with('spare', sum => '{on_hand}');"
@@ -130,28 +130,28 @@ an_ordinary_table() {
         at "$airport" -c 'SET client_min_messages = warning' -c "$table" -c "SELECT gundb.track_table('spare')" >/dev/null
         until_true "$airport" 'SELECT keys_left > 0 FROM gundb.key_block'
     done
-    tell "Kennedy and La Guardia have run track_table too. Each has the rows, and keys of its own."
+    tell "Kennedy and La Guardia have run track_table too. Each now has the rows, and its own range of ids."
     show lga "SELECT * FROM gundb.key_block;"
 }
 
 the_table_apart() {
-    tell "All three change the table of spares by plain SQL. Two of them give out the same tag."
+    tell "All three airports change the table of spare parts. Two of them use the same unique tag for different parts."
     show ewr "UPDATE spare SET price = 950, on_hand = on_hand - 3;"
     show lga "UPDATE spare SET name = 'Main tyre', on_hand = on_hand - 1;"
     show jfk "INSERT INTO spare (name, tag, on_hand) VALUES ('Brake', 'S-2', 4);"
     show lga "INSERT INTO spare (name, tag, on_hand) VALUES ('Wiper', 'S-2', 8);"
 }
 
-the_table_met() {
-    act "The ordinary table"
-    tell "The columns have merged, all four tyres are gone from the stock, and the tag stays with the part that had it first."
+the_table_merged() {
+    act "The table of spare parts, merged"
+    tell "The tyre has both its new name and its new price, and the stock counts all four that were taken. The tag stays with the part that had it first."
     show jfk "SELECT * FROM spare ORDER BY id;"
     show jfk "SELECT kind, key, \"column\", other_value FROM gundb.table_conflicts('spare');"
-    proven "The table is the same everywhere, with the row that Kennedy had lost." \
+    proven "The table is the same at all airports, including the row that Kennedy lost with its disk." \
         "$(everywhere "SELECT gundb.view_digest('spare')") $(value jfk "SELECT string_agg(concat_ws(' ', name, tag, price, on_hand), ', ' ORDER BY id) FROM spare")" \
         '1 Main tyre S-1 950 6, Brake S-2 4, Wiper 8'
-    tell "gundb.health warns of the clash until somebody has looked at it. The wiper can do without a tag."
-    proven "Kennedy warns of it." "$(value jfk "SELECT string_agg(status, ' ') FROM gundb.health WHERE status <> 'OK'")" WARNING
+    tell "gundb.health warns of the duplicate tag until somebody closes the conflict. We accept the wiper without a tag."
+    proven "gundb.health warns at Kennedy." "$(value jfk "SELECT string_agg(status, ' ') FROM gundb.health WHERE status <> 'OK'")" WARNING
     show jfk "SELECT gundb.close_conflicts('spare');"
     agree
 }
@@ -163,7 +163,7 @@ cut_off() {
     at ewr -c 'CREATE TABLE carriers_before AS TABLE carriers'
     cut jfk lga
     cut lga ewr
-    tell "All go on writing. The station reaches La Guardia, and nobody else."
+    tell "All sites go on writing. The station's readings now get no further than La Guardia."
     fly 5 6 1 "${airports[@]}"
     measure 5 18
     call
@@ -179,26 +179,26 @@ killed_and_restored() {
     local written backed_up
     act "Kennedy's server is killed, and its disk is lost"
     # Kennedy can recover its events only because they have reached Newark.
-    proven "Newark holds all that Kennedy holds." "$(value jfk "SELECT gundb.wait_for(gundb.site_clock(), 'ewr', timeout => '2 min')")" t
+    proven "Newark has received all of Kennedy's events." "$(value jfk "SELECT gundb.wait_for(gundb.site_clock(), 'ewr', timeout => '2 min')")" t
     written=$(value jfk "$own")
     cluster_stop jfk immediate
     cluster_as_server rm -rf "$cluster_home/jfk/data"
     note "Kennedy is killed"
-    tell "Newark and La Guardia do not wait for it."
+    tell "Newark and La Guardia go on writing while Kennedy is down."
     fly 7 18 20 ewr lga
-    tell "The backup is that of the second. Kennedy starts from it, still out of reach, and lacks four days."
+    tell "Kennedy is restored from its backup of January 2, so it lacks four days. It is not connected yet."
     cluster_as_server cp -a "$cluster_home/jfk/backup" "$cluster_home/jfk/data"
     cluster_launch jfk
     backed_up=$(value jfk "$own")
     show jfk "SELECT name AS written_at, count(*) FROM flights JOIN gundb.site USING (site) GROUP BY name ORDER BY name;"
     note "Kennedy from its backup"
-    ((${backed_up% *} < ${written% *})) || { echo "The backup lacks nothing: $backed_up, $written." >&2; exit 1; }
-    tell "Newark reaches it again, and brings what it had got: also what Kennedy wrote itself, and lost."
+    ((${backed_up% *} < ${written% *})) || { echo "The backup should have fewer events than Kennedy wrote: $backed_up, $written." >&2; exit 1; }
+    tell "Newark connects again, and sends Kennedy all that it lacks, including the events that Kennedy itself wrote after the backup."
     lay ewr jfk
     show ewr "SELECT gundb.sync_now('jfk', timeout => '2 min');"
     show jfk "SELECT name AS written_at, count(*) FROM flights JOIN gundb.site USING (site) GROUP BY name ORDER BY name;"
     proven "All $((${written% *} - ${backed_up% *})) events that Kennedy had written and lost are back." "$(value jfk "$own")" "$written"
-    tell "It goes on writing, in a new run: no place in its history is ever used twice."
+    tell "Kennedy writes again. Each start of a server begins a new run, so new events are never confused with those from before the restore."
     fly 7 18 20 jfk
     proven "Kennedy has written in two runs." "$(value jfk 'SELECT runs FROM gundb.site WHERE own')" 2
     note "Kennedy writes again"
@@ -210,16 +210,16 @@ status() {
     show "$1" "INSERT INTO flights (type, key, data) VALUES ('Noted', '$plane', '{\"at\": \"$2\", \"status\": \"$3\"}');"
 }
 
-mended() {
+repaired() {
     local view jobs airport
-    act "The cable is mended"
-    tell "Just before: the same aircraft, at two airports that cannot know of each other."
+    act "The cable is repaired"
+    tell "Just before the repair, two airports report on the same aircraft. Neither knows of the other's report."
     status jfk 2013-01-19T04:40Z 'inspected at JFK, fit to fly'
     status lga 2013-01-19T04:50Z 'bird strike seen at LGA, grounded'
-    note "before it is mended"
+    note "before the repair"
     lay jfk lga
     lay lga ewr
-    tell "Nobody resolves anything. They would dial again within a minute; sync_now does so at once."
+    tell "The sites catch up without anybody's help. They would reconnect within a minute; sync_now makes them do so at once."
     value jfk "SELECT gundb.sync_now('lga', timeout => '2 min')" >/dev/null &
     jobs=($!)
     value lga "SELECT gundb.sync_now('ewr', timeout => '2 min')" >/dev/null &
@@ -234,44 +234,45 @@ mended() {
         proven "The view $view is the same everywhere, to the byte, and at Kennedy it matches its events." \
             "$(everywhere "SELECT gundb.view_digest('$view')") $(value jfk "SELECT count(*) FROM gundb.check_view('$view')")" '1 0'
     done
-    proven "The station holds the same weather as the airports, by its digest." "$(gundb digest weather | tr -d -)" "$(value ewr "SELECT gundb.digest('weather')" | tr -d -)"
-    proven "… and shows the same days." "$(gundb view digest days | tr -d -)" "$(value ewr "SELECT gundb.view_digest('days')" | tr -d -)"
-    proven "Nothing waits anywhere." "$(everywhere 'SELECT count(*) FROM gundb.pending') $(value ewr 'SELECT count(*) FROM gundb.pending')" '1 0'
-    note "mended"
+    proven "The station has the same weather events as the airports: the digests are equal." "$(gundb digest weather | tr -d -)" "$(value ewr "SELECT gundb.digest('weather')" | tr -d -)"
+    proven "The station's view days is the same as theirs." "$(gundb view digest days | tr -d -)" "$(value ewr "SELECT gundb.view_digest('days')" | tr -d -)"
+    proven "No event is pending at any airport." "$(everywhere 'SELECT count(*) FROM gundb.pending') $(value ewr 'SELECT count(*) FROM gundb.pending')" '1 0'
+    note "after the repair"
 }
 
-what_met() {
-    act "What met"
-    tell "Both words about the aircraft stand in the stream. Its row has the later one by \"at\", and what it won over is not lost."
+conflicts() {
+    act "Conflicts"
+    tell "Both reports on the aircraft are in the stream. The view shows the one with the later \"at\", and gundb.conflicts lists the other."
     show ewr "SELECT * FROM aircraft WHERE key = '$plane';"
     show ewr "SELECT key, \"column\", winner_value, other_value FROM gundb.conflicts('aircraft', '$plane');"
-    proven "So says every airport." "$(everywhere "SELECT winner_value, other_value FROM gundb.conflicts('aircraft', '$plane')")" 1
-    proven "La Guardia's word is the one that won, and Kennedy's the other." \
+    proven "Every airport lists the same conflict." "$(everywhere "SELECT winner_value, other_value FROM gundb.conflicts('aircraft', '$plane')")" 1
+    proven "La Guardia's report has won over Kennedy's." \
         "$(value lga "SELECT w.name || ' ' || o.name FROM gundb.conflicts('aircraft', '$plane') c JOIN gundb.site w ON w.site = gundb.site_of(c.winner) JOIN gundb.site o ON o.site = gundb.site_of(c.other)")" 'lga jfk'
-    tell "Of all aircraft these left at both sides of the cut. The later departure decided each."
-    show jfk "SELECT count(DISTINCT key) AS aircraft, count(*) AS writes_won_over FROM gundb.conflict WHERE kind = 'lww';"
+    tell "Other aircraft departed from airports on both sides of the cut. For each, the later departure has won."
+    show jfk "SELECT count(DISTINCT key) AS aircraft, count(*) AS writes_that_lost FROM gundb.conflict WHERE kind = 'lww';"
     show jfk "SELECT key, winner_value, other_value FROM gundb.conflict WHERE kind = 'lww' ORDER BY key LIMIT 4;"
-    proven "Of none of these did either airport know of the other's, and none was decided otherwise." "$(value jfk "
+    proven "In each of these conflicts, neither airport knew of the other's event, and the later one has won." "$(value jfk "
         WITH event AS MATERIALIZED (SELECT dot, data->>'at' AS at FROM gundb.read('flights', max => 100000))
         SELECT count(*) FILTER (WHERE NOT (gundb.concurrent(winner, other) AND w.at >= o.at)) || ' of ' || (count(*) > 100)
           FROM gundb.conflict JOIN event w ON w.dot = winner JOIN event o ON o.dot = other WHERE kind = 'lww'")" '0 of true'
-    tell "A word by somebody who has seen both closes it."
+    tell "A new report from a site that has seen both closes the conflict."
     status ewr 2013-01-19T05:00Z 'inspected again after the bird strike, fit to fly'
     agree
-    proven "Nothing is in conflict about it any more, anywhere." "$(for airport in "${airports[@]}"; do value "$airport" "SELECT count(*) FROM gundb.conflicts('aircraft', '$plane')"; done | tr -d '\n')" 000
+    proven "No airport lists a conflict for this aircraft any more." "$(for airport in "${airports[@]}"; do value "$airport" "SELECT count(*) FROM gundb.conflicts('aircraft', '$plane')"; done | tr -d '\n')" 000
 }
 
 looking_back() {
     local clock
-    act "The minute before the cut"
+    act "Looking back"
+    tell "view_at shows a view as it was at an earlier time: first just before the cut, then the view as it is now."
     show ewr "SELECT carrier, departed, round(mean_late, 1) AS mean_late FROM gundb.view_at(NULL::carriers, at => '$before') ORDER BY departed DESC LIMIT 3;"
     show ewr "SELECT carrier, departed, round(mean_late, 1) AS mean_late FROM carriers ORDER BY departed DESC LIMIT 3;"
-    tell "What the aircraft went through, in an order that is the same everywhere."
+    tell "view_history shows each status of the aircraft, in an order that is the same at all sites."
     show jfk "SELECT type, \"row\"->>'status' AS status FROM gundb.view_history('aircraft', '$plane');"
-    proven "What Newark says of that minute is, row by row, what it showed then." \
+    proven "At Newark, view_at returns exactly the rows that the view had before the cut." \
         "$(value ewr "SELECT count(*) FROM (SELECT * FROM gundb.view_at(NULL::carriers, at => '$before') EXCEPT TABLE carriers_before) AS d")$(value ewr "SELECT count(*) FROM (TABLE carriers_before EXCEPT SELECT * FROM gundb.view_at(NULL::carriers, at => '$before')) AS d")" 00
     clock=$(value ewr "SELECT gundb.clock_at('$before')")
-    proven "Restored Kennedy, asked for what Newark knew then, says the same." \
+    proven "Kennedy returns the same rows for the events that Newark had then, although it was restored since." \
         "$(value jfk "SELECT md5(string_agg(v::text, ' ' ORDER BY carrier)) FROM gundb.view_at(NULL::carriers, clock => '$clock') v")" \
         "$(value ewr "SELECT md5(string_agg(v::text, ' ' ORDER BY carrier)) FROM carriers_before v")"
 }
@@ -282,31 +283,31 @@ the_rest() {
     measure 19 31
     call
     agree
-    tell "Views are tables: the station's weather beside the airports' cancellations."
+    tell "Views are tables, so you can join them: here the station's weather with the airports' cancellations."
     show lga "SELECT day, gust, coldest, cancelled FROM days
   JOIN (SELECT data->>'day' AS day, count(*) AS cancelled FROM flights WHERE type = 'Cancelled' GROUP BY 1) c USING (day)
  ORDER BY gust DESC NULLS LAST LIMIT 3;"
     tell "Flights whose last departure was cancelled."
     show jfk "SELECT carrier, flight, flown, cancelled FROM numbers WHERE cancelled ORDER BY flown DESC, carrier, flight LIMIT 3;"
     note "the end"
-    proven "The three hold the month, and the words about the aircraft." "$(value jfk 'SELECT count(*) FROM flights')" 27007
-    proven "The station holds its month." "$(gundb --json read weather | wc -l)" 2226
-    proven "gundb.health finds nothing wrong anywhere." "$(for airport in "${airports[@]}"; do value "$airport" "SELECT count(*) FROM gundb.health WHERE status <> 'OK'"; done | tr -d '\n')" 000
+    proven "Kennedy has all departures of the month, and the three reports on the aircraft." "$(value jfk 'SELECT count(*) FROM flights')" 27007
+    proven "The station has all readings of the month." "$(gundb --json read weather | wc -l)" 2226
+    proven "gundb.health is OK at all airports." "$(for airport in "${airports[@]}"; do value "$airport" "SELECT count(*) FROM gundb.health WHERE status <> 'OK'"; done | tr -d '\n')" 000
 }
 
 summary() {
-    tell "Who held how many events, and when."
+    tell "The number of events at each site, at each step."
     printf '%s%-42s %5s  %-23s %-33s%s\n' "$dim" '' '' 'flights held at' 'readings held at' "$plain"
     printf '%s%-42s %5s %7s %7s %7s %9s %7s %7s %7s%s\n' "$bold" when s "${airports[@]}" weather "${airports[@]}" "$plain"
     printf '%s\n' "${noted[@]}"
-    printf '\n%sThose were %s events at three sites and a station, in %d seconds, through a cut cable and a lost disk.%s\n' \
+    printf '\n%sThree airports and a station exchanged %s events in %d seconds, despite a cut cable and a lost disk.%s\n' \
         "$bold" "$(value jfk 'SELECT sum(rows) FROM gundb.stream')" "$SECONDS" "$plain"
 }
 
 look_further() {
     local airport
     if [[ -z ${DEMO_KEEP-} ]]; then
-        printf 'Nothing is left running; DEMO_KEEP=1 make demo keeps all of it to look further.\n'
+        printf 'The servers are stopped now. To keep them and explore, run DEMO_KEEP=1 make demo.\n'
         return
     fi
     [[ ! -e $kept ]] || "$0" stop
@@ -318,13 +319,13 @@ look_further() {
         kill -0 $! 2>/dev/null || { cat "$cluster_home/console.log" >&2; return 1; }
         sleep 0.1
     done
-    printf 'All of it is still there:\n\n'
+    printf 'The sites are still running:\n\n'
     printf '    %s    # the console of jfk, in a browser\n' "$(<"$cluster_home/console.link")"
     for airport in "${airports[@]}"; do printf '    psql postgresql://postgres@127.0.0.1:%s/postgres    # %s\n' "$(<"$cluster_home/$airport/port")" "$airport"; done
     printf '    %s --store %s/weather view show days\n' "$program" "$cluster_home"
     printf '    %s --store %s/weather sync --once lga\n' "$program" "$cluster_home"
     printf "\n    TABLE gundb.peer_status; TABLE gundb.health; SELECT * FROM gundb.view_history('aircraft', '%s');\n\n" "$plane"
-    printf 'make demo-stop ends it.\n'
+    printf 'make demo-stop stops them.\n'
 }
 
 # Cleans up on exit. After an error, first prints the end of each server's log.
@@ -332,7 +333,7 @@ ended() {
     local status=$? log
     if ((status > 0 && status < 128)); then
         for log in "$cluster_home"/*/log; do
-            printf '\nThat went wrong. The end of the log of %s:\n' "$(basename "$(dirname "$log")")"
+            printf '\nThe demo has failed. The end of the log of %s:\n' "$(basename "$(dirname "$log")")"
             tail -n 15 "$log"
         done >&2
     fi
@@ -340,8 +341,8 @@ ended() {
 }
 trap ended EXIT
 
-echo "Four sites write. A cable is cut, a disk is lost, and in the end all hold the same. Whatever is claimed is checked."
-echo "Starting three PostgreSQLs of our own: Newark, Kennedy, La Guardia …"
+echo "Four sites write. A cable is cut and a disk is lost, and in the end the sites agree. The demo checks each claim."
+echo "Starting three private PostgreSQL servers: Newark, Kennedy, La Guardia …"
 jobs=()
 for airport in "${airports[@]}"; do
     (cluster_start "$airport" 15 && load "$airport") &
@@ -356,9 +357,9 @@ first_days
 cut_off
 the_table_apart
 killed_and_restored
-mended
-what_met
-the_table_met
+repaired
+conflicts
+the_table_merged
 looking_back
 the_rest
 summary
