@@ -1,6 +1,6 @@
 """Runs the SQL and the shell of one document, and compares what they print with what the document says.
 
-    docs.py sites FILE                          prints the required servers, one per line: site|server NAME VERSION
+    docs.py sites FILE                          prints the required servers: site|server NAME VERSION [SETTING=VALUE ...]
     docs.py run FILE HOME [--accept | --show]   runs the document on existing servers, whose ports are in HOME/NAME/port
     docs.py check FILE ...                      lists broken links between files, and blocks without a language, which
                                                 would be skipped
@@ -141,10 +141,13 @@ class Sites:
 
     def really(self, text):
         for name, port in self.port.items():
+            # The options of a foreign server have the port apart from the host.
+            text = text.replace(f"host '{name}.example'", f"host '127.0.0.1', port '{port}'")
             text = text.replace(f"{name}.example", f"127.0.0.1:{port}")
         text = text.replace("@localhost/", f"@127.0.0.1:{self.port[self.now]}/")
         # The test servers have no certificates.
-        return text.replace("sslmode=require", "sslmode=prefer").replace("/media/stick", f"{self.work}/stick")
+        text = re.sub(r"(sslmode(=| '))require", r"\1prefer", text)
+        return text.replace("/media/stick", f"{self.work}/stick")
 
     def as_written(self, text):
         for name, port in self.port.items():
@@ -155,6 +158,8 @@ class Sites:
         environment = dict(os.environ, PGHOST=f"{self.home}/{self.now}", PGPORT=self.port[self.now], PGUSER="postgres")
         environment.update(PGDATABASE="shop", PSQLRC="/dev/null", PSQL_PAGER="", PGTZ="UTC", LC_ALL="C.UTF-8")
         environment["PATH"] = f"{self.home}/{self.now}/tree/bin:{os.environ['PATH']}"
+        # No document may see or change the remotes of the person who runs the tests.
+        environment["RCLONE_CONFIG"] = f"{self.work}/rclone.conf"
         for name in ("GUNDB_STORE", "RUST_BACKTRACE", "PGOPTIONS"):
             environment.pop(name, None)
         # In a new session, so that all processes of a block can be killed at its end.
@@ -214,7 +219,7 @@ def run(path, home, mode):
 def run_in(work, path, home, mode):
     lines = open(path).read().split("\n")
     steps, wrong = steps_of(lines)[0], []
-    names = [name for _, name, _ in sites_of(steps)]
+    names = [name for _, name, *_ in sites_of(steps)]
     sites, replace, shown = Sites(home, work, names), [], 0
     for step in steps:
         if step.kind in ("site", "server"):
@@ -268,9 +273,10 @@ def sites_of(steps):
     found = []
     for step in steps:
         if step.kind in ("site", "server"):
-            name, *version = step.text.split()
-            if name not in [known for _, known, _ in found]:
-                found.append((step.kind, name, version[0] if version else "15"))
+            name, *words = step.text.split()
+            if name not in [known for _, known, *_ in found]:
+                version = words.pop(0) if words and words[0].isdigit() else "15"
+                found.append((step.kind, name, version, *words))
         elif not found:
             found.append(("site", "paris", "15"))
     return found
@@ -310,8 +316,8 @@ if __name__ == "__main__":
         print("\n".join(found), end="\n" if found else "")
         sys.exit(1 if found else 0)
     elif action == "sites":
-        for kind, name, version in sites_of(steps_of(open(file).read().split("\n"))[0]):
-            print(kind, name, version)
+        for server in sites_of(steps_of(open(file).read().split("\n"))[0]):
+            print(*server)
     else:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
         sys.exit(run(file, sys.argv[3], sys.argv[4] if len(sys.argv) > 4 else None))

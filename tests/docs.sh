@@ -77,10 +77,10 @@ reference() {
     diff -u docs/reference.md "$made" || { echo "docs/reference.md is not what the catalog says: make accept-docs TESTS=docs/reference.md"; return 1; }
 }
 
-# begin KIND NAME VERSION: starts a server of this kind.
+# begin KIND NAME VERSION [SETTING=VALUE ...]: starts a server of this kind.
 begin() {
     [[ -d $cluster_home/like-$1-$3 ]] || like "$3" || return
-    cluster_start "$2" "$3" --like "like-$1-$3" || return
+    cluster_start "$2" "$3" --like "like-$1-$3" "${@:4}" || return
     [[ $1 != site ]] || at "$2" -d shop -c "SELECT gundb.set_site_name('$2')"
 }
 
@@ -95,9 +95,9 @@ for document in "${documents[@]}"; do
     python3 tests/docs.py sites "$document" >"$cluster_home/sites"
     [[ -s $cluster_home/sites ]] || continue
     started=$SECONDS names=()
-    while read -r kind name version; do
-        begin "$kind" "$name" "$version" </dev/null
-        names+=("$name")
+    while read -r -a server; do
+        begin "${server[@]}" </dev/null
+        names+=("${server[1]}")
     done <"$cluster_home/sites"
     python3 tests/docs.py run "$document" "$cluster_home" "${mode[@]}" || failed=1
     for name in "${names[@]}"; do

@@ -70,6 +70,7 @@ list_missing() {
     need make have make
     need pkg-config have pkg-config
     need age have age
+    need rclone have rclone
     need locales test -e /usr/share/i18n/locales/de_DE
     need clang have clang
     need libclang-dev compgen -G '/usr/lib/llvm-*/lib/libclang*.so*'
