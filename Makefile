@@ -38,6 +38,9 @@ build: ## Build for release against the PostgreSQL of PG_CONFIG=…
 install: ## Build and install into the PostgreSQL of PG_CONFIG=… (DESTDIR=… is honoured)
 	@tests/extension.sh install $(PG_CONFIG) release
 
+installcheck: ## Test what install put there, on a temporary server of that PostgreSQL (TESTS=… for some)
+	@tests/installcheck.sh $(PG_CONFIG) $(TESTS)
+
 binary: ## Build the program gundb as it is shipped: target/binary/gundb (about ten minutes)
 	cargo build --profile binary -p gundb-node
 
@@ -113,6 +116,11 @@ test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings 
 $(VERSIONS:%=test-lifecycle-%): test-lifecycle-%: extension-%
 	@$(PROGRAM)
 	@tests/lifecycle.sh $*
+
+test-versions: ## SQL, isolation and lifecycle tests on PostgreSQL 15, 16, 17 and 18; needs micromamba (MAJORS=16 for some)
+	@tests/versions.sh $(MAJORS)
+
+.PHONY: installcheck test-versions
 
 test-clusters: $(VERSIONS:%=extension-%) ## Real servers, killed, copied, restored
 	@tests/clusters.sh $(TESTS)

@@ -7,8 +7,8 @@
 # tests/sql/NAME.sql is run by psql, and tests/isolation/specs/NAME.spec by PostgreSQL's isolationtester, once at each
 # isolation level. The expected output is in expected/NAME.out, in NAME.LEVEL.out if a level differs from READ
 # COMMITTED, and in either with -VERSION before .out if a version of PostgreSQL differs. Each test has a new database
-# with the extension. The clients are always those of PostgreSQL 15, so only the server affects the output. If a server
-# crashes, the run fails even if all outputs match.
+# with the extension. The clients are those of PostgreSQL 15, or of the tree GUNDB_CLIENTS, so only the server affects
+# the output. If a server crashes, the run fails even if all outputs match.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -32,8 +32,9 @@ rm -rf "$results"
 mkdir -p "$results"/{sql,isolation}
 cluster_start "pg$version" "$version" fsync=off max_prepared_transactions=10 log_checkpoints=off
 cluster_use "pg$version"
-clients=$(cluster_tree 15)
-PATH=$clients/bin:$clients/lib/postgresql/15/lib/pgxs/src/test/isolation:$PATH
+clients=$(cluster_tree "${GUNDB_CLIENTS-15}")
+pgxs=$("$clients/bin/pg_config" --pgxs)
+PATH=$clients/bin:${pgxs%/makefiles/*}/test/isolation:$PATH
 export PGTZ=UTC PGDATESTYLE=ISO PGAPPNAME=regress LC_ALL=C.UTF-8
 unset RUST_BACKTRACE
 
@@ -50,8 +51,8 @@ run() {
 
 # candidates KIND NAME LEVEL: lists the files that may contain the expected output. The first one that exists counts.
 candidates() {
-    local stem=tests/$1/expected/$2
-    printf '%s\n' "$stem.$3-$version.out" "$stem.$3.out" "$stem-$version.out" "$stem.out"
+    local stem=tests/$1/expected/$2 major=${version%-installed}
+    printf '%s\n' "$stem.$3-$major.out" "$stem.$3.out" "$stem-$major.out" "$stem.out"
 }
 
 expected() {
