@@ -285,8 +285,7 @@ for script in tests/releases/gundb--*.sql; do
         ok "the install script of release $release is as it was released" bash -c 'cmp <(cat sql/[0-9]*.sql) "$1"' - "$script"
         continue
     fi
-    install -m 644 "$script" "$(cluster_tree "$version")"/share/*/extension/ 2>/dev/null ||
-        install -m 644 "$script" "$("$(cluster_tree "$version")"/bin/pg_config --sharedir)/extension/"
+    install -m 644 "$script" "$("$(cluster_tree "$version")"/bin/pg_config --sharedir)/extension/"
     old="from $release"
     sql -d postgres -c "CREATE DATABASE \"$old\"" -c "CREATE DATABASE \"offered by $release\""
     sql -d "offered by $release" -c "CREATE EXTENSION gundb VERSION '$release'"
