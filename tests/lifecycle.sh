@@ -242,7 +242,7 @@ in_silence() { "$@" >"$cluster_home/said" 2>&1 || { cat "$cluster_home/said"; re
 runs_program() { sql -d "$1" -f "tests/releases/$2/program.sql" >/dev/null; }
 # restore DATABASE RELEASE [VERSION]: loads the recorded dump, into this version of the extension or another one.
 restore() {
-    sed "s/^\(CREATE EXTENSION .* WITH SCHEMA gundb\);/\1${3+ VERSION '$3'};/" "tests/releases/$2/dump.sql" |
+    zcat "tests/releases/$2/dump.sql.gz" | sed "s/^\(CREATE EXTENSION .* WITH SCHEMA gundb\);/\1${3+ VERSION '$3'};/" |
         PGOPTIONS='-c client_min_messages=error' sql -d "$1" >/dev/null
 }
 # Compares the digests of a database with those that tests/releases/record.sh has recorded.
@@ -278,7 +278,9 @@ edge_shows() {
 sql -d postgres -c 'CREATE DATABASE fresh'
 sql -d fresh -c 'CREATE EXTENSION gundb'
 fresh=$(members fresh)
-for script in tests/releases/gundb--*.sql; do
+for packed in tests/releases/gundb--*.sql.gz; do
+    script=$cluster_home/$(basename "$packed" .gz)
+    zcat "$packed" >"$script"
     release=${script##*--}
     release=${release%.sql}
     if [[ $release == "$current" ]]; then
@@ -321,7 +323,7 @@ END
     restore "data of $release" "$release" "$release"
     ok "the data of $release is upgraded" sql -d "data of $release" -c 'ALTER EXTENSION gundb UPDATE'
     ok "and shows what it showed before" shows "data of $release" "$release"
-    if grep -q 'gundb\.track(' "$records/dump.sql"; then
+    if zgrep -q 'gundb\.track(' "$records/dump.sql.gz"; then
         ok "its tracked table goes on, and can be shared" test "$(sql -d "data of $release" -c 'SET client_min_messages = error' \
             -c 'UPDATE product SET price = 30' -c "SELECT gundb.track_table('product')" -c 'SELECT begun_at FROM gundb.tracked_table' \
             -c "SELECT \"row\"->>'price' FROM gundb.view_history('product', '1')" | xargs)" = 'tracked.product paris 40.00 35.00 30.00'

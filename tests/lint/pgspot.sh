@@ -16,7 +16,11 @@ tests/extension.sh scripts "$scripts"
 # as if that was installed now.
 for upgrade in "$scripts"/gundb--*--*.sql; do
     released=${upgrade##*/gundb--}
-    cat - "tests/releases/gundb--${released%%--*}.sql" "$upgrade" <<<'SET LOCAL search_path TO pg_catalog, pg_temp;' >"$scripts/both"
+    {
+        echo 'SET LOCAL search_path TO pg_catalog, pg_temp;'
+        zcat "tests/releases/gundb--${released%%--*}.sql.gz"
+        cat "$upgrade"
+    } >"$scripts/both"
     mv "$scripts/both" "$upgrade"
 done
 # Remove psql's commands, because pgspot only parses SQL.

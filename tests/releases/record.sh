@@ -4,7 +4,7 @@
 #   record.sh
 #
 #   commit           the commit of the release
-#   dump.sql         a database that uses every feature, dumped by pg_dump
+#   dump.sql.gz      a database that uses every feature, dumped by pg_dump
 #   edge.tar.gz      the store of an edge node with the same events and some of its own
 #   *.bundle         the bundles that these two exchange
 #   sessions         the messages between two edge nodes, call by call
@@ -62,7 +62,7 @@ sql -c "SELECT new, known, pending FROM gundb.import_bundle(pg_read_binary_file(
     printf 'boat moves %s\n' "$(boat digest moves)"
     printf 'boat stock %s\n' "$(boat view digest stock)"
 } >"$out/digests"
-pg_dump -d shop >"$out/dump.sql"
+pg_dump -d shop | gzip -9n >"$out/dump.sql.gz"
 tar -C "$cluster_home" -czf "$out/edge.tar.gz" edge
 cargo test --workspace --exclude gundb --test released -- --ignored record_sessions
 target/venv-python/bin/python clients/python/tests/test_released.py >"$out/python"
