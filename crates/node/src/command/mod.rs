@@ -13,6 +13,7 @@ mod event;
 mod expect;
 mod forget;
 mod health;
+mod help;
 mod init;
 mod invite;
 mod join;
@@ -179,7 +180,7 @@ pub fn main() -> ExitCode {
 /// Runs a command line, which begins with the program's name. Returns its exit code.
 pub fn run_line(line: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> u8 {
     let line = words::join(line.into_iter().map(Into::into).collect(), &Arguments::command());
-    let arguments = match Arguments::try_parse_from(line) {
+    let arguments = match Arguments::try_parse_from(&line).map_err(|error| help::with_groups(error, &line)) {
         Ok(arguments) => arguments,
         Err(told) => {
             const NO_NUMBER: &str = "invalid digit found in string";
