@@ -233,7 +233,7 @@ COMMENT ON FUNCTION gundb.subtract(gundb.pncounter, bigint) IS
     'Subtracts an amount from the counter, or adds it if it is negative. Same as -.';
 COMMENT ON FUNCTION gundb.subtract(gundb.bcounter, bigint) IS
     'Subtracts an amount from the counter. Same as -. Error 23514 if this site may not subtract so much '
-    '(gundb.available), even if the counter''s value is larger; 22023 if the amount is negative.';
+    '(gundb.remaining), even if the counter''s value is larger; 22023 if the amount is negative.';
 
 CREATE FUNCTION gundb.transfer(counter gundb.bcounter, recipient text, amount bigint) RETURNS gundb.bcounter
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_crdt_transfer';
@@ -242,9 +242,7 @@ COMMENT ON FUNCTION gundb.transfer(gundb.bcounter, text, bigint) IS
     'gundb.replica() there. Error 23514 if this site may not subtract so much itself.';
 CREATE FUNCTION gundb.available(counter gundb.bcounter, replica text DEFAULT NULL) RETURNS numeric
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_crdt_available';
-COMMENT ON FUNCTION gundb.available(gundb.bcounter, text) IS
-    'Returns how much this site may subtract, or another one (the result of gundb.replica() there), according to this '
-    'copy of the value.';
+COMMENT ON FUNCTION gundb.available(gundb.bcounter, text) IS 'Old name of gundb.remaining.';
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Sets

@@ -357,9 +357,7 @@ COMMENT ON FUNCTION gundb.served_peers() IS
     'waits in gundb.sync_now.';
 CREATE FUNCTION gundb.session_greet(peer text) RETURNS bytea
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_session_greet';
-COMMENT ON FUNCTION gundb.session_greet(text) IS
-    'Returns this site''s hello for a peer that gundb run serves. To start the session, pass the peer''s answer to '
-    'gundb.session_hello in the same connection. Which streams are exchanged is set in gundb.peer.';
+COMMENT ON FUNCTION gundb.session_greet(text) IS 'Old name of gundb.session_start.';
 CREATE FUNCTION gundb.note_peer(
     peer text, state text DEFAULT NULL, error text DEFAULT NULL, synced boolean DEFAULT false,
     bytes_sent bigint DEFAULT 0, bytes_received bigint DEFAULT 0, round_trip_ms double precision DEFAULT NULL,
@@ -367,8 +365,7 @@ CREATE FUNCTION gundb.note_peer(
 ) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_note_peer';
 COMMENT ON FUNCTION gundb.note_peer(text, text, text, boolean, bigint, bigint, double precision, bytea) IS
-    'Updates gundb.peer_status for a peer that gundb run serves. Arguments that are NULL change nothing. synced: '
-    'nothing is left to send or receive. hello: the last hello that a courier brought from the peer.';
+    'Old name of gundb.report_peer_status.';
 CREATE FUNCTION gundb.known_streams() RETURNS SETOF text
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'gundb_known_streams';
 COMMENT ON FUNCTION gundb.known_streams() IS
@@ -403,9 +400,7 @@ BEGIN
          TO %I', role);
 END
 $$;
-COMMENT ON FUNCTION gundb.grant_daemon(name) IS
-    'Lets a role run gundb run, for peers whose URLs the worker does not dial. The role can then speak to them as '
-    'this site, and read all events that are sent to them. REVOKE takes it back.';
+COMMENT ON FUNCTION gundb.grant_daemon(name) IS 'Old name of gundb.grant_gateway.';
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Bundles that are carried by other means
@@ -535,11 +530,7 @@ COMMENT ON VIEW gundb.peer_status IS
 
 CREATE FUNCTION gundb.clock_figures(OUT lanes bigint, OUT runs bigint, OUT copies bigint)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_clock_figures';
-COMMENT ON FUNCTION gundb.clock_figures() IS
-    'Returns the number of lanes and of runs in this site''s clock, and the number of other running copies of this '
-    'database (copies): runs of the same site in which another database has appended since this run began, within the '
-    'last day, and since a copy last became a site of its own or gundb.take_over() was called here. Error 55P03, with '
-    'the pid, while another session locks a stream''s table.';
+COMMENT ON FUNCTION gundb.clock_figures() IS 'Old name of gundb.clock_stats.';
 
 -- These tables have no primary key. In a publication FOR ALL TABLES, UPDATE and DELETE would fail without this.
 ALTER TABLE gundb.own_run REPLICA IDENTITY FULL;

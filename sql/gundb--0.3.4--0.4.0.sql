@@ -55,6 +55,37 @@ COMMENT ON FUNCTION gundb.consume(text, integer, interval) IS
     'instead. wait: how long to wait for new events if there are none, at READ COMMITTED only. If two sessions use one '
     'consumer, the second waits for the first.';
 
+-- Move the descriptions of renamed functions to their new names.
+COMMENT ON FUNCTION gundb.remaining(gundb.bcounter, text) IS
+    'Returns how much this site may subtract, or another one (the result of gundb.replica() there), according to this '
+    'copy of the value.';
+COMMENT ON FUNCTION gundb.available(gundb.bcounter, text) IS 'Old name of gundb.remaining.';
+COMMENT ON FUNCTION gundb.clock_stats() IS
+    'Returns the number of lanes and of runs in this site''s clock, and the number of other running copies of this '
+    'database (copies): runs of the same site in which another database has appended since this run began, within the '
+    'last day, and since a copy last became a site of its own or gundb.take_over() was called here. Error 55P03, with '
+    'the pid, while another session locks a stream''s table. Needs EXECUTE on its old name, gundb.clock_figures.';
+COMMENT ON FUNCTION gundb.clock_figures() IS 'Old name of gundb.clock_stats.';
+COMMENT ON FUNCTION gundb.grant_gateway(name) IS
+    'Lets a role run gundb run, for peers whose URLs the worker does not dial. The role can then speak to them as this '
+    'site, and read all events that are sent to them. REVOKE takes it back. Needs EXECUTE on its old name, '
+    'gundb.grant_daemon.';
+COMMENT ON FUNCTION gundb.grant_daemon(name) IS 'Old name of gundb.grant_gateway.';
+COMMENT ON FUNCTION gundb.session_start(text) IS
+    'Returns this site''s hello for a peer that gundb run serves. To start the session, pass the peer''s answer to '
+    'gundb.session_hello in the same connection. Which streams are exchanged is set in gundb.peer. Needs EXECUTE on '
+    'its old name, gundb.session_greet.';
+COMMENT ON FUNCTION gundb.session_greet(text) IS 'Old name of gundb.session_start.';
+COMMENT ON FUNCTION gundb.report_peer_status(text, text, text, boolean, bigint, bigint, double precision, bytea) IS
+    'Updates gundb.peer_status for a peer that gundb run serves. Arguments that are NULL change nothing. synced: '
+    'nothing is left to send or receive. hello: the last hello that a courier brought from the peer. Needs EXECUTE on '
+    'its old name, gundb.note_peer.';
+COMMENT ON FUNCTION gundb.note_peer(text, text, text, boolean, bigint, bigint, double precision, bytea) IS
+    'Old name of gundb.report_peer_status.';
+COMMENT ON FUNCTION gundb.subtract(gundb.bcounter, bigint) IS
+    'Subtracts an amount from the counter. Same as -. Error 23514 if this site may not subtract so much '
+    '(gundb.remaining), even if the counter''s value is larger; 22023 if the amount is negative.';
+
 -- include 168-tracked-schemas.sql
 
 CREATE OR REPLACE FUNCTION gundb.grant_admin(role name) RETURNS void
