@@ -7,8 +7,9 @@
 #
 # Each document gets new servers, one per site, and its own working directory, which for a document in examples/
 # contains copies of its files. tests/docs.py parses and runs the documents, and docs/contributing.md describes how they
-# specify what to run where. docs/reference.md is generated from the catalog by tests/reference.sql. This script also
-# checks that every function has a comment, and that each document is a chapter of docs/SUMMARY.md.
+# specify what to run where. docs/reference.md is generated from the catalog by tests/reference.sql, and with it
+# docs/reference-internal.md. This script also checks that every function has a comment and a topic, and that each
+# document is a chapter of docs/SUMMARY.md.
 #
 # GUNDB_BINARY is the path of the program gundb; the default is target/debug/gundb.
 set -euo pipefail
@@ -57,24 +58,24 @@ tells() {
     return "$failed"
 }
 
-# reference: checks that docs/reference.md matches the catalog, that every object has a comment, and that the other
-# documents list all settings, errors and commands.
+# reference: checks that both pages of the reference match the catalog, that every object has a comment and a topic, and
+# that the other documents list all settings, errors and commands.
 reference() {
-    local made=$cluster_home/reference.md missing=$cluster_home/missing
+    local problems=$cluster_home/problems page
     cluster_start catalog 15 --like like-site-15
-    (cluster_use catalog && psql -X -q -At -v ON_ERROR_STOP=1 -v without_comment="$missing" -d shop -f tests/reference.sql) >"$made"
+    (cluster_use catalog && psql -X -q -At -v ON_ERROR_STOP=1 -v problems="$problems" -d shop -f tests/reference.sql \
+        -v first_page="$cluster_home/reference.md" -v second_page="$cluster_home/reference-internal.md") || return
     (cluster_use catalog && psql -X -q -At -d shop -c "SELECT name FROM pg_settings WHERE name LIKE 'gundb.%'") | tells docs/settings.md || return
     cluster_stop catalog immediate
     grep -rhoE 'GD0[0-9]{2}' src crates/*/src sql | sort -u | tells docs/errors.md || return
-    "$binary" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z]\+\) .*/\1/p' | grep -vx help | tells docs/edge.md || return
+    "$binary" --help | sed '/^Options:/,$d' | grep -oP '^  \K[a-z-]+' | tells docs/edge.md || return
     { "$binary" --help && "$binary" run --help; } | grep -oE 'GUNDB_[A-Z]+' | sort -u | tells docs/edge.md || return
-    if [[ -s $missing ]]; then
-        echo "These have no comment; give them one in sql/:"
-        cat "$missing"
-        return 1
-    fi
-    [[ ${mode-} != --accept ]] || cp "$made" docs/reference.md
-    diff -u docs/reference.md "$made" || { echo "docs/reference.md is not what the catalog says: make accept-docs TESTS=docs/reference.md"; return 1; }
+    [[ ! -s $problems ]] || { cat "$problems"; return 1; }
+    for page in reference.md reference-internal.md; do
+        [[ ${mode-} != --accept ]] || cp "$cluster_home/$page" docs/
+        diff -u "docs/$page" "$cluster_home/$page" ||
+            { echo "docs/$page is not what the catalog says: make accept-docs TESTS=docs/reference.md"; return 1; }
+    done
 }
 
 # begin KIND NAME VERSION [SETTING=VALUE ...]: starts a server of this kind.

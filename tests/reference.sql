@@ -1,6 +1,9 @@
--- Prints docs/reference.md: the extension's objects with their comments and the roles that may use them. tests/docs.sh
--- runs this script with psql -At, and fails if the file differs, or if the last query finds an object without a
--- comment. All names are sorted bytewise, so that the order of the install scripts does not matter.
+-- Writes the two pages of the SQL reference: the extension's objects with their comments and the roles that may use
+-- them, by the topics of reference-topics.sql. tests/docs.sh runs this script with psql -At, and gives it the names of
+-- three files: first_page, second_page and problems. It fails if a page differs from that in docs/, or if there is a
+-- problem. Sorting is bytewise, so that the order of the install scripts does not matter.
+
+\ir reference-topics.sql
 
 CREATE TEMP VIEW ours AS
     SELECT d.classid, d.objid FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid AND e.extname = 'gundb'
@@ -60,28 +63,6 @@ CREATE TEMP VIEW relation AS
            pg_temp.who(c.relacl, c.relowner, 'SELECT', 'the extension''s owner') AS who
       FROM pg_class c JOIN ours o ON o.classid = 'pg_class'::regclass AND o.objid = c.oid WHERE c.relkind IN ('r', 'v', 'S');
 
-SELECT '# SQL reference
-
-The functions, views, tables, types, operators and casts of the extension. Your database has the same descriptions: `\df+ gundb.*`, `\d+ gundb.peer_status`.
-There are separate pages for [settings](settings.md) and [errors](errors.md).
-
-*Access* is who may call a function or read a table. Some functions need more privileges, which their description names. Superusers and the extension''s owner may use everything;
-`gundb.grant_admin`, `gundb.grant_daemon` and `GRANT` let others use parts of it.
-
-[Functions](#functions) · [Aggregates](#aggregates) · [Views](#views) · [Internal tables](#internal-tables) · [Types](#types) · [Operators](#operators) · [Casts](#casts) · [Indexes](#indexes)';
-
--- Functions and aggregates. Variants with the same name and comment for several types share an entry.
-WITH groups AS (
-    SELECT kind = 'a' AS aggregate, name, comment, who, string_agg(signature, E'\n' ORDER BY signature COLLATE "C") AS signatures, min(signature COLLATE "C") AS first
-      FROM routine WHERE NOT internal GROUP BY 1, 2, 3, 4
-), entries AS (
-    SELECT aggregate, name,
-           string_agg(E'```text\n' || signatures || E'\n```\n\n' || pg_temp.prose(coalesce(comment, '')) || ' *Access: ' || who || '.*', E'\n\n' ORDER BY first COLLATE "C") AS body
-      FROM groups GROUP BY 1, 2
-)
-SELECT E'\n## ' || CASE WHEN aggregate THEN 'Aggregates' ELSE 'Functions' END || E'\n\n' || string_agg('### ' || name || E'\n\n' || body, E'\n\n' ORDER BY name COLLATE "C")
-  FROM entries GROUP BY aggregate ORDER BY aggregate;
-
 -- Tables that users read have a comment on every column, like the views.
 CREATE TEMP VIEW columns AS
     SELECT attrelid AS relation, attnum AS number, attname AS name, col_description(attrelid, attnum) AS comment,
@@ -90,21 +71,68 @@ CREATE TEMP VIEW columns AS
 CREATE TEMP VIEW readable AS
     SELECT relation FROM columns GROUP BY relation HAVING count(*) = count(comment);
 
-SELECT E'\n## Views\n\n'
-       || string_agg('### gundb.' || name || E'\n\n' || pg_temp.prose(comment) || ' *Access: ' || who || E'.*\n\n| column | type | |\n|---|---|---|\n'
-                     || (SELECT string_agg('| `' || c.name || '` | ' || c.type || ' | ' || pg_temp.cell(c.comment) || ' |', E'\n' ORDER BY c.number)
-                           FROM columns c WHERE c.relation = r.oid),
-                     E'\n\n' ORDER BY name COLLATE "C")
-  FROM relation r WHERE oid IN (SELECT relation FROM readable);
+-- The text of each function and readable relation. Variants of a function that have the same comment share a paragraph.
+-- A new name calls the old one, whose privileges therefore count.
+CREATE TEMP TABLE entry AS
+    WITH variants AS (
+        SELECT r.name, r.kind, r.comment, coalesce(old.who, r.who) AS who,
+               string_agg(r.signature, E'\n' ORDER BY r.signature COLLATE "C") AS signatures
+          FROM routine r LEFT JOIN routine old ON old.comment = 'Old name of gundb.' || r.name || '.'
+         WHERE NOT r.internal GROUP BY 1, 2, 3, 4
+    )
+    SELECT name::text,
+           string_agg(E'```text\n' || signatures || E'\n```\n\n' || CASE kind WHEN 'a' THEN 'Aggregate. ' ELSE '' END
+                      || pg_temp.prose(coalesce(comment, '')) || ' *Access: ' || who || '.*', E'\n\n' ORDER BY kind DESC, signatures COLLATE "C") AS body
+      FROM variants GROUP BY name
+    UNION ALL
+    SELECT 'gundb.' || name,
+           pg_temp.prose(comment) || ' *Access: ' || who || E'.*\n\n| column | type | |\n|---|---|---|\n'
+           || (SELECT string_agg('| `' || c.name || '` | ' || c.type || ' | ' || pg_temp.cell(c.comment) || ' |', E'\n' ORDER BY c.number)
+                 FROM columns c WHERE c.relation = r.oid)
+      FROM relation r WHERE oid IN (SELECT relation FROM readable);
 
-SELECT E'\n## Internal tables\n\nThe extension stores its own data in these tables and sequences. Use the views and functions instead: they stay compatible in later versions.\n\n'
-       || E'| table | access | |\n|---|---|---|\n'
-       || string_agg('| `gundb.' || name || '` | ' || who || ' | ' || pg_temp.cell(coalesce(comment, ''))
-                     || coalesce((SELECT string_agg(' `' || c.name || '`: ' || pg_temp.cell(CASE WHEN c.comment ~ '^[A-Z][a-z]' THEN lower(left(c.comment, 1)) || substr(c.comment, 2) ELSE c.comment END),
-                                                     '' ORDER BY c.number)
-                                    FROM columns c WHERE c.relation = r.oid), '') || ' |',
-                     E'\n' ORDER BY name COLLATE "C")
-  FROM relation r WHERE oid NOT IN (SELECT relation FROM readable);
+-- Prints links to these entries.
+CREATE FUNCTION pg_temp.links(names text[]) RETURNS text STABLE LANGUAGE sql
+    RETURN (SELECT string_agg(format('[`%s`](#%s)', name, replace(name, '.', '')), ', ' ORDER BY position)
+              FROM unnest($1) WITH ORDINALITY AS n (name, position));
+
+-- Prints these entries, except some.
+CREATE FUNCTION pg_temp.entries(names text[], except_names text[] DEFAULT '{}') RETURNS text STABLE LANGUAGE sql
+    RETURN (SELECT string_agg('### ' || name || E'\n\n' || body, E'\n\n' ORDER BY array_position($1, name))
+              FROM entry WHERE name = ANY ($1) AND name <> ALL ($2));
+
+-- Prints the table of contents of a page.
+CREATE FUNCTION pg_temp.contents(page integer) RETURNS text STABLE LANGUAGE sql
+    RETURN (SELECT E'\n| topic | |\n|---|---|\n'
+                   || string_agg(format('| [%s](#%s) | %s |', title, translate(lower(title), ' ,', '-'), pg_temp.links(names)), E'\n' ORDER BY position)
+              FROM topic WHERE page = $1);
+
+-- Prints the topics of a page. For the entries that open the first page, a topic has only links.
+CREATE FUNCTION pg_temp.topics(page integer) RETURNS text STABLE LANGUAGE sql
+    RETURN (SELECT string_agg(E'\n## ' || title || E'\n\n' || introduction || coalesce(' See above for ' || pg_temp.links(above) || '.', '')
+                              || E'\n\n' || pg_temp.entries(names, above), E'\n' ORDER BY position)
+              FROM topic, LATERAL (SELECT ARRAY(SELECT name FROM unnest(names) AS name WHERE name IN (SELECT unnest(o.names) FROM opening o)
+                                                 ORDER BY array_position(names, name)) AS above) AS a
+             WHERE page = $1);
+
+\o :first_page
+SELECT '# SQL reference
+
+The functions, views, types and operators of the extension, all in the schema `gundb`. Most applications need only these:
+
+| to | use |
+|---|---|
+' || string_agg(format('| %s | %s |', purpose, pg_temp.links(names)), E'\n' ORDER BY position) || '
+
+Names that begin with `gundb.` are views and tables that you query. Your database has the same descriptions: `\df+ gundb.append`, `\d+ gundb.health`.
+Other pages have [internal functions and old names](reference-internal.md), [settings](settings.md), [errors](errors.md), and [what is stable](compatibility.md).
+
+*Access* is who may call a function or read a table. Some functions need more privileges, which their description names. Superusers and the extension''s owner may use everything;
+`gundb.grant_admin`, `gundb.grant_gateway` and `GRANT` let others use parts of it.'
+  FROM opening;
+SELECT pg_temp.contents(1) || E'\n\nAt the end: [types](#types), [operators](#operators), [casts](#casts) and [indexes](#indexes).';
+SELECT E'\n## Start here\n\n' || string_agg(pg_temp.entries(names), E'\n\n' ORDER BY position) FROM opening;
+SELECT pg_temp.topics(1);
 
 SELECT E'\n## Types\n\n| type | |\n|---|---|\n'
        || string_agg('| `' || format_type(t.oid, NULL) || '` | ' || pg_temp.cell(coalesce(obj_description(t.oid, 'pg_type'), obj_description(t.typrelid, 'pg_class'), '')) || ' |', E'\n' ORDER BY t.typname COLLATE "C")
@@ -130,15 +158,48 @@ SELECT E'\n## Indexes\n\n| types | indexes |\n|---|---|\n' || string_agg(format(
                  WHERE c.opcdefault GROUP BY 1) AS t
          GROUP BY 1) AS t;
 
--- Finally, the objects without a comment, for tests/docs.sh.
-\o :without_comment
-SELECT 'function ' || oid::regprocedure FROM routine WHERE comment IS NULL
+\o :second_page
+SELECT '# Internal functions and old names
+
+Applications seldom need this page: it has low-level functions, those that gundb calls itself, and its [internal tables](#internal-tables).
+Begin with the [SQL reference](reference.md), which also explains *Access*. Released functions [keep working](compatibility.md), on both pages.';
+SELECT pg_temp.contents(2);
+SELECT pg_temp.topics(2);
+
+SELECT E'\n## Internal tables\n\nThe extension stores its own data in these tables and sequences. Use the views and functions instead: they stay compatible in later versions.\n\n'
+       || E'| table | access | |\n|---|---|---|\n'
+       || string_agg('| `gundb.' || name || '` | ' || who || ' | ' || pg_temp.cell(coalesce(comment, ''))
+                     || coalesce((SELECT string_agg(' `' || c.name || '`: ' || pg_temp.cell(CASE WHEN c.comment ~ '^[A-Z][a-z]' THEN lower(left(c.comment, 1)) || substr(c.comment, 2) ELSE c.comment END),
+                                                     '' ORDER BY c.number)
+                                    FROM columns c WHERE c.relation = r.oid), '') || ' |',
+                     E'\n' ORDER BY name COLLATE "C")
+  FROM relation r WHERE oid NOT IN (SELECT relation FROM readable);
+
+\o :problems
+WITH uncommented (object) AS (
+    SELECT 'function ' || oid::regprocedure FROM routine WHERE comment IS NULL
+    UNION ALL
+    SELECT 'relation ' || oid::regclass FROM relation WHERE comment IS NULL
+    UNION ALL
+    SELECT 'column ' || r.oid::regclass || '.' || attname FROM relation r JOIN pg_attribute ON attrelid = r.oid
+     WHERE r.kind = 'v' AND attnum > 0 AND col_description(r.oid, attnum) IS NULL
+    UNION ALL
+    SELECT 'type ' || t.oid::regtype FROM pg_type t JOIN ours o ON o.classid = 'pg_type'::regclass AND o.objid = t.oid
+     WHERE t.typelem = 0 AND t.typrelid = 0 AND obj_description(t.oid, 'pg_type') IS NULL
+), listed AS (
+    SELECT page, unnest(names) AS name FROM topic
+)
+SELECT object || ' has no comment: give it one in sql/' FROM uncommented
 UNION ALL
-SELECT 'relation ' || oid::regclass FROM relation WHERE comment IS NULL
+SELECT name || ' has no topic: add it to tests/reference-topics.sql' FROM entry WHERE name NOT IN (SELECT name FROM listed)
 UNION ALL
-SELECT 'column ' || r.oid::regclass || '.' || attname FROM relation r JOIN pg_attribute ON attrelid = r.oid
- WHERE r.kind = 'v' AND attnum > 0 AND col_description(r.oid, attnum) IS NULL
+SELECT name || ' does not exist: remove it from tests/reference-topics.sql' FROM listed WHERE name NOT IN (SELECT name FROM entry)
 UNION ALL
-SELECT 'type ' || t.oid::regtype FROM pg_type t JOIN ours o ON o.classid = 'pg_type'::regclass AND o.objid = t.oid
- WHERE t.typelem = 0 AND t.typrelid = 0 AND obj_description(t.oid, 'pg_type') IS NULL
+SELECT name || ' is listed more than once in tests/reference-topics.sql' FROM listed GROUP BY name HAVING count(*) > 1
+UNION ALL
+SELECT name || ' opens the first page, but has no topic there' FROM opening, unnest(names) AS name
+ WHERE name NOT IN (SELECT name FROM listed WHERE page = 1)
+UNION ALL
+SELECT format('the first page has %s functions, and may have 130: move some to the second in tests/reference-topics.sql', count(*))
+  FROM listed WHERE page = 1 AND name NOT LIKE 'gundb.%' HAVING count(*) > 130
  ORDER BY 1;
