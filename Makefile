@@ -1,4 +1,4 @@
-# What people and CI run here; `make` alone lists it.
+# What people and CI run here. `make` alone lists the main targets, and `make help ALL=1` all.
 #
 # Whatever is built, copied or downloaded goes under target/; only Debian packages and cargo's own registry lie
 # outside. Tests and the demo run on private copies of PostgreSQL in target/pg, never on the system's.
@@ -12,21 +12,40 @@ VERSIONS := 15 18
 # `make test` gives all tiers the same packages to build: another selection has other features, and compiles dependencies anew.
 PROGRAM = cargo build $(if $(GUNDB_PACKAGES),$(GUNDB_PACKAGES) --tests,-p gundb-node)
 
-help: ## This list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+# The targets that `make` lists, below their headings: at most 25.
+LISTED := Try: try demo example \
+    Install: build install uninstall installcheck binary deb \
+    Test: check test test-core test-sql test-clusters test-docs accept lint \
+    Test_at_length: test-long sim storm bench \
+    Publish: book release
+
+help:
+	@awk -F ':.*## ' -v listed='$(LISTED)' -v all='$(ALL)' ' \
+	    /^[a-z0-9-]+:.*## / { line[$$1] = sprintf("  %-20s %s\n", $$1, $$2); if (all) printf "%s", line[$$1] } \
+	    END { if (all) exit; count = split(listed, words, " "); \
+	          for (i = 1; i <= count; i++) \
+	              if (words[i] ~ /:$$/) { gsub("_", " ", words[i]); print words[i] } else printf "%s", line[words[i]]; \
+	          print "\nmake help ALL=1 lists the other targets too." }' $(MAKEFILE_LIST)
 
 # --- try it -----------------------------------------------------------------------------------------------------------
 
 setup: ## Install what a bare Debian 12 misses, and make the private PostgreSQL trees
 	@tests/setup.sh
 
-# An unoptimised build is fast enough for the demo, and one call of cargo compiles the shared dependencies once.
-demo: setup ## Three airports and a weather station: a cut cable, a lost disk, and nobody resolves a conflict (DEMO_KEEP=1 keeps all of it)
+# An unoptimised build is fast enough here, and one call of cargo compiles the shared dependencies once.
+demo-build: setup
 	@tests/extension.sh install target/pg/15/bin/pg_config dev -p gundb-node
+
+try: demo-build ## A psql prompt on two connected private sites, which are deleted when you quit
+	@GUNDB_BINARY=target/pg15/debug/gundb examples/try.sh
+
+demo: demo-build ## Three airports and a weather station: a cut cable, a lost disk (DEMO_KEEP=1 keeps the servers)
 	@GUNDB_BINARY=target/pg15/debug/gundb examples/demo.sh
 
 demo-stop: ## End what DEMO_KEEP=1 kept
 	@examples/demo.sh stop
+
+.PHONY: demo-build try
 
 # --- use it -----------------------------------------------------------------------------------------------------------
 
@@ -85,7 +104,13 @@ test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@cargo test --doc $(GUNDB_PACKAGES)
 	@fuzz/replay.sh
 
-sim: ## Seeds of the simulator on all cores, and which faults struck in which states (SEEDS=20000: some ten minutes on two)
+sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), tables or forget (SEEDS=1000 for fewer)
+
+sim-%:
+	@echo "unknown KIND=$*; choose protocol, tables or forget" >&2; exit 2
+
+.PHONY: sim-protocol
+sim-protocol: ## Seeds of the simulator on all cores, and which faults struck in which states (SEEDS=20000: some ten minutes on two)
 	@cargo run --release -p gundb-sim -- --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going --matrix
 
 sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10000)
@@ -163,6 +188,12 @@ test-demo: extension-15 ## The demo: that it is true, plain in a log, and told w
 	@$(PROGRAM)
 	@tests/demo.sh
 
+.PHONY: test-try
+test-demo: test-try
+test-try: extension-15 ## make try: the README's session, Ctrl-C, and that nothing is left behind
+	@$(PROGRAM)
+	@tests/try.py
+
 example: extension-15 ## Run an example and see it: NAME=shop-stock, field-hospital or bank-ledger
 	@cargo build -p gundb-node
 	@tests/docs.sh --show examples/$(or $(NAME),shop-stock)/README.md
@@ -203,7 +234,15 @@ extensions: extension-15
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config dev
 
-bench: setup ## Every benchmark, and one table of all ratios with their bars (somewhat more than twenty minutes once built)
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs
+
+bench-%:
+	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
+
+.PHONY: bench-all bench-clashes
+bench-clashes: compare-tables
+
+bench-all: setup ## Every benchmark, and one table of all ratios with their bars (somewhat more than twenty minutes once built)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@cargo build --profile binary -p gundb-node
