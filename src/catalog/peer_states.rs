@@ -9,6 +9,7 @@ use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId};
+use gundb_replication::row_security;
 use pgrx::pg_sys::{self, Datum};
 use uuid::Uuid;
 
@@ -75,9 +76,10 @@ pub struct PeerFilters {
 }
 
 impl PeerFilters {
-    /// Reads the configuration from a peer's hello.
+    /// Reads the configuration from a peer's hello. Streams that only row security stops there count as exchanged, so
+    /// their events count as missing.
     pub fn of(hello: &Hello) -> PeerFilters {
-        let patterns = |filter: &Filter| filter.patterns().map(str::to_owned).collect();
+        let patterns = |filter: &Filter| row_security::configured(filter).map(str::to_owned).collect();
         let (push, pull) = (patterns(&hello.push), patterns(&hello.pull));
         PeerFilters { push, pull, accepts_any: hello.accept == Accept::Any }
     }

@@ -1,11 +1,11 @@
 //! Streams exchanged with a peer.
 
 use crate::catalog::{self, Grant, Peer};
-use crate::error::{Error, Result, state};
+use crate::error::{Error, Failure, Result, state};
 use crate::replication::peer::Options;
-use gundb_core::sync::filter::Filter;
+use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Accept;
-use gundb_replication::LinkConfiguration;
+use gundb_replication::{LinkConfiguration, row_security};
 use pgrx::pg_sys::{self, Oid};
 
 /// Returns the link configuration for a peer that this site connects to.
@@ -22,10 +22,10 @@ pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
 /// Returns the link configuration for a site that connects as this role. Push and pull are seen from that site. Streams
 /// whose row security applies to the role are excluded, because the peer would receive lanes with gaps.
 pub fn of_grant(grant: &Grant, role: Oid) -> Result<LinkConfiguration> {
-    let bound = excluded(&bound_streams(role)?);
-    let mut left = excluded(&catalog::left_streams()?);
-    left.extend_from_slice(&bound);
-    configuration(filter(&grant.pull, &bound)?, filter(&grant.push, &left)?, grant.accepts_any, Options::default())
+    let (bound, left) = (bound_streams(role)?, excluded(&catalog::left_streams()?));
+    let restricted = |filter| row_security::restrict(filter, &bound).map_err(invalid);
+    let (push, pull) = (restricted(filter(&grant.pull, &[])?)?, restricted(filter(&grant.push, &left)?)?);
+    configuration(push, pull, grant.accepts_any, Options::default())
 }
 
 fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options) -> Result<LinkConfiguration> {
@@ -36,11 +36,11 @@ fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options
 
 /// Parses the patterns, followed by additional ones.
 fn filter(patterns: &[String], more: &[String]) -> Result<Filter> {
-    Filter::parse(&[patterns, more].concat()).map_err(|why| {
-        Error::new(state::INVALID_PARAMETER, "invalid stream pattern in the peer's push or pull list")
-            .because(why)
-            .into()
-    })
+    Filter::parse(&[patterns, more].concat()).map_err(invalid)
+}
+
+fn invalid(why: FilterError) -> Failure {
+    Error::new(state::INVALID_PARAMETER, "invalid stream pattern in the peer's push or pull list").because(why).into()
 }
 
 fn excluded(names: &[String]) -> Vec<String> {

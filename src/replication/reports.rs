@@ -138,7 +138,7 @@ sql_function! {
     }
 }
 
-/// Adds a warning of streams that row security keeps from peers. Sessions treat them as filtered out, and say nothing.
+/// Adds a warning of streams that row security keeps from peers, also from those that have not connected.
 fn with_stopped_streams(finding: Finding) -> Result<Finding> {
     let stopped = spi::as_owner(link_configuration::stopped_streams)?;
     let Some((stream, role)) = stopped.first() else { return Ok(finding) };

@@ -11,6 +11,7 @@
 //! | [`scope`] | the lanes and transactions that a link carries |
 //! | `page_reader` | pages of events to send, read from a snapshot |
 //! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
+//! | [`row_security`] | streams that row-level security stops, as hellos announce them |
 //! | [`recovery`] | exchange with devices while this site lacks events of its own |
 //! | `epoch_deltas` | epochs encoded as differences |
 //! | `apply_plan` | the plan of what to write when transactions arrive |
@@ -30,6 +31,7 @@ pub mod memory;
 mod page_reader;
 pub mod recovery;
 pub mod reports;
+pub mod row_security;
 pub mod scope;
 pub mod session;
 mod snapshot;

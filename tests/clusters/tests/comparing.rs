@@ -1,8 +1,8 @@
 //! Functions that ask a peer over the worker's session: `compare`, `wait_for_flush` and `sync_now`.
 
 use gundb_clusters::proxy::{Cable, until};
-use gundb_clusters::sites::{Topology, World};
-use gundb_clusters::{Postgres, Session, Stop};
+use gundb_clusters::sites::{Topology, World, url};
+use gundb_clusters::{Cluster, Postgres, Session, Stop};
 use std::time::{Duration, Instant};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -174,5 +174,44 @@ async fn sync_now_is_false_while_exchanged_events_wait_at_either_end() {
             .await;
         assert_eq!(here.value("SELECT gundb.sync_now('site1', '60 s')").await, "t");
         assert_eq!(reader.number(&format!("SELECT gundb.stream_rows('{stream}')")).await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_is_in_vain_while_row_security_stops_a_stream_that_both_filters_carry() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
+    let (here, there) = (server.database("here").await, server.database("there").await);
+    there.run("SELECT gundb.set_site_name('there'), gundb.create_stream('visits')").await;
+    there.run("CREATE ROLE caller LOGIN; ALTER TABLE visits ENABLE ROW LEVEL SECURITY").await;
+    there.run("SELECT gundb.grant_peer('caller'); INSERT INTO visits (type) VALUES ('There')").await;
+    here.run("SELECT gundb.create_stream('visits'); INSERT INTO visits (type) VALUES ('Here')").await;
+    here.run(&format!("SELECT gundb.add_peer('there', '{}')", url(server.home(), "caller", "there"))).await;
+    let waits = |timeout: &str| {
+        format!(
+            "SELECT concat(gundb.wait_for(c, 'there', '{timeout}'), gundb.wait_for_flush(c, 'there', '{timeout}'))
+               FROM gundb.site_clock() c"
+        )
+    };
+    let stopped = "SELECT NOT gundb.sync_now('there', '60 s') AND (SELECT last_error FROM gundb.peer_status)
+                          LIKE 'row-level security at site \"there\" stops the exchange of stream \"visits\"%'";
+    comes_to(&here, stopped, "t").await;
+    assert_eq!(here.value(&waits("1 s")).await, "ff");
+    assert_eq!(here.value("SELECT to_send || ' ' || to_receive FROM gundb.peer_status").await, "1 1");
+    assert_eq!(here.value("SELECT status FROM gundb.check_health('peers')").await, "WARNING");
+
+    // Each direction counts by itself, and only if both filters carry the stream.
+    here.run("SELECT gundb.alter_peer('there', push => '{}')").await;
+    assert_eq!(here.value(&waits("60 s")).await, "tt");
+    assert_eq!(here.value("SELECT gundb.sync_now('there', '60 s')").await, "f");
+    there.run("SELECT gundb.grant_peer('caller', pull => '{*,!visits}')").await;
+    comes_to(&here, "SELECT gundb.sync_now('there', '60 s')", "t").await;
+    here.run("SELECT gundb.alter_peer('there', push => '{*}')").await;
+    comes_to(&here, stopped, "t").await;
+
+    there.run("ALTER ROLE caller BYPASSRLS; SELECT gundb.grant_peer('caller')").await;
+    comes_to(&here, "SELECT gundb.sync_now('there', '60 s')", "t").await;
+    assert_eq!(here.value(&waits("60 s")).await, "tt");
+    for site in [&here, &there] {
+        assert_eq!(site.number("SELECT count(*) FROM visits").await, 2);
     }
 }

@@ -331,9 +331,12 @@ impl ClientSession {
         self.client.sender().map(|sender| sender.receiver_has())
     }
 
-    /// Returns the reason why events are [withheld](crate::withheld), or held up after a restore, if any are.
+    /// Returns the reason why events are [withheld](crate::withheld), held up after a restore, or stopped by row
+    /// security, if any are.
     pub fn withheld(&self) -> Option<String> {
-        self.client.sender()?.withheld().map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
+        let sender = self.client.sender()?;
+        let withheld = sender.withheld().map(|withheld| withheld.reason);
+        withheld.or_else(|| self.guard.obstacle()).or_else(|| sender.stopped_stream())
     }
 
     /// Returns the events exchanged since the last call.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::has_come;
-use crate::withheld;
+use crate::{row_security, withheld};
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
 use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
@@ -310,6 +310,11 @@ impl Sender {
     /// Returns the first event that is [withheld] from the receiver, with the reason.
     pub fn withheld(&self) -> Option<Refused> {
         self.withheld.map(|dot| Refused { dot, reason: withheld::reason(&self.theirs), is_gap: false })
+    }
+
+    /// Returns the reason why the session cannot exchange everything, if [row_security] stops a stream.
+    pub(super) fn stopped_stream(&self) -> Option<String> {
+        row_security::obstacle(&self.mine, &self.theirs)
     }
 
     /// Returns whether events are held back, since the receiver probably gets them from another peer.

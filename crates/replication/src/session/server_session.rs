@@ -231,10 +231,12 @@ impl ServerSession {
         self.session.as_ref().map(|session| session.server.sender().receiver_has())
     }
 
-    /// Returns the reason why events are [withheld] from the client, or held up after a restore, if any are.
+    /// Returns the reason why events are [withheld] from the client, held up after a restore, or stopped by row
+    /// security, if any are.
     pub fn withheld(&self) -> Option<String> {
-        let withheld = self.session.as_ref()?.server.sender().withheld();
-        withheld.map(|withheld| withheld.reason).or_else(|| self.guard.obstacle())
+        let sender = self.session.as_ref()?.server.sender();
+        let withheld = sender.withheld().map(|withheld| withheld.reason);
+        withheld.or_else(|| self.guard.obstacle()).or_else(|| sender.stopped_stream())
     }
 
     /// Returns the events exchanged since the last call.

@@ -6,10 +6,10 @@
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
 use gundb_core::bundle::{WireLimits, decode_hello};
-use gundb_replication::recovery;
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
 use gundb_replication::session::handshake::confirmation;
+use gundb_replication::{recovery, row_security};
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link;
@@ -56,7 +56,7 @@ pub(super) struct Begun {
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
-    /// Reason why one of the ends sends nothing.
+    /// Reason why one of the ends does not send everything.
     withheld: Option<String>,
 }
 
@@ -298,7 +298,8 @@ pub(super) async fn begin(
     let round_trip_ms = begun.elapsed().as_secs_f64() * 1_000.0;
     let hellos = own.zip(theirs.as_ref().and_then(|theirs| decode_hello(theirs, limits).ok()));
     let withheld = hellos.as_ref().and_then(|(own, theirs)| {
-        recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned()).or_else(|| recovery::announced(theirs))
+        let here = recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned());
+        here.or_else(|| recovery::announced(theirs)).or_else(|| row_security::obstacle(own, theirs))
     });
     let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
     let secret = match is_signed {
