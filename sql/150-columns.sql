@@ -110,10 +110,12 @@ COMMENT ON COLUMN gundb.pending.kind IS
     'of gundb''s tables, and reason says which session. What waits is tried again at least once a minute.';
 COMMENT ON COLUMN gundb.pending.view IS 'View or tracked table that lacks the event; NULL for transactions of other sites.';
 COMMENT ON COLUMN gundb.pending.key IS
-    'Key of the row that lacks the event, its values separated by a comma and a space; NULL if there is none or it '
-    'cannot be read.';
+    'Key of the row that lacks the event, its values separated by a comma and a space; NULL if there is none, if it '
+    'cannot be read, or for a member of pg_monitor that neither owns the view nor may read the whole stream.';
 COMMENT ON COLUMN gundb.pending.dot IS 'The event.';
-COMMENT ON COLUMN gundb.pending.reason IS 'Why it waits or was refused: the error of the last try.';
+COMMENT ON COLUMN gundb.pending.reason IS
+    'Why it waits or was refused: the error of the last try. An error that may quote values is hidden from the same '
+    'roles as key.';
 COMMENT ON COLUMN gundb.pending.sqlstate IS 'SQLSTATE of that error ("Errors" in the manual).';
 COMMENT ON COLUMN gundb.pending.since IS 'When it was first tried.';
 COMMENT ON COLUMN gundb.pending.tries IS 'How often it was tried.';

@@ -95,8 +95,8 @@ pub const PEERS_ALONE: Monitored = Monitored {
           FROM gundb.peer_grant g",
 };
 
-/// Returns the queries for pending work by kind. $1 is the role; $2 is true if it may see everything, not only its own
-/// views.
+/// Returns the queries for pending work by kind. $1 is the role; $2 is true if it may see all entries, not only those
+/// of its own views. $3 has the UUIDs of the streams whose keys and values it may see in them, as texts; NULL is all.
 pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
     let staged = if keeps_sqlstates()? { &STAGED } else { &STAGED_BEFORE_0_3_1 };
     Ok(PENDING
@@ -109,61 +109,107 @@ pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
 /// Columns of those queries. The id is NULL for events that are stored in their streams.
 pub const PENDING_COLUMNS: [&str; 9] = ["kind", "view", "key", "dot", "reason", "sqlstate", "since", "tries", "id"];
 
+/// Expression for a reason that may quote values, and is shown only under a condition.
+macro_rules! reason_if {
+    ($is_shown:literal, $reason:literal) => {
+        concat!(
+            "CASE WHEN $3 IS NULL OR ",
+            $is_shown,
+            " THEN ",
+            $reason,
+            " ELSE 'not shown, since it may quote values: it needs SELECT on the stream' END"
+        )
+    };
+}
+
+/// Query for the entries `e` of one kind that concern a view or tracked table `c`, whose owner sees them whole.
+macro_rules! entries_of_relations {
+    ($kind:literal, $key:literal, $from:literal) => {
+        concat!(
+            "SELECT '",
+            $kind,
+            "'::text, c.oid::regclass, CASE WHEN $3 IS NULL OR may.read THEN ",
+            $key,
+            " END, e.dot, ",
+            reason_if!("may.read", "e.reason"),
+            ", e.sqlstate, e.since, e.tries, NULL::uuid FROM ",
+            $from,
+            ", pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
+               LATERAL (SELECT is_owner OR gundb.stream_of(e.dot)::text = ANY ($3)) AS may (read)
+             WHERE $2 OR is_owner"
+        )
+    };
+}
+
 const LATE_ROWS: Monitored = Monitored {
     tables: &["table_late"],
-    statement: "
-        SELECT 'row'::text, l.relation, l.key, l.dot, l.reason, l.sqlstate, l.since, l.tries, NULL::uuid
-          FROM gundb.table_late l JOIN pg_catalog.pg_class c ON c.oid = l.relation
-         WHERE $2 OR pg_catalog.pg_has_role($1, c.relowner, 'USAGE')",
+    statement: entries_of_relations!(
+        "row",
+        "e.key",
+        "gundb.table_late e JOIN pg_catalog.pg_class c ON c.oid = e.relation"
+    ),
 };
 
 const FORGET_DUE: Monitored = Monitored {
     tables: &["forget_due"],
-    statement: "
-        SELECT 'forget'::text, NULL::regclass, NULL::text, d.dot,
-               coalesce(d.reason, 'another transaction is forgetting in the stream, or building a view of it'),
-               coalesce(d.sqlstate, '55P03'), d.since, d.tries, d.id
+    statement: concat!(
+        "SELECT 'forget'::text, NULL::regclass, NULL::text, d.dot, ",
+        reason_if!(
+            "d.stream::text = ANY ($3) OR d.reason IS NULL OR d.sqlstate = 'GD007'",
+            "coalesce(d.reason, 'another transaction is forgetting in the stream, or building a view of it')"
+        ),
+        ", coalesce(d.sqlstate, '55P03'), d.since, d.tries, d.id
           FROM gundb.forget_due d
          WHERE $2 OR d.stream IN (SELECT gundb.stream_id(t.name) FROM gundb.stream_table t JOIN pg_catalog.pg_class c ON c.oid = t.relid
-                                   WHERE pg_catalog.pg_has_role($1, c.relowner, 'USAGE'))",
+                                   WHERE pg_catalog.pg_has_role($1, c.relowner, 'USAGE'))"
+    ),
 };
 
 const STAGED: Monitored = Monitored {
     tables: &["staged"],
-    statement: "
-        SELECT s.kind, NULL::regclass, NULL::text, s.dot, s.reason,
-               CASE s.kind WHEN 'stream' THEN 'GD008' WHEN 'table' THEN coalesce(s.sqlstate, '55000') ELSE '55000' END,
+    statement: concat!(
+        "SELECT s.kind, NULL::regclass, NULL::text, s.dot, ",
+        // Any of the transaction's streams may have rejected it. The document of a large one has no events.
+        reason_if!(
+            "s.kind <> 'table' OR (SELECT pg_catalog.bool_and(e->>'stream' = ANY ($3))
+                                     FROM pg_catalog.jsonb_array_elements(s.document->'events') e)",
+            "s.reason"
+        ),
+        ", CASE s.kind WHEN 'stream' THEN 'GD008' WHEN 'table' THEN coalesce(s.sqlstate, '55000') ELSE '55000' END,
                s.since, s.tries, (s.document #>> '{events,0,id}')::uuid
-          FROM gundb.staged s WHERE $2 AND $1 IS NOT NULL",
+          FROM gundb.staged s WHERE $2 AND $1 IS NOT NULL"
+    ),
 };
 
 /// The same query for extensions that ALTER EXTENSION UPDATE has not yet given the column.
 const STAGED_BEFORE_0_3_1: Monitored = Monitored {
     tables: &["staged"],
-    statement: "
-        SELECT s.kind, NULL::regclass, NULL::text, s.dot, s.reason, CASE s.kind WHEN 'stream' THEN 'GD008' ELSE '55000' END,
-               s.since, s.tries
-          FROM gundb.staged s WHERE $2 AND $1 IS NOT NULL",
+    statement: concat!(
+        "SELECT s.kind, NULL::regclass, NULL::text, s.dot, ",
+        reason_if!("s.kind <> 'table'", "s.reason"),
+        ", CASE s.kind WHEN 'stream' THEN 'GD008' ELSE '55000' END, s.since, s.tries
+          FROM gundb.staged s WHERE $2 AND $1 IS NOT NULL"
+    ),
 };
 
 const PENDING: [Monitored; 4] = [
     Monitored {
         tables: &["view_definition", "view_pending"],
-        statement: "
-            SELECT 'event'::text, d.relation, p.key, p.dot, p.reason, p.sqlstate, p.since, p.tries, NULL::uuid
-              FROM gundb.view_pending p
-              JOIN gundb.view_definition d ON d.number = p.view
-              JOIN pg_catalog.pg_class c ON c.oid = d.relation
-             WHERE $2 OR pg_catalog.pg_has_role($1, c.relowner, 'USAGE')",
+        statement: entries_of_relations!(
+            "event",
+            "e.key",
+            "gundb.view_pending e JOIN gundb.view_definition d ON d.number = e.view
+               JOIN pg_catalog.pg_class c ON c.oid = d.relation"
+        ),
     },
     Monitored {
         tables: &["view_definition", "view_late"],
-        statement: "
-            SELECT 'key'::text, d.relation, nullif(l.shown, ''), l.dot, l.reason, l.sqlstate, l.since, l.tries, NULL::uuid
-              FROM gundb.view_late l
-              JOIN gundb.view_definition d ON d.number = l.view
-              JOIN pg_catalog.pg_class c ON c.oid = d.relation
-             WHERE $2 OR pg_catalog.pg_has_role($1, c.relowner, 'USAGE')",
+        statement: entries_of_relations!(
+            "key",
+            "nullif(e.shown, '')",
+            "gundb.view_late e JOIN gundb.view_definition d ON d.number = e.view
+               JOIN pg_catalog.pg_class c ON c.oid = d.relation"
+        ),
     },
     Monitored {
         tables: &["refused"],

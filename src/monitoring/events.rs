@@ -4,11 +4,10 @@ use crate::catalog;
 use crate::error::Result;
 use crate::log::causality::with_scan;
 use crate::monitoring::locks::{Deadline, Parts, for_reading};
-use crate::monitoring::tables::{sees_all, why_unreadable};
+use crate::monitoring::tables::{reads_all_of, sees_all, why_unreadable};
 use crate::pg::call::ret;
 use crate::{admin, sql_function};
 use gundb_core::Dot;
-use pgrx::pg_sys::{self, CheckEnableRlsResult, Oid};
 
 sql_function! {
     /// `id_of(dot)`
@@ -22,11 +21,7 @@ fn id_of(dot: &Dot) -> Result<Option<[u8; 16]>> {
     let Some(stream) = catalog::streams()?.into_iter().find(|table| table.stream == dot.stream) else {
         return Ok(None);
     };
-    // SAFETY: a cache lookup.
-    let row_security = unsafe { pg_sys::check_enable_rls(stream.table, Oid::INVALID, true) };
-    let reads_all =
-        row_security != CheckEnableRlsResult::RLS_ENABLED as i32 && catalog::has_privilege(stream.table, "SELECT")?;
-    if !reads_all && !sees_all()? {
+    if !reads_all_of(stream.table)? && !sees_all()? {
         return Ok(None);
     }
     let Ok(_readable) = for_reading(stream.table, Parts::Heads, Deadline::of_statement())? else { return Ok(None) };

@@ -6,7 +6,7 @@ use crate::monitoring::locks::{Blocked, Deadline, Parts, Readable, SESSION_WAIT_
 use crate::pg::call::{self, Call, ret};
 use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
 use crate::sql_function;
-use pgrx::pg_sys::{self, Datum, Oid};
+use pgrx::pg_sys::{self, CheckEnableRlsResult, Datum, Oid};
 
 /// One of gundb's tables that cannot be read because of a lock.
 struct Locked {
@@ -209,12 +209,32 @@ sql_function! {
     fn gundb_pending_events(call) { pending(call, true) }
 }
 
+/// Returns whether the caller may read all rows of a table.
+pub(super) fn reads_all_of(table: Oid) -> Result<bool> {
+    // SAFETY: a cache lookup.
+    let row_security = unsafe { pg_sys::check_enable_rls(table, Oid::INVALID, true) };
+    Ok(row_security != CheckEnableRlsResult::RLS_ENABLED as i32 && catalog::has_privilege(table, "SELECT")?)
+}
+
+/// Returns the UUIDs of the streams of which the caller may read all events.
+fn readable_streams() -> Result<Vec<String>> {
+    let mut readable = Vec::new();
+    for stream in catalog::streams()? {
+        readable.extend(reads_all_of(stream.table)?.then(|| stream.stream.0.to_string()));
+    }
+    Ok(readable)
+}
+
 /// Returns the pending entries. Their ids are optional, since they have to be read from large documents.
 fn pending(call: Call, with_ids: bool) -> Result<Datum> {
     let (rows, sees_all) = (call.rows(), sees_all()?);
     let columns = &catalog::PENDING_COLUMNS[..catalog::PENDING_COLUMNS.len() - usize::from(!with_ids)];
     // SAFETY: reads the current user.
-    let args = [arg::oid(unsafe { pg_sys::GetUserId() }), arg::bool(sees_all)];
+    let role = unsafe { pg_sys::GetUserId() };
+    // SAFETY: reads the rights of roles.
+    let is_only_monitor = sees_all && !unsafe { pg_sys::has_privs_of_role(role, catalog::owner()?) };
+    let readable = is_only_monitor.then(readable_streams).transpose()?;
+    let args = [arg::oid(role), arg::bool(sees_all), catalog::text_array_arg(readable.as_deref())];
     for query in catalog::pending()?
         .filter(|query| sees_all || matches!(query.tables, ["view_definition" | "table_late" | "forget_due", ..]))
     {

@@ -152,7 +152,7 @@ SET ROLE gundb_admin;
 SELECT gundb.drop_view('shop.counts');
 SELECT gundb.drop_stream('viewed');
 RESET ROLE;
--- Pending events are visible to the view's owner. A monitor and the extension's owner see all of them.
+-- Pending events are visible to the view's owner. The extension's owner sees all of them, a monitor without keys.
 CREATE ROLE gundb_monitor IN ROLE pg_monitor;
 CREATE ROLE gundb_member IN ROLE gundb_admin;
 CREATE FUNCTION pg_temp.waits(role text) RETURNS text LANGUAGE plpgsql AS $$
