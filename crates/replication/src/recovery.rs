@@ -2,7 +2,7 @@
 //!
 //! The protocol has no message for it, so that devices of every release take part. To take its events back, the site
 //! says in its hello that it accepts all streams of all sites, and leaves out whatever comes and is not its own. The
-//! peer sends that again after the next hello.
+//! peer sends that again after the next hello, and from 0.4.0 on does not count it as received meanwhile.
 //!
 //! Invariant: while a site takes events back from a peer, it stores no event or epoch of another site from there.
 
@@ -22,6 +22,8 @@ pub const WITHHOLDING: &str =
 
 /// Follows the software in a hello, which peers of every release show to people.
 const NOTICE: &str = " (has lost events, and sends none)";
+/// Follows [`NOTICE`] while the site takes its events back from the peer.
+const TAKING_BACK: &str = " (stores only its own events)";
 
 /// Returns this site's hello for a peer that is treated in this way.
 pub fn announce(mine: Hello, recovery: Recovery) -> Hello {
@@ -29,7 +31,9 @@ pub fn announce(mine: Hello, recovery: Recovery) -> Hello {
     match recovery {
         Recovery::None => mine,
         Recovery::Withholding => Hello { software, ..mine },
-        Recovery::TakingBack => Hello { software, pull: Filter::all(), accept: Accept::Any, ..mine },
+        Recovery::TakingBack => {
+            Hello { software: software + TAKING_BACK, pull: Filter::all(), accept: Accept::Any, ..mine }
+        }
     }
 }
 
@@ -37,6 +41,11 @@ pub fn announce(mine: Hello, recovery: Recovery) -> Hello {
 pub fn announced(theirs: &Hello) -> Option<String> {
     let reason = "the peer has lost events of its own, as by a restore, and sends nothing until it has them back";
     theirs.software.contains(NOTICE).then(|| reason.to_owned())
+}
+
+/// Returns whether the site with this hello answers events of other sites as taken without storing them.
+pub(crate) fn is_taking_back(theirs: &Hello) -> bool {
+    theirs.software.contains(TAKING_BACK)
 }
 
 /// Returns the events of this site that the site with this hello holds.

@@ -170,3 +170,36 @@ async fn open_sessions_stop_and_go_on_once_the_events_are_taken_back_or_given_up
     until(&van, "SELECT count(*) = 1 FROM notes").await;
     says(hub.value(KEYS).await, "OK");
 }
+
+/// The device's filter keeps the lost event from the hub, so that the hub goes on taking events back.
+#[tokio::test(flavor = "multi_thread")]
+async fn own_events_of_a_device_do_not_count_as_received_while_it_returns_lost_ones() {
+    let settings = [("gundb.reconnect_max", "1")];
+    let [server, other] = [(); 2].map(|()| Cluster::start(&Postgres::fifteen(), &settings));
+    let (hub, van) = (hub(&server).await, other.database("van").await);
+    hub.run("CREATE ROLE van LOGIN; SELECT gundb.grant_peer('van')").await;
+    let hub_url = url(server.home(), "van", "hub");
+    van.run(&format!("SELECT gundb.set_site_name('van'), gundb.add_peer('hub', '{hub_url}', push => '{{notes}}')"))
+        .await;
+    until(&van, "SELECT gundb.sync_now('hub')").await;
+    let backup = server.base_backup(&["-X", "fetch"]);
+    visit(&hub, "lost").await;
+    until(&van, "SELECT count(*) = 2 FROM visits").await;
+    let hub = put_back(&server, backup).await;
+    until(&hub, &format!("SELECT ({KEYS}) LIKE 'CRITICAL%van%'")).await;
+    hub.run("SELECT gundb.take_back_events('van')").await;
+    let accepts = "SELECT NOT gundb.sync_now('hub') AND (SELECT their_accept = 'any' FROM gundb.peer_states())";
+    until(&van, accepts).await;
+
+    van.run("INSERT INTO notes (type) VALUES ('Noted')").await;
+    // This returns once the hub has answered the note.
+    assert_eq!(van.value("SELECT gundb.sync_now('hub', '60 s')").await, "f");
+    let received = |timeout: &str| format!("SELECT gundb.wait_for(gundb.site_clock(), 'hub', '{timeout}')");
+    assert_eq!(van.value(&received("1 s")).await, "f");
+    assert_eq!(hub.value("SELECT count(*) FROM notes").await, "0");
+
+    van.run("SELECT gundb.alter_peer('hub', push => '{*}')").await;
+    assert_eq!(van.value(&received("60 s")).await, "t");
+    assert_eq!(hub.value("SELECT count(*) FROM notes").await, "1");
+    assert_eq!(hub.value("SELECT count(*) FROM visits").await, "2");
+}

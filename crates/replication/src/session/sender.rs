@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::has_come;
-use crate::{row_security, withheld};
+use crate::{recovery, row_security, withheld};
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
 use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
@@ -322,8 +322,16 @@ impl Sender {
         self.held_back_ms.is_some()
     }
 
-    /// Returns the events that the receiver has, by all that it said and all that it has received.
+    /// Returns the events that the receiver has, by all that it said and all that it has received and kept.
     pub fn receiver_has(&self) -> Clock {
+        if recovery::is_taking_back(&self.theirs) {
+            return self
+                .received
+                .iter()
+                .filter(|head| head.site == self.theirs.site)
+                .chain(self.holds.iter())
+                .collect();
+        }
         self.received.join(&self.holds)
     }
 
