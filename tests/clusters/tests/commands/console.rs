@@ -6,7 +6,7 @@ use crate::postgres::Going;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::proxy::until;
 use gundb_clusters::sites::url;
-use gundb_clusters::{Cluster, Postgres};
+use gundb_clusters::{Cluster, Postgres, Session};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -173,20 +173,27 @@ async fn an_old_reading_shows_nothing_as_well_and_refresh_reads() {
     comes_to("/", "\">1 thing needs a look").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn keeping_a_value_leaves_the_other_columns_of_the_other_write() {
-    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+async fn carry(from: &Session, to: &Session) {
+    for bundle in from.rows("SELECT gundb.export_bundle()").await.concat() {
+        to.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
+    }
+}
+
+/// Returns two sites that share a tracked table with one row.
+async fn share_crew(cluster: &Cluster) -> (Session, Session) {
     let (shop, ship) = (cluster.database("shop").await, cluster.database("ship").await);
-    let carry = async |from: &gundb_clusters::Session, to: &gundb_clusters::Session| {
-        for bundle in from.rows("SELECT gundb.export_bundle()").await.concat() {
-            to.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;
-        }
-    };
     let table = "CREATE TABLE crew (id int PRIMARY KEY, rank text, cabin text)";
     shop.run(&format!("{table}; INSERT INTO crew VALUES (1, 'cook', 'A'); SELECT gundb.track_table('crew')")).await;
     carry(&shop, &ship).await;
     let track = format!("{table}; SELECT gundb.track_table('crew')");
     until(Duration::from_secs(30), async || ship.try_run(&track).await.is_ok(), || "the stream".to_owned()).await;
+    (shop, ship)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keeping_a_value_leaves_the_other_columns_of_the_other_write() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let (shop, ship) = share_crew(&cluster).await;
     ship.run("UPDATE crew SET rank = 'mate', cabin = 'B'").await;
     shop.run("SELECT pg_sleep(0.01); UPDATE crew SET rank = 'purser'").await;
     carry(&ship, &shop).await;
@@ -198,4 +205,32 @@ async fn keeping_a_value_leaves_the_other_columns_of_the_other_write() {
         assert_eq!(site.rows("SELECT rank, cabin FROM crew").await, [["purser", "B"]]);
         assert_eq!(site.number("SELECT count(*) FROM gundb.table_conflicts('crew')").await, 0);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keeping_a_value_closes_only_conflicts_that_the_pages_have_shown() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let (shop, ship) = share_crew(&cluster).await;
+    let conflicts = "SELECT count(*) FROM gundb.table_conflicts('crew')";
+    ship.run("UPDATE crew SET rank = 'mate'").await;
+    shop.run("SELECT pg_sleep(0.01); UPDATE crew SET rank = 'purser', cabin = 'C'").await;
+    carry(&ship, &shop).await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let row = browser.page("/row?table=crew&key=1", &cookie);
+    let keep = button(&row, "Keep this");
+    let question = browser.page(&keep, &cookie);
+    assert!(!row.contains("also closes") && !question.contains("also closes"), "{row}{question}");
+
+    // A second conflict arrives between the question and the answer.
+    ship.run("UPDATE crew SET cabin = 'B'").await;
+    carry(&ship, &shop).await;
+    let again = browser.confirm(&keep, &question, &cookie).body;
+    assert!(again.contains("Nothing was written") && again.contains("also closes the conflict about cabin"), "{again}");
+    assert_eq!(shop.number(conflicts).await, 2);
+    for path in ["/row?table=crew&key=1", "/conflicts?refresh=1"] {
+        let page = browser.page(path, &cookie);
+        assert_eq!(page.matches("also closes its 1 other conflict.").count(), 2, "{page}");
+    }
+    assert_eq!(browser.confirm(&keep, &again, &cookie).status, 200);
+    assert_eq!(shop.number(conflicts).await, 0);
 }

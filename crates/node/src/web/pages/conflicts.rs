@@ -35,6 +35,8 @@ pub struct Listed {
     conflict: Conflict,
     winner: Option<ReadEvent>,
     other: Option<ReadEvent>,
+    /// Number of the row's other conflicts that end if this one is settled by keeping the row as it is.
+    closed_too: u64,
 }
 
 impl Found {
@@ -90,10 +92,15 @@ impl Listed {
         let ids: Vec<Uuid> = conflicts.iter().flat_map(|one| [one.winner.id, one.other.id]).collect();
         let events = if ids.is_empty() { Vec::new() } else { site.events(&table.stream, &ids, 0)? };
         let events: BTreeMap<Uuid, ReadEvent> = events.into_iter().map(|event| (event.id, event)).collect();
+        let mut of_row: BTreeMap<String, u64> = BTreeMap::new();
+        for conflict in conflicts.iter().filter(|_| table.tracked_key.is_some()) {
+            *of_row.entry(conflict.key.clone()).or_default() += 1;
+        }
         let listed = conflicts.into_iter().map(|conflict| Listed {
             table: table.name.clone(),
             winner: events.get(&conflict.winner.id).cloned(),
             other: events.get(&conflict.other.id).cloned(),
+            closed_too: of_row.get(&conflict.key).map_or(0, |all| all - 1),
             conflict,
         });
         Ok(listed.collect())
@@ -126,6 +133,9 @@ impl Listed {
                 }
                 @if let Some(advice) = advice {
                     p { (advice) " To accept the row as it is: " code { "SELECT gundb.close_conflicts('" (table) "', '" (row) "');" } }
+                }
+                @if self.closed_too > 0 {
+                    p { "Keeping the row as it is also closes its " (count(self.closed_too, "other conflict")) "." }
                 }
                 div.sides {
                     (side("Stands", winner, &self.winner, keep, other))
