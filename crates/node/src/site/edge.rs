@@ -328,9 +328,8 @@ impl Site for Edge {
             let reason = gundb_core::forget::UNEXPLAINED.to_owned();
             all.push(Pending { id: Some(event.id), ..waits("forget", Some(event.dot), reason) });
         }
-        for (dot, reason) in snapshot.refused()? {
-            let kind = if reason.starts_with("a fork") { "fork" } else { "malformed" };
-            all.push(waits(kind, Some(dot), reason));
+        for (dot, refusal) in snapshot.refused()? {
+            all.push(waits(&refusal.kind, Some(dot), refusal.reason));
         }
         Ok(all)
     }

@@ -27,6 +27,7 @@ use crate::store::append::{DATA_BYTES_MAX, json_limits};
 use crate::store::epochs;
 use crate::store::forget::upkeep::come_again;
 use crate::store::reader::{Reader, WriteTables};
+use crate::store::refusal::Refusal;
 use crate::store::tables::{Place, transaction_bytes, waiter_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
 use crate::store::writer_state::WriterState;
@@ -236,7 +237,7 @@ fn write(writing: &mut StoreTransaction<'_, '_>, plan: Plan) -> Result<()> {
         let mut key = [0; 64];
         key[..48].copy_from_slice(&dot.to_bytes());
         key[48..].copy_from_slice(&chain.0);
-        writing.tables.refused.insert(&key, evidence.problem.to_string().as_str())?;
+        writing.tables.refused.insert(&key, Refusal::of(&evidence.problem).encode().as_str())?;
     }
     for waiter in &plan.done {
         writing.change();

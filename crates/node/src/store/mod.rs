@@ -15,6 +15,7 @@
 //! | `transaction` | the current write transaction |
 //! | `append` | appends of this site's events |
 //! | `apply` | events from other sites |
+//! | `refusal` | stored refusals of such events |
 //! | `declare` | streams, event types, the site's name |
 //! | `epochs` | packed epochs |
 //! | `corruption` | redb panics on damaged files, turned into errors |
@@ -41,6 +42,7 @@ pub(crate) mod meta_keys;
 mod page;
 mod read;
 pub mod reader;
+pub mod refusal;
 pub(crate) mod reports;
 pub(crate) mod restamp;
 mod shutdown_token;

@@ -20,6 +20,7 @@ use uuid::Uuid;
 use crate::error::{Error, Result};
 use crate::store::corruption::catch_corruption;
 use crate::store::epochs;
+use crate::store::refusal::Refusal;
 use crate::store::tables::*;
 
 /// Callback for the bytes of a key and its value. Returns false to stop.
@@ -102,8 +103,8 @@ pub trait Reader {
     fn consumer(&self, name: &str) -> Result<Option<Vec<u8>>>;
     /// Returns the name of each consumer, with its stream and position.
     fn consumers(&self) -> Result<Vec<(String, Vec<u8>)>>;
-    /// Returns the refused events, with the reasons.
-    fn refused(&self) -> Result<Vec<(Dot, String)>>;
+    /// Returns the refused events, with their refusals.
+    fn refused(&self) -> Result<Vec<(Dot, Refusal)>>;
 
     /// Returns the lanes that have events, with their numbers and last events; only those of `stream` if given.
     fn lanes(&self, stream: Option<StreamId>) -> Result<Vec<(u32, Head)>> {
@@ -436,13 +437,13 @@ macro_rules! reader {
                 })
             }
 
-            fn refused(&self) -> Result<Vec<(Dot, String)>> {
+            fn refused(&self) -> Result<Vec<(Dot, Refusal)>> {
                 catch_corruption(|| {
                     let mut refused = Vec::new();
                     for entry in self.refused.iter()? {
-                        let (key, reason) = entry?;
+                        let (key, value) = entry?;
                         let dot = Dot::from_bytes(&key.value()[..Dot::BYTES]).map_err(Error::damaged)?;
-                        refused.push((dot, reason.value().to_owned()));
+                        refused.push((dot, Refusal::decode(value.value())));
                     }
                     Ok(refused)
                 })
