@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use gundb_clusters::postgres::run;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 use gundb_trust::stored;
 
@@ -152,4 +153,51 @@ async fn passwords_survive_a_crash_and_a_promotion_and_are_set_by_several_sessio
         let options: Vec<_> = session.rows(options).await.iter().map(open).collect();
         assert_eq!(options, ["encrypted/100%25=secret = of 100%", "encrypted/a%3Db=secret = of a=b"]);
     }
+}
+
+#[tokio::test]
+async fn key_and_password_work_after_pg_upgrade_and_stay_hidden() {
+    let [fifteen, eighteen] = &Postgres::all()[..] else { panic!("GUNDB_PG18 names a PostgreSQL 18 with gundb") };
+    let (old, new) = (Cluster::start(fifteen, &[]), Cluster::start(eighteen, &[]));
+    let tokyo = Cluster::listening(fifteen, &[]);
+    let access = "host all peer 127.0.0.1/32 scram-sha-256\nlocal all all trust\n";
+    std::fs::write(tokyo.data().join("pg_hba.conf"), access).expect("pg_hba.conf");
+    let (here, there) = (old.database("shop").await, tokyo.database("shop").await);
+    there.run(&format!("SELECT pg_reload_conf(); CREATE ROLE peer LOGIN PASSWORD '{CANARY}right'")).await;
+    there.run("SELECT gundb.grant_peer('peer'), gundb.create_stream('moves')").await;
+    here.run("CREATE ROLE reader IN ROLE pg_monitor, pg_read_all_data; SELECT gundb.create_stream('moves')").await;
+    here.run(&format!("SELECT gundb.add_peer('tokyo', 'postgres://peer@127.0.0.1:{}/shop')", tokyo.port())).await;
+    here.run(&format!("SELECT gundb.set_peer_secret('tokyo', '{CANARY}right')")).await;
+    // From this session on, tokyo takes events only from the holder of the same key.
+    until(&here, "SELECT gundb.sync_now('tokyo')", "t").await;
+    let recovery_code = here.value("SELECT gundb.recovery_code()").await;
+
+    // PostgreSQL 15.20 gives this option to the columns of all tables, and 18.6 refuses to restore it.
+    here.run("UPDATE pg_attribute SET attoptions = NULL WHERE attoptions::text ~ '^[{]pg_attver=[0-9]+[}]$'").await;
+    old.stop(Stop::Fast);
+    new.stop(Stop::Fast);
+    // initdb enables checksums from PostgreSQL 18 on, and pg_upgrade needs the same choice in both clusters.
+    run(eighteen.program("pg_checksums").args(["--disable", "--no-sync", "-D"]).arg(new.data()));
+    let mut upgrade = eighteen.program("pg_upgrade");
+    upgrade.current_dir(new.home()).args(["--no-sync", "-U", "postgres", "-b"]).arg(fifteen.path(""));
+    run(upgrade.arg("-d").arg(old.data()).arg("-D").arg(new.data()));
+    new.launch();
+
+    let here = new.connect("shop").await;
+    assert_eq!(here.value("SELECT gundb.recovery_code()").await, recovery_code);
+    here.run("INSERT INTO moves (type) VALUES ('Moved')").await;
+    until(&here, "SELECT gundb.sync_now('tokyo')", "t").await;
+    assert_eq!(there.value("SELECT count(*) FROM moves").await, "1");
+    assert_eq!(here.value("SELECT status FROM gundb.check_health('keys')").await, "OK");
+
+    here.run("ANALYZE").await;
+    assert_eq!(rows_with_the_canary(&here).await, Vec::<String>::new());
+    let options = "SELECT string_agg(split_part(o, '=', 1), ' ' ORDER BY o) FROM pg_user_mapping, unnest(umoptions) o";
+    let keys = "SELECT (SELECT count(*) FROM gundb.storage_key)
+                     + (SELECT count(*) FROM pg_statistic WHERE starelid = 'gundb.storage_key'::regclass AND staattnum = 2)";
+    assert_eq!(here.value(keys).await, "1");
+    here.run("SET ROLE reader").await;
+    assert_eq!(here.value(options).await, "encrypted/site/keys encrypted/tokyo");
+    assert_eq!(here.value(keys).await, "0");
+    assert_eq!(here.refusal("SELECT gundb.recovery_code()").await, "42501");
 }
