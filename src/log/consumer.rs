@@ -167,6 +167,7 @@ impl Request<'_> {
             // Whoever has copied events must hear when they are forgotten.
             types: consumer.types.map(|types| [types, vec![gundb_core::forget::FORGOTTEN.to_owned()]].concat()),
             key: None,
+            needs_orders: true,
             skipping: consumer.skips_reverted.then(|| name.to_owned()),
         };
         // SAFETY: reads a setting of the transaction.

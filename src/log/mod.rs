@@ -9,6 +9,7 @@
 //! | `append`, `version`, `direct`, `revert`, `restore` | writing |
 //! | `query`, `transactions`, `read`, `consumer` | reading: the request, the order, pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
+//! | `hidden_orders` | orders to forget that consumers get in spite of row security |
 //! | `closed` | notices about types that a closed stream does not accept |
 //! | `causality`, `clock_at`, `verify` | what authors had seen; clocks of earlier times; checks of the chains |
 
@@ -23,6 +24,7 @@ pub mod duplicate;
 pub mod epoch;
 pub mod event_cache;
 pub mod heads;
+pub mod hidden_orders;
 pub mod index;
 pub mod lane;
 pub mod multi_stream;

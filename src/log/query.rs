@@ -13,6 +13,8 @@ pub struct Query {
     pub splits: bool,
     pub types: Option<Vec<String>>,
     pub key: Option<String>,
+    /// True if orders to forget are returned even where row security hides them.
+    pub needs_orders: bool,
     /// The consumer that reads, if it skips reverted events.
     pub skipping: Option<String>,
 }

@@ -284,6 +284,7 @@ sql_function! {
             splits: false,
             types: call.text_array(3)?,
             key: call.text(4).map(str::to_owned),
+            needs_orders: false,
             skipping: None,
         };
         let rows = call.rows();

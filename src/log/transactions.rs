@@ -1,7 +1,7 @@
 //! The transactions after a clock, in order of their greatest stamps.
 //!
 //! [`gundb_core::page`] merges the lanes; this file fetches the rows that it asks for, as the caller, so that
-//! privileges and row security are those of a plain SELECT.
+//! privileges and row security are those of a plain SELECT. Only orders to forget reach a consumer regardless.
 //!
 //! Must hold: the order is the same whether all rows of a transaction are fetched, only those of a key, or only the
 //! first ones. In the last two cases the transaction's end is found by a search in its lane.
@@ -12,16 +12,16 @@ use crate::catalog;
 use crate::error::{Result, internal};
 use crate::log::query::{FILTER, Query};
 use crate::log::skip::{Fate, Reached, Skipping};
-use crate::log::{heads, index};
+use crate::log::{heads, hidden_orders, index};
 use crate::pg::datum::{self, stored_hlc, uuid_bytes};
 use crate::pg::relation::{self, with_table};
 use crate::pg::scan::{self, EventScan, Head, Scan, Visibility};
-use crate::pg::spi::{Mode, Row, Rows, Spi, arg};
+use crate::pg::spi::{self, Mode, Row, Rows, Spi, arg};
 use crate::state::stream;
 use gundb_core::page::{LaneIndex, LaneKey, Merge, Placed, Row as Coordinates, Step};
 use gundb_core::{Clock, Dot, Hlc, TransactionId};
 use pgrx::pg_sys::{self, Datum};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use uuid::Uuid;
 
@@ -287,7 +287,22 @@ impl Cursor {
                    ORDER BY e.seq USING OPERATOR(pg_catalog.<) LIMIT $7";
             let args =
                 [site, lane, arg::int8(self.fetched as i64), arg::int8(self.head as i64), arg::int8(chunk as i64)];
-            let rows = spi.run(&statement, &query.filter_args(&args), Mode::Read, 0)?;
+            let mut rows = spi.run(&statement, &query.filter_args(&args), Mode::Read, 0)?;
+            if let Some(orders) = self.hidden_orders(query, &rows, chunk)? {
+                let statement = format!(
+                    "({statement}) UNION ALL
+                     SELECT e.seq, e.hlc, e.xact, true, {wide}, e.id, e.type, e.key, e.data, e.meta FROM {}
+                      ORDER BY 1 USING OPERATOR(pg_catalog.<) LIMIT $7",
+                    hidden_orders::ORDERS
+                );
+                rows.first().into_iter().for_each(spi::free_rows_of);
+                rows = spi.run(
+                    &statement,
+                    &query.filter_args(&[&args[..], &[arg::text(&orders)]].concat()),
+                    Mode::Read,
+                    0,
+                )?;
+            }
             // Row security may hide the lane's last rows, so a short chunk is also the end.
             let at_end = rows.len() < chunk;
             return Ok(Some((rows, at_end)));
@@ -309,6 +324,18 @@ impl Cursor {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the orders that row security has left out of a chunk of rows, if the reader needs them.
+    fn hidden_orders(&self, query: &Query, rows: &Rows, chunk: usize) -> Result<Option<String>> {
+        let seqs = || rows.iter().filter_map(|row| row.int8(at::SEQ + 1)).map(|seq| seq as u64);
+        let last = rows.iter().last().filter(|_| rows.len() == chunk).and_then(|row| row.int8(at::SEQ + 1));
+        let end = last.map_or(self.head, |seq| seq as u64);
+        if !query.needs_orders || self.fetched + rows.len() as u64 >= end {
+            return Ok(None);
+        }
+        let (table, shown) = (query.streams[self.stream].table, seqs().collect::<BTreeSet<_>>());
+        hidden_orders::find(table, self.key, self.fetched + 1..=end, &shown, chunk)
     }
 }
 
