@@ -2,6 +2,16 @@
 -- gundb: forgetting all that one key reaches, and the receipt
 -- ====================================================================================================================
 
+CREATE TABLE gundb.forget_reference (
+    dot   bytea PRIMARY KEY,
+    event bytea NOT NULL
+);
+COMMENT ON TABLE gundb.forget_reference IS
+    'Values of forgotten rows in the unique columns that foreign keys refer to. They are destroyed with the other '
+    'content, or later with the last row that refers to them. pg_dump leaves them out.';
+-- Statistics would keep samples after the rows are gone.
+ALTER TABLE gundb.forget_reference ALTER COLUMN event SET STATISTICS 0;
+
 CREATE FUNCTION gundb.forget_preview(key text, streams text[] DEFAULT NULL)
     RETURNS TABLE (stream text, "table" regclass, row_key text, events bigint, action text, reason text)
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 SET row_security = off AS 'MODULE_PATHNAME', 'gundb_forget_preview';

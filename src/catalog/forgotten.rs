@@ -80,7 +80,15 @@ pub fn delete_orders(stream: Option<StreamId>) -> Result<()> {
     for table in ["forget_order", "forget_name", "forget_due", "forget_searched"] {
         write(&format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR stream = $1"), &args)?;
     }
-    write("DELETE FROM gundb.forget_original WHERE $1 IS NULL OR substr(dot, 17, 16) = uuid_send($1)", &args)
+    for table in ["forget_original", "forget_reference"] {
+        if own_table(table)?.is_some() {
+            write(
+                &format!("DELETE FROM gundb.{table} WHERE $1 IS NULL OR substr(dot, 17, 16) = uuid_send($1)"),
+                &args,
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Gives stored events the salt and content of these. Returns the number of rows that have them afterwards.
@@ -277,7 +285,7 @@ fn ids_arg(ids: &BTreeSet<Uuid>) -> Arg {
     uuids(ids.iter().map(Uuid::as_bytes))
 }
 
-fn byteas(all: impl Iterator<Item = impl AsRef<[u8]>>) -> Arg {
+pub(super) fn byteas(all: impl Iterator<Item = impl AsRef<[u8]>>) -> Arg {
     arg::array(pg_sys::BYTEAOID, all.map(|bytes| Some(varlena(bytes.as_ref()))))
 }
 
@@ -285,6 +293,6 @@ fn uuid(row: Row, column: usize) -> Option<Uuid> {
     row.uuid(column).map(Uuid::from_bytes)
 }
 
-fn damaged(why: impl std::fmt::Display) -> crate::error::Failure {
+pub(super) fn damaged(why: impl std::fmt::Display) -> crate::error::Failure {
     internal(format!("the record of an order to forget is damaged: {why}"))
 }

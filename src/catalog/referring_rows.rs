@@ -1,11 +1,11 @@
 //! Rows that refer to others by foreign keys. Values are passed as the texts that their types print and read.
 
 use crate::catalog::argument::texts;
-use crate::catalog::key_index_of;
-use crate::error::Result;
+use crate::catalog::{key_index_of, quote_identifier, quote_literal, table_label};
+use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg};
 use pgrx::pg_sys::Oid;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Values of some columns of a row, by their positions, counted from 0. NULL is left out.
 pub type Values = BTreeMap<usize, String>;
@@ -34,13 +34,15 @@ pub struct ColumnPair {
     parent_type: String,
     /// The operator, with the parent's value on its left.
     equals: String,
+    /// The operator for two values of the parent.
+    parent_equals: String,
 }
 
 /// A column of the key of a table, or one that a foreign key refers to.
 pub struct NamingColumn {
     pub place: usize,
     pub is_key: bool,
-    name: String,
+    pub name: String,
     kind: String,
 }
 
@@ -52,13 +54,36 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
                (SELECT string_agg(quote_ident(a.attname) || CASE k.confdeltype WHEN 'n' THEN ' = NULL' WHEN 'd' THEN ' = DEFAULT' END, ', ')
                   FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (coalesce(k.confdelsetcols, k.conkey))),
                u.child::integer, u.parent::integer, quote_ident(c.attname), quote_ident(p.attname), format_type(p.atttypid, -1),
-               format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname)
+               format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', q.oprnamespace::regnamespace, q.oprname)
           FROM pg_constraint k JOIN pg_class t ON t.oid = k.conrelid
-         CROSS JOIN unnest(k.conkey, k.confkey, k.conpfeqop) AS u (child, parent, equals)
+         CROSS JOIN unnest(k.conkey, k.confkey, k.conpfeqop, k.conppeqop) AS u (child, parent, equals, parent_equals)
           JOIN pg_attribute c ON c.attrelid = k.conrelid AND c.attnum = u.child
           JOIN pg_attribute p ON p.attrelid = k.confrelid AND p.attnum = u.parent
-          JOIN pg_operator o ON o.oid = u.equals
+          JOIN pg_operator o ON o.oid = u.equals JOIN pg_operator q ON q.oid = u.parent_equals
          WHERE k.contype = 'f' AND k.conparentid = 0 AND k.confrelid = $1 ORDER BY 4, 2, 7";
+    foreign_keys(statement, parent)
+}
+
+/// Returns the key of a table as a foreign key, by which each row refers to itself.
+pub fn key_as_foreign_key(table: Oid) -> Result<ForeignKey> {
+    let statement = format!(
+        "SELECT i.indexrelid, '', i.indrelid, 'ONLY ' || i.indrelid::regclass, 'ONLY ' || i.indrelid::regclass, NULL::text,
+                a.attnum::integer, a.attnum::integer, quote_ident(a.attname), quote_ident(a.attname), format_type(a.atttypid, -1),
+                format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname), format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname)
+           FROM pg_index i CROSS JOIN unnest(i.indkey::smallint[], i.indclass::oid[]) AS u (attnum, class)
+           JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = u.attnum
+           JOIN pg_opclass c ON c.oid = u.class
+           JOIN pg_amop m ON m.amopfamily = c.opcfamily AND m.amopstrategy = 3
+                         AND m.amoplefttype = c.opcintype AND m.amoprighttype = c.opcintype
+           JOIN pg_operator o ON o.oid = m.amopopr
+          WHERE i.indexrelid = {} ORDER BY 7",
+        key_index_of("$1")
+    );
+    foreign_keys(&statement, table)?.pop().ok_or_else(|| internal("a table has no key"))
+}
+
+/// Runs a statement that returns a row for each column of each foreign key.
+fn foreign_keys(statement: &str, parent: Oid) -> Result<Vec<ForeignKey>> {
     let of_row = |row: Row| {
         let pair = ColumnPair {
             child_place: row.int4(7)? as usize - 1,
@@ -67,6 +92,7 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
             parent_name: row.text(10)?,
             parent_type: row.text(11)?,
             equals: row.text(12)?,
+            parent_equals: row.text(13)?,
         };
         let (name, child, child_label, parent_label) = (row.text(2)?, row.oid(3)?, row.text(4)?, row.text(5)?);
         let key = ForeignKey { name, child, pairs: vec![pair], child_label, parent_label, assignments: row.text(6) };
@@ -87,7 +113,7 @@ pub fn foreign_keys_to(parent: Oid) -> Result<Vec<ForeignKey>> {
 /// Returns the columns by which the rows of a table are named.
 pub fn naming_columns(table: Oid) -> Result<Vec<NamingColumn>> {
     let statement = format!(
-        "SELECT a.attnum::integer, k.is_key, quote_ident(a.attname), format_type(a.atttypid, -1)
+        "SELECT a.attnum::integer, k.is_key, a.attname::text, format_type(a.atttypid, -1)
            FROM pg_attribute a,
                 LATERAL (SELECT EXISTS (SELECT FROM pg_index i WHERE i.indexrelid = {}
                                            AND a.attnum = ANY ((i.indkey::smallint[])[0:i.indnkeyatts - 1]))) k (is_key)
@@ -112,10 +138,19 @@ pub fn values_of_row(label: &str, columns: &[NamingColumn], key: &Values) -> Res
     let (mut conditions, mut args) = (Vec::new(), Vec::new());
     for (column, text) in columns.iter().filter_map(|column| Some((column, key.get(&column.place)?))) {
         args.push(arg::text(text));
-        conditions.push(format!("c.{} = ${}::{}", column.name, args.len(), column.kind));
+        conditions.push(format!("c.{} = ${}::{}", quote_identifier(&column.name), args.len(), column.kind));
     }
     let statement = format!("SELECT {} FROM ONLY {label} c WHERE {}", select_list(columns), conditions.join(" AND "));
     spi::connect_as_caller(|spi| Ok(spi.run(&statement, &args, Mode::Read, 1)?.first().map(|row| values(row, columns))))
+}
+
+/// Returns the keys of the events in a history that have one of these texts as a property. The property is part of the
+/// statement, so that an index on it can be used.
+pub fn keys_with(history: Oid, property: &str, values: &BTreeSet<&str>) -> Result<Vec<String>> {
+    let (label, property) = (table_label(history)?, quote_literal(property));
+    let statement = format!("SELECT DISTINCT key FROM ONLY {label} WHERE data->>{property} = ANY ($1) ORDER BY 1");
+    let args = [texts(values.iter().copied().map(Some))];
+    spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }
 
 impl ForeignKey {
@@ -154,33 +189,19 @@ impl ForeignKey {
         }
         let statement =
             format!("SELECT v.n FROM {source} WHERE EXISTS (SELECT FROM {} c WHERE {condition})", self.child_label);
-        let index = |row: Row| Some(row.int8(1)? as usize - 1);
-        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(index).collect()))
+        indexes(&statement, &args)
     }
 
-    /// Returns the keys of a tracked table whose events last referred to any of these, each with the parent's index.
-    /// Their rows may be gone, but have not moved to other keys. `history` names the table with the events, which have
-    /// the referring columns as `properties`.
-    pub fn keys_in(&self, history: &str, properties: &[&str], parents: &[Values]) -> Result<Vec<(String, usize)>> {
-        let (source, _, mut args) = matching(&self.pairs, parents);
-        let (mut lasts, mut equal) = (String::new(), Vec::new());
-        for (number, property) in properties.iter().enumerate() {
-            args.push(arg::text(property));
-            let name = format!("${}", args.len());
-            lasts +=
-                &format!(", (array_agg(data->>{name} ORDER BY hlc DESC) FILTER (WHERE data ? {name}))[1] AS v{number}");
-            equal.push(format!("e.v{number} = v.v{number}"));
-        }
-        let statement = format!(
-            "SELECT e.key, v.n FROM (
-                 SELECT key, (array_agg(meta ? 'gundb.became' ORDER BY hlc DESC))[1] AS has_moved {lasts}
-                   FROM ONLY {history} WHERE key IN (SELECT key FROM ONLY {history} WHERE data->>${} = ANY ($2)) GROUP BY key) e
-               JOIN {source} ON {} WHERE NOT e.has_moved ORDER BY 1",
-            self.pairs.len() + 2,
-            equal.join(" AND ")
-        );
-        let of_row = |row: Row| Some((row.text(1)?, row.int8(2)? as usize - 1));
-        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect()))
+    /// Returns the indexes of those values that no row of the parent table has.
+    pub fn vacant(&self, values: &[Values]) -> Result<Vec<usize>> {
+        let own = |pair: &ColumnPair| ColumnPair {
+            child_name: pair.parent_name.clone(),
+            equals: pair.parent_equals.clone(),
+            ..pair.clone()
+        };
+        let (source, condition, args) = matching(&self.pairs.iter().map(own).collect::<Vec<_>>(), values);
+        let parent = &self.parent_label;
+        indexes(&format!("SELECT v.n FROM {source} WHERE NOT EXISTS (SELECT FROM {parent} c WHERE {condition})"), &args)
     }
 
     /// Deletes the rows that refer to any of these, or unlinks them if the foreign key says so.
@@ -208,9 +229,15 @@ fn matching(pairs: &[ColumnPair], parents: &[Values]) -> (String, String, Vec<Ar
     (format!("ROWS FROM ({source}) AS v ({names})"), condition, args)
 }
 
+/// Runs a statement that returns numbers of parents.
+fn indexes(statement: &str, args: &[Arg]) -> Result<Vec<usize>> {
+    let index = |row: Row| Some(row.int8(1)? as usize - 1);
+    spi::connect(|spi| Ok(spi.run(statement, args, Mode::Read, 0)?.iter().filter_map(index).collect()))
+}
+
 /// Returns the identity of a row `c`, and these columns.
 fn select_list(columns: &[NamingColumn]) -> String {
-    let columns = columns.iter().map(|column| format!(", c.{}::pg_catalog.text", column.name));
+    let columns = columns.iter().map(|column| format!(", c.{}::pg_catalog.text", quote_identifier(&column.name)));
     columns.fold("pg_catalog.concat(c.tableoid, c.ctid)".to_owned(), |list, column| list + &column)
 }
 

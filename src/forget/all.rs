@@ -16,12 +16,13 @@ sql_function! {
     fn gundb_forget_preview(call) {
         let (reach, rows) = (reach(call)?, call.rows());
         for item in &reach.items {
-            let action = match item.action {
-                Action::Forget | Action::FormerKey => "forget",
+            let action = match &item.action {
+                Action::Forget(_) | Action::FormerKey => "forget",
                 Action::Delete => "delete",
                 Action::Unlink => "unlink",
             };
-            let reason = match (&item.foreign_key, item.action) {
+            let reason = match (&item.foreign_key, &item.action) {
+                (Some(name), Action::Forget(Target::Ids(_))) => format!("foreign key {name}, earlier row"),
                 (Some(name), _) => format!("foreign key {name}"),
                 (None, Action::FormerKey) => "former key".to_owned(),
                 (None, _) => "key".to_owned(),
@@ -54,14 +55,17 @@ sql_function! {
         // An order that names no event is reported as unmatched only if it is the first.
         items.sort_by_key(|item| item.events == 0);
         let (first, mut givers, mut events) = (new_id()?, BTreeMap::<StreamId, Giver>::new(), 0);
-        let keys = items.iter().filter(|item| item.action == Action::Forget);
-        for (number, (stream, key)) in keys.filter_map(|item| Some((item.stream.as_ref()?, &item.key))).enumerate() {
+        let orders = items.iter().filter_map(|item| match &item.action {
+            Action::Forget(target) => Some((item.stream.as_ref()?, target)),
+            _ => None,
+        });
+        for (number, (stream, target)) in orders.enumerate() {
             let giver = match givers.entry(stream.stream) {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(Giver::open(stream.clone(), first)?),
             };
             let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
-            events += giver.give(&Target::of(Some(key), Vec::new())?, paths.map_or(&[], Vec::as_slice), id)?.events;
+            events += giver.give(target, paths.map_or(&[], Vec::as_slice), id)?.events;
         }
         if events == 0 {
             let hint = "Check the key. The orders stand for events that other sites have written.";

@@ -205,6 +205,8 @@ impl LogMut for Database {
             }
         }
         let Some(tracked) = tracking::table::of_stream(name)? else { return Ok(()) };
+        let whole = changes.iter().filter(|(before, after)| before.key.is_some() && after.key.is_none());
+        tracking::forget::note_references(tracked, name, &whole.map(|(before, _)| before).collect::<Vec<_>>())?;
         let keys = changes.iter().flat_map(|(before, after)| [&before.key, &after.key]).flatten().cloned().collect();
         tracking::merge::refresh(tracked, keys, self.event(order)?.as_ref())
     }

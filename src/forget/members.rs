@@ -3,16 +3,17 @@
 use crate::admin::{name_of_site, settings};
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
+use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
-use crate::pg::{datum, spi};
+use crate::pg::datum;
 use crate::replication::peer::Options;
 use crate::trust::keyring::{self, Keys};
 use crate::{catalog, sql_function, tracking};
 use gundb_core::SiteId;
-use gundb_core::forget::{DAY_MS, ForgetError, Log, Obstacle, Request, Situation};
+use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, Situation};
 use gundb_core::health::{Commands, Finding, Status};
 use gundb_core::members::{self, Members, Readers, Roll, Stability, Statement};
 use gundb_core::sync::filter::Filter;
@@ -48,22 +49,7 @@ pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
     let streams: BTreeSet<_> =
         requests.iter().filter(|one| one.first.key.is_some()).map(|one| one.first.dot.stream).collect();
     for table in streams.into_iter().filter_map(|stream| log.table(stream)) {
-        let Some(tracked) = spi::as_owner(|| tracking::forget::tracked_by(&table.name))? else { continue };
-        let (mut keys, mut of_keys) = (Vec::new(), Vec::new());
-        for request in requests.iter_mut().filter(|request| request.first.dot.stream == table.stream) {
-            // Rows may refer to a new life of the key.
-            if let Some(key) = &request.first.key
-                && log.events_of_key(table.stream, key, 1)?.is_empty()
-            {
-                keys.push(key.clone());
-                of_keys.push(request);
-            }
-        }
-        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        let tables = log.reading(|| tracking::forget::tables_referring(&tracked, &keys))?;
-        for (request, tables) in of_keys.into_iter().zip(tables).filter(|(_, tables)| !tables.is_empty()) {
-            request.obstacle = Some(Obstacle::Tables(tables.into_iter().collect()));
-        }
+        referring::add_obstacles(log, table, &mut requests)?;
     }
     Ok(requests)
 }

@@ -9,12 +9,17 @@
 //! | `arrival` | orders and events that have arrived |
 //! | `request` | SQL functions for a stream's owner |
 //! | `reach` | everything that one key reaches |
-//! | `all` | SQL functions that list and forget all of that |
+//! | `lives`, `claims` | the rows that a key has had; the rows that have had a value to which others refer |
+//! | `all` | SQL functions that list and forget all that a key reaches |
+//! | `referring` | the tables that keep an order open |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
 pub mod arrival;
+mod claims;
+mod lives;
 pub mod log;
 pub mod members;
 mod reach;
+pub mod referring;
 mod request;

@@ -4,16 +4,21 @@
 
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Result, state};
+use crate::forget::claims::{Claims, FormerChild, Parent};
+use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
-use crate::tracking::forget::{former_children, key_of, tracked_by, values_of_key};
+use crate::tracking::forget::{key_of, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
-use crate::tracking::table::{self, Tracked};
+use crate::tracking::table::Tracked;
+use crate::tracking::untracked;
 use crate::{admin, tracking};
-use gundb_core::StreamId;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Target};
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, VecDeque};
+use std::rc::Rc;
+use uuid::Uuid;
 
 /// Maximum keys and rows of one call.
 const ITEMS_MAX: usize = 10_000;
@@ -31,9 +36,10 @@ pub struct Item {
     pub foreign_key: Option<String>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum Action {
-    Forget,
+    /// An order forgets it by its key, or by ids if the key has gone to a later row.
+    Forget(Target),
     /// The order for the row's present key forgets this one too.
     FormerKey,
     Delete,
@@ -52,6 +58,8 @@ pub struct Reach {
     /// Table and key, or table and identity, of the rows that were found.
     found: BTreeSet<(u32, String)>,
     unlinked: BTreeSet<(u32, String)>,
+    /// Table and id of the events of the earlier rows that were found.
+    earlier: BTreeSet<(u32, Uuid)>,
 }
 
 impl Reach {
@@ -64,7 +72,7 @@ impl Reach {
         for stream in &streams {
             tracking::refusal::refuse_stranger(stream.table)?;
             if is_chosen || !log.events_of_key(stream.stream, key, 1)?.is_empty() {
-                roots.push((tracked_by(&stream.name)?, stream));
+                roots.push((table_of_stream(&stream.name)?, stream));
             }
         }
         let tables: Vec<&Tracked> = roots.iter().filter_map(|(tracked, _)| tracked.as_deref()).collect();
@@ -90,75 +98,129 @@ impl Reach {
         Ok(reach)
     }
 
-    /// Adds a row of a tracked table, and all that refers to it.
+    /// Adds a row of a table that is tracked, or was, and all that refers to it.
     fn walk(&mut self, log: &Database, root: &Tracked, key: &str) -> Result<()> {
         let (label, columns) = (catalog::table_label(root.table)?, catalog::naming_columns(root.table)?);
         let of_key = values_of_key(root, key)?;
-        let values = catalog::values_of_row(&label, &columns, &of_key)?.unwrap_or(of_key);
-        let mut parents = VecDeque::from([(root.table, self.add_row(log, root, key, values, None)?)]);
-        while let Some((table, rows)) = parents.pop_front() {
-            for foreign_key in if rows.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table)? } {
-                parents.push_back((foreign_key.child, self.add_children(log, &foreign_key, &rows)?));
+        let row = self.add_row(log, root, key, catalog::values_of_row(&label, &columns, &of_key)?, None)?;
+        if !catalog::is_tracked(root.table)? {
+            self.add_untracked(&catalog::key_as_foreign_key(root.table)?, &[of_key], None)?;
+        }
+        let mut queue = VecDeque::from([(root.table, Vec::from_iter(row))]);
+        while let Some((table, parents)) = queue.pop_front() {
+            for foreign_key in if parents.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table)? } {
+                let claims = Claims::read(log, &foreign_key, untracked::with_history(table)?.as_deref(), &parents)?;
+                queue.push_back((foreign_key.child, self.add_children(log, &foreign_key, &claims)?));
             }
         }
         Ok(())
     }
 
     /// Adds the rows that refer to some parents by a foreign key. Returns those that are new, and that go.
-    fn add_children(&mut self, log: &Database, foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<Values>> {
-        let (table, name) = (foreign_key.child, Some(foreign_key.name.as_str()));
-        let (columns, mut added) = (catalog::naming_columns(table)?, Vec::new());
-        let rows = foreign_key.rows(parents, &columns, ITEMS_MAX + 1)?;
-        let tracked = table::find(table)?;
-        if let Some(tracked) = tracked.as_deref().filter(|_| !foreign_key.unlinks()) {
-            for (_, values) in rows {
-                added.extend(self.add_row(log, tracked, &key_of(tracked, &values)?, values, name)?);
+    fn add_children(&mut self, log: &Database, foreign_key: &ForeignKey, claims: &Claims) -> Result<Vec<Parent>> {
+        let (table, name, (parents, _)) = (foreign_key.child, Some(foreign_key.name.as_str()), claims.present());
+        let Some(child) = untracked::with_history(table)?.filter(|_| !foreign_key.unlinks()) else {
+            return self.add_untracked(foreign_key, &parents, name);
+        };
+        let mut added = Vec::new();
+        if catalog::is_tracked(table)? {
+            for (_, values) in foreign_key.rows(&parents, &catalog::naming_columns(table)?, ITEMS_MAX + 1)? {
+                added.extend(self.add_row(log, &child, &key_of(&child, &values)?, Some(values), name)?);
             }
-            for (key, _) in former_children(tracked, foreign_key, parents)? {
-                added.extend(self.add_row(log, tracked, &key, values_of_key(tracked, &key)?, name)?);
-            }
-            return Ok(added);
+        } else {
+            added = self.add_untracked(foreign_key, &parents, name)?;
         }
+        for former in claims.former_children(&child)? {
+            added.extend(self.add_former_child(log, &child, former, name)?);
+        }
+        Ok(added)
+    }
+
+    /// Adds rows that no order forgets, since their table is not tracked or they outlive their parents. Returns those
+    /// that are new, and that go.
+    fn add_untracked(
+        &mut self,
+        foreign_key: &ForeignKey,
+        parents: &[Values],
+        name: Option<&str>,
+    ) -> Result<Vec<Parent>> {
+        let (table, mut added) = (foreign_key.child, Vec::new());
+        let columns = catalog::naming_columns(table)?;
+        let rows = foreign_key.rows(parents, &columns, ITEMS_MAX + 1)?;
         if !rows.is_empty() {
             self.references.push((foreign_key.clone(), parents.to_vec()));
         }
-        let action = if foreign_key.unlinks() { Action::Unlink } else { Action::Delete };
+        let unlinks = foreign_key.unlinks();
         for (identity, values) in rows {
-            let seen = if action == Action::Unlink { &mut self.unlinked } else { &mut self.found };
+            let (seen, action) =
+                if unlinks { (&mut self.unlinked, Action::Unlink) } else { (&mut self.found, Action::Delete) };
             if seen.insert((table.to_u32(), identity)) {
                 let key = columns.iter().filter(|column| column.is_key).filter_map(|column| values.get(&column.place));
                 let (key, foreign_key) = (key.cloned().collect::<Vec<_>>().join(", "), name.map(str::to_owned));
                 self.push(Item { stream: None, table, key, events: 0, action, foreign_key })?;
-                added.extend((action == Action::Delete).then_some(values));
+                added.extend((!unlinks).then(|| Parent { values, is_present: true, ..Parent::default() }));
             }
         }
         Ok(added)
     }
 
-    /// Adds a row of a tracked table. Returns its values, and those of the former keys that were its alone, unless it
-    /// was found before.
+    /// Adds a key of a tracked table, with its former keys. `row` has the values of its row, if there is one. Returns
+    /// None if the key was found before.
     fn add_row(
         &mut self,
         log: &Database,
         tracked: &Tracked,
         key: &str,
-        values: Values,
+        row: Option<Values>,
         foreign_key: Option<&str>,
-    ) -> Result<Vec<Values>> {
+    ) -> Result<Option<Parent>> {
         let stream = stream_table(&tracked.stream)?;
         if !self.add_key(log, &stream, tracked.table, key, foreign_key)? {
-            return Ok(Vec::new());
+            return Ok(None);
         }
-        let mut rows = vec![values];
+        let mut events = events_of_key(log, stream.stream, key)?;
         for former in forget::former_keys(log, stream.stream, key)? {
-            if matches!(former.target, Target::Key(_)) {
-                rows.push(values_of_key(tracked, &former.key)?);
-                self.former_keys.extend(foreign_key.is_none().then(|| former.key.clone()));
-            }
+            events.append(&mut match &former.target {
+                Target::Key(key) => {
+                    self.former_keys.extend(foreign_key.is_none().then(|| key.clone()));
+                    events_of_key(log, stream.stream, key)?
+                }
+                Target::Ids(ids) => log.events_of_ids(stream.stream, ids)?,
+            });
             let (stream, table, action) = (Some(stream.clone()), tracked.table, Action::FormerKey);
             self.push(Item { stream, table, key: former.key, events: former.events, action, foreign_key: None })?;
         }
-        Ok(rows)
+        let (is_present, values) = (row.is_some(), row.map_or_else(|| values_of_key(tracked, key), Ok)?);
+        Ok(Some(Parent { values, is_present, key: Some(key.to_owned()), events: keys_and_ids(events.iter()) }))
+    }
+
+    /// Adds rows that a history has. Returns those that are new.
+    fn add_former_child(
+        &mut self,
+        log: &Database,
+        tracked: &Tracked,
+        FormerChild { lives, owns_key }: FormerChild,
+        foreign_key: Option<&str>,
+    ) -> Result<Vec<Parent>> {
+        let (stream, table, mut added) = (stream_table(&tracked.stream)?, tracked.table, Vec::new());
+        tracking::refusal::refuse_stranger(stream.table)?;
+        let mut reader = Lives::new(log, stream.stream);
+        for (life, _) in lives {
+            let key = life.key.clone();
+            if owns_key || self.found.contains(&(table.to_u32(), key.clone())) {
+                return self.add_row(log, tracked, &key, None, foreign_key).map(Vec::from_iter);
+            }
+            let events = keys_and_ids(reader.with_former(life)?.iter().flat_map(|life| life.events()));
+            let ids: BTreeSet<_> =
+                events.iter().map(|(_, id)| *id).filter(|id| self.earlier.insert((table.to_u32(), *id))).collect();
+            if !ids.is_empty() {
+                added.push(Parent { events, ..Parent::default() });
+                let (stream, events, foreign_key) =
+                    (Some(stream.clone()), ids.len() as u64, foreign_key.map(str::to_owned));
+                self.push(Item { stream, table, key, events, action: Action::Forget(Target::Ids(ids)), foreign_key })?;
+            }
+        }
+        Ok(added)
     }
 
     /// Adds a key of a stream. Returns false if it was found before.
@@ -179,8 +241,9 @@ impl Reach {
         }
         let ids: BTreeSet<_> =
             log.events_of_key(stream.stream, key, EVENTS_MAX + 1)?.iter().map(|one| one.id).collect();
+        let action = Action::Forget(Target::of(Some(key), Vec::new())?);
         let (stream, key, foreign_key) = (Some(stream.clone()), key.to_owned(), foreign_key.map(str::to_owned));
-        self.push(Item { stream, table, key, events: ids.len() as u64, action: Action::Forget, foreign_key })?;
+        self.push(Item { stream, table, key, events: ids.len() as u64, action, foreign_key })?;
         Ok(true)
     }
 
@@ -197,6 +260,15 @@ impl Reach {
 
 pub fn stream_table(name: &str) -> Result<StreamTable> {
     Ok(StreamTable { name: name.to_owned(), stream: StreamId::of_name(name), table: admin::table_of(name)? })
+}
+
+/// Returns the table that a stream tracks here, or has tracked.
+fn table_of_stream(stream: &str) -> Result<Option<Rc<Tracked>>> {
+    untracked::table_of_stream(stream)?.map_or_else(|| tracked_by(stream), untracked::describe)
+}
+
+fn keys_and_ids<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(String, Uuid)> {
+    events.filter_map(|event| Some((event.key.clone()?, event.id))).collect()
 }
 
 fn streams(names: Option<Vec<String>>) -> Result<Vec<StreamTable>> {

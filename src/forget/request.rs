@@ -2,15 +2,17 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
+use crate::forget::lives::Lives;
 use crate::forget::log::Database;
 use crate::forget::reach::stream_table;
+use crate::forget::referring;
 use crate::log::run;
 use crate::pg::attempt::LockTimeout;
 use crate::pg::boundary::{notice, warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
 use crate::pg::{datum, random, spi};
 use crate::{sql_function, tracking, view};
-use gundb_core::forget::{self, Decision, Forgotten, Keep, Log, Orders, Request, Target};
+use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, Orders, Request, Target};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -29,14 +31,17 @@ impl Giver {
         Ok(Giver { orders: Orders::begin(&log, table.stream, first, run::now_ms())?, table, log })
     }
 
-    /// Gives an order. `paths` are those that stay, or the columns of a tracked table.
+    /// Gives an order. `paths` are those that stay, or the columns of a tracked table. There, ids must be those of
+    /// whole rows.
     pub fn give(&mut self, target: &Target, paths: &[String], id: Uuid) -> Result<Forgotten> {
         let StreamTable { name, stream, .. } = &self.table;
-        let has_events = matches!(target, Target::Key(key) if !self.log.events_of_key(*stream, key, 1)?.is_empty());
-        let keep = match tracking::forget::lock_row(name, target, paths, has_events)? {
+        let keep = match tracking::forget::keep_columns(name, paths)? {
             Some(keep) => keep,
             None => Keep::parse(paths)?.with_old_forms(&catalog::upcasts(name)?)?,
         };
+        if let Target::Key(key) = target {
+            tracking::forget::lock_row(name, key, !self.log.events_of_key(*stream, key, 1)?.is_empty())?;
+        }
         self.orders.give(&mut self.log, target, &keep, id)
     }
 
@@ -49,11 +54,10 @@ impl Giver {
     }
 
     fn warn_of_references(&self, target: &Target) -> Result<()> {
-        let (Target::Key(key), Some(tracked)) = (target, tracking::forget::tracked_by(&self.table.name)?) else {
-            return Ok(());
-        };
-        let tables = spi::with_latest_snapshot(|| tracking::forget::tables_referring(&tracked, &[key]))?;
-        let tables: Vec<String> = tables.into_iter().flatten().collect();
+        let Target::Key(key) = target else { return Ok(()) };
+        let keys = BTreeSet::from([key.clone()]);
+        let tables = spi::with_latest_snapshot(|| referring::tables_referring(&self.table.name, &keys, &keys))?;
+        let tables: Vec<String> = tables.into_values().flatten().collect();
         if tables.is_empty() {
             return Ok(());
         }
@@ -75,6 +79,9 @@ sql_function! {
         let (target, paths) = (Target::of(call.text(1), ids(call)?)?, call.text_array(2)?.unwrap_or_default());
         let id = new_id()?;
         let mut giver = Giver::open(table, id)?;
+        if matches!(target, Target::Ids(_)) && is_history(&giver.table.name)? {
+            return Err(ForgetError::WholeRows.into());
+        }
         let forgotten = giver.give(&target, &paths, id)?;
         for (message, hint) in forgotten.warnings() {
             warning_with_hint(message, hint)?;
@@ -101,6 +108,11 @@ sql_function! {
     fn gundb_restore_forgotten(call) {
         let mut count = 0;
         each_request(call, |log, table, request| {
+            if let Some(key) = taken_key(log, table, request)? {
+                let hint = "Its events would replace the row that has the key now.";
+                warning_with_hint(format!("an earlier row with key \"{key}\" of \"{}\" is not restored", table.name), hint)?;
+                return forget::decide(log, request, Decision::Approve);
+            }
             let events = forget::restore(log, request)?;
             count += events.len();
             let Some(tracked) = tracking::table::of_stream(&table.name)? else { return Ok(()) };
@@ -108,6 +120,27 @@ sql_function! {
         })?;
         Ok(ret::int8(count as i64))
     }
+}
+
+fn is_history(stream: &str) -> Result<bool> {
+    Ok(tracking::table::of_stream(stream)?.is_some() || catalog::tracked_at(stream)?.is_some())
+}
+
+/// Returns the key of an earlier row that a request has forgotten by ids, if another row has that key now.
+fn taken_key(log: &Database, table: &StreamTable, request: &Request) -> Result<Option<String>> {
+    if request.first.key.is_some() || request.first.recalled_by.is_some() || !is_history(&table.name)? {
+        return Ok(None);
+    }
+    let (mut dots, mut lives) = (Vec::new(), Lives::new(log, table.stream));
+    for record in &request.records {
+        dots.extend(log.events_of_ids(table.stream, &record.ids(log)?)?.iter().map(|event| event.dot));
+    }
+    for key in log.originals(&dots)?.into_iter().filter_map(|event| event.key).collect::<BTreeSet<_>>() {
+        if lives.of_key(&key)?.iter().any(|life| life.is_alive) {
+            return Ok(Some(key));
+        }
+    }
+    Ok(None)
 }
 
 fn ids(call: Call) -> Result<Vec<Uuid>> {

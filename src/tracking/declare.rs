@@ -20,7 +20,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table};
+use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table, untracked};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -165,6 +165,9 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
         return wait(table, name, stream_table, declarations.origin.is_none(), doubt);
     }
     let tracked = declare(table, arguments, origin, declarations.last_choices(Some(origin), true), options)?;
+    if declarations.origin.is_some() {
+        untracked::refuse_forgotten_rows(&tracked)?;
+    }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     if has_members || has_events_of_others(stream_table, &own)? {
         let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.property));
@@ -386,6 +389,7 @@ sql_function! {
         as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::forget_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
+        untracked::note(table, &tracked.stream)?;
         Ok(call.void())
     }
 }

@@ -1,18 +1,20 @@
-//! Prepares an order to forget a row of a tracked table, and finds the rows that refer to forgotten ones.
+//! Prepares an order to forget a row of a tracked table, and converts between keys, values and events.
 
-use crate::catalog::{self, ForeignKey, Values};
+use crate::catalog::{self, Values};
 use crate::error::{Error, Result, state};
-use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::{advisory, spi};
 use crate::tracking::content::Content;
 use crate::tracking::conversion::{read, unless_refused};
-use crate::tracking::pinned::Settings;
+use crate::tracking::declarations::Declarations;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::told::{key_texts, own_text};
+use crate::tracking::told::{UNLIMITED, key_texts, own_text, text_for};
 use crate::tracking::unfinished::refuse_unfinished;
-use gundb_core::forget::{ForgetError, Keep, Target};
-use pgrx::pg_sys::{self, Datum};
-use std::collections::BTreeSet;
+use gundb_core::forget::{ForgetError, Keep, NO_SALT};
+use gundb_core::json::Object;
+use gundb_core::{Event, Json};
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Returns the table that a stream tracks here.
@@ -20,15 +22,11 @@ pub fn tracked_by(stream: &str) -> Result<Option<Rc<Tracked>>> {
     Ok(table::of_stream(stream)?.map(table::find).transpose()?.flatten())
 }
 
-/// Waits for those who are changing the row, whose events the order must name. Returns the paths that keep these
-/// columns; None if the stream is not that of a tracked table. `has_events` says whether any event has the key.
-pub fn lock_row(stream: &str, target: &Target, columns: &[String], has_events: bool) -> Result<Option<Keep>> {
-    let tracked = tracked_by(stream)?;
-    if tracked.is_none() && catalog::tracked_at(stream)?.is_none() {
-        return Ok(None);
-    }
-    let Target::Key(key) = target else { return Err(ForgetError::WholeRows.into()) };
-    let Some(tracked) = tracked else { return Ok(Some(Keep::of_columns(columns)?)) };
+/// Returns the paths that keep these columns; None if the stream is not that of a tracked table.
+pub fn keep_columns(stream: &str, columns: &[String]) -> Result<Option<Keep>> {
+    let Some(tracked) = tracked_by(stream)? else {
+        return Ok(catalog::tracked_at(stream)?.map(|_| Keep::of_columns(columns)).transpose()?);
+    };
     refuse_unfinished(tracked.table)?;
     let label = catalog::quoted_table(tracked.table)?;
     let property = |name: &String| match tracked.value_columns().find(|column| column.name == *name) {
@@ -38,7 +36,13 @@ pub fn lock_row(stream: &str, target: &Target, columns: &[String], has_events: b
         }
         None => Err(Error::new(b"42703", format!("tracked table {label} has no column \"{name}\"")).into()),
     };
-    let keep = Keep::of_columns(&columns.iter().map(property).collect::<Result<Vec<_>>>()?)?;
+    Ok(Some(Keep::of_columns(&columns.iter().map(property).collect::<Result<Vec<_>>>()?)?))
+}
+
+/// Waits for those who are changing a row, whose events the order must name, if the stream tracks a table here.
+/// `has_events` says whether any event has the key.
+pub fn lock_row(stream: &str, key: &str, has_events: bool) -> Result<()> {
+    let Some(tracked) = tracked_by(stream)? else { return Ok(()) };
     let (access, texts) = (catalog::row_access(tracked.table)?, key_texts(&tracked, key)?);
     let of_row = spi::connect_as_caller(|spi| {
         let Some(row) = access.lock(spi, &texts)? else { return Ok(None) };
@@ -51,11 +55,12 @@ pub fn lock_row(stream: &str, target: &Target, columns: &[String], has_events: b
         of_row => of_row,
     };
     if let Some(spelt) = spelt.filter(|spelt| spelt != key) {
+        let label = catalog::quoted_table(tracked.table)?;
         let message = format!("table {label} spells \"{key}\" as \"{spelt}\"");
         return Err(Error::new(state::INVALID_PARAMETER, message).hint("Give the key in that form.").into());
     }
     advisory::lock_rows(tracked.table, pg_sys::ExclusiveLock)?;
-    Ok(Some(keep))
+    Ok(())
 }
 
 /// Returns the values of the key's columns.
@@ -85,55 +90,51 @@ unsafe fn spell(tracked: &Tracked, values: impl Iterator<Item = Option<Datum>>) 
     })
 }
 
-/// Returns the keys of the rows that last referred to some parents, and that only the history still has, since they
-/// were deleted or reverted. Each comes with the index of its parent.
-pub fn former_children(child: &Tracked, foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<(String, usize)>> {
-    let property = |place| child.columns.iter().find(|column| column.place == place).map(|one| one.property.as_str());
-    let properties = foreign_key.pairs.iter().map(|pair| property(pair.child_place)).collect::<Option<Vec<_>>>();
-    let Some(properties) = properties else { return Ok(Vec::new()) };
-    let (label, columns) = (catalog::table_label(child.table)?, catalog::naming_columns(child.table)?);
-    let mut gone = Vec::new();
-    for (key, parent) in foreign_key.keys_in(&catalog::table_label(child.stream_table()?)?, &properties, parents)? {
-        if catalog::values_of_row(&label, &columns, &values_of_key(child, &key)?)?.is_none() {
-            gone.push((key, parent));
-        }
-    }
-    Ok(gone)
+/// Returns the values of the key's columns, unless the table could not have that key.
+pub fn readable_key(tracked: &Tracked, key: &str) -> Result<Option<Values>> {
+    unless_refused(|| values_of_key(tracked, key).and_then(|values| key_of(tracked, &values).map(|_| values)))
 }
 
-/// Returns the indexes of the missing parents to which rows refer, or did when they were deleted.
-fn referred(foreign_key: &ForeignKey, parents: &[Values]) -> Result<Vec<usize>> {
-    let mut found = foreign_key.referred(parents)?;
-    if let Some(child) = table::find(foreign_key.child)?.filter(|_| !foreign_key.unlinks()) {
-        found.extend(former_children(&child, foreign_key, parents)?.into_iter().map(|(_, parent)| parent));
-    }
-    Ok(found)
+/// Returns false if the present types of the columns cannot read these values of events.
+pub fn are_readable(tracked: &Tracked, values: &Values) -> Result<bool> {
+    let mut texts = tracked.columns.iter().filter_map(|column| Some((column, values.get(&column.place)?)));
+    Ok(unless_refused(|| texts.try_for_each(|(column, text)| read(column, text).map(drop)))?.is_some())
 }
 
-/// Returns, for each key of a row that is gone, the tables with rows that refer to it, also in their histories. A table
-/// that cannot be read now may have some.
-pub fn tables_referring(tracked: &Tracked, keys: &[&str]) -> Result<Vec<BTreeSet<String>>> {
-    let (mut tables, foreign_keys) = (vec![BTreeSet::new(); keys.len()], catalog::foreign_keys_to(tracked.table)?);
-    let (_settings, mut indexes, mut parents) = (Settings::pin(), Vec::new(), Vec::new());
-    for (index, key) in keys.iter().enumerate().filter(|_| !foreign_keys.is_empty()) {
-        let readable = || values_of_key(tracked, key).and_then(|values| key_of(tracked, &values).map(|_| values));
-        if let Some(values) = spi::as_table_owner(tracked.table, || unless_refused(readable))? {
-            indexes.push(index);
-            parents.push(values);
-        }
+/// Returns the property that events have for the column at a position, if they have the column.
+pub fn property_at(tracked: &Tracked, place: usize) -> Option<&str> {
+    tracked.columns.iter().find(|column| column.place == place).map(|column| column.property.as_str())
+}
+
+/// Returns the members of an event's data or meta, each as the text that a column reads. None stands for null.
+pub fn texts_of(document: &str) -> BTreeMap<String, Option<String>> {
+    members(document).into_iter().map(|(name, json)| (name, text_for(&json).map(Cow::into_owned))).collect()
+}
+
+fn members(document: &str) -> Vec<(String, Json)> {
+    match Json::parse(document, UNLIMITED) {
+        Ok(Json::Object(object)) => object.entries().to_vec(),
+        _ => Vec::new(),
     }
-    for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
-        let search = || spi::as_table_owner(foreign_key.child, || referred(foreign_key, &parents));
-        let (found, label) = match attempt(LockTimeout::Short, search)? {
-            Ok(found) => (found, catalog::quoted_table(foreign_key.child)?),
-            Err(why) => {
-                let label = catalog::quoted_table(foreign_key.child)?;
-                ((0..parents.len()).collect(), format!("{label} (perhaps; reading it fails with {})", why.sqlstate))
-            }
-        };
-        for index in found {
-            tables[indexes[index]].insert(label.clone());
-        }
+}
+
+/// Notes the values by which other rows may refer to the rows of these events, apart from their keys, as the events
+/// are forgotten. Takes no lock on the table.
+pub fn note_references(table: Oid, stream: &str, events: &[&Event]) -> Result<()> {
+    let mut columns = if events.is_empty() { Vec::new() } else { catalog::naming_columns(table)? };
+    columns.retain(|column| !column.is_key);
+    if columns.is_empty() {
+        return Ok(());
     }
-    Ok(tables)
+    let declarations = Declarations::read(stream)?;
+    let is_referred = |name: &str| columns.iter().any(|column| column.name == name);
+    let named = declarations.own_layout()?.into_iter().flat_map(|layout| &layout.columns);
+    let properties: Vec<&String> = named.filter(|(name, _)| is_referred(name)).map(|(_, property)| property).collect();
+    let cut = |event: &&Event| {
+        let mut data = members(&event.data);
+        data.retain(|(property, _)| properties.contains(&property));
+        let data = (!data.is_empty()).then(|| Json::Object(Object::of(data)).to_string())?;
+        Some(Event { data, meta: "{}".to_owned(), salt: NO_SALT, ..Event::clone(event) })
+    };
+    catalog::note_references(&events.iter().filter_map(cut).collect::<Vec<_>>())
 }

@@ -29,6 +29,7 @@
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
+//! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
 //! | `conflicts`, `health` | writes that lost; problems that an operator must know of |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
@@ -80,5 +81,6 @@ pub mod table;
 mod told;
 pub mod undo;
 pub mod unfinished;
+pub mod untracked;
 pub mod upkeep;
 mod versions;

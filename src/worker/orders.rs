@@ -7,7 +7,7 @@ use crate::admin::settings;
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::log::Database;
-use crate::forget::{arrival, members};
+use crate::forget::{arrival, members, referring};
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::state::deferred::DeferredWork;
@@ -138,6 +138,7 @@ fn attend(stream: &StreamTable, situation: &Situation) -> Result<Option<u64>> {
     let pending = log.reading(|| catalog::pending_orders(stream.stream))?.into_iter().collect();
     let now_ms = run::now_ms();
     let next_ms = forget::attend(&mut log, stream.stream, &Situation { now_ms, pending, ..situation.clone() })?;
+    referring::drop_notes(&log, stream)?;
     Ok(next_ms.map(|next_ms| if next_ms <= now_ms { 0 } else { next_ms }))
 }
 

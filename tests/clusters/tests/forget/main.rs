@@ -18,6 +18,12 @@ const SCRIPT: Script = Script {
         ("FORGET(", "SELECT events FROM gundb.forget('$case', "),
         ("THE_ORDER", "(SELECT id FROM s WHERE type = 'gundb.Forgotten' ORDER BY hlc LIMIT 1)"),
         ("EVENTS", "SELECT key, data FROM s WHERE type NOT LIKE 'gundb.%' ORDER BY hlc"),
+        (
+            "STATE_OF ",
+            "SELECT DISTINCT state FROM gundb.forgotten WHERE site = current_database() AND stream ^@ '$case.' AND ",
+        ),
+        ("PREVIEW(", "SELECT \"table\", row_key, events, action FROM gundb.forget_preview("),
+        ("SHOWING ", "SELECT count(*) FROM gundb.event e WHERE e::text ~ "),
         ("STATES", "SELECT site, state FROM gundb.forgotten WHERE stream = '$case' ORDER BY ordered, site"),
         ("STATE", "SELECT DISTINCT state FROM gundb.forgotten WHERE stream = '$case' AND site = current_database()"),
         ("HEALTH", "SELECT status FROM gundb.health WHERE \"check\" = 'forgotten'"),
@@ -59,4 +65,9 @@ async fn forgotten_rows_leave_tracked_tables() {
 #[tokio::test]
 async fn forgotten_persons_leave_former_keys_consumers_and_referring_rows() {
     SCRIPT.run("persons", &Postgres::all()).await;
+}
+
+#[tokio::test]
+async fn forgotten_persons_leave_earlier_rows_untracked_tables_and_restricted_consumers() {
+    SCRIPT.run("traces", &Postgres::all()).await;
 }

@@ -1,0 +1,229 @@
+//! The values that a foreign key refers to, and the rows that have had them over time.
+//!
+//! A unique value, or a key, may pass from one row to another. A row that was deleted has referred to the parent that
+//! had the value when the reference was written.
+//!
+//! Must hold: a row that exists and refers to an existing row is the child of that row, and of no other.
+
+use crate::catalog::{self, ForeignKey, Values};
+use crate::error::Result;
+use crate::forget::lives::{Life, Lives, events_of_key};
+use crate::forget::log::Database;
+use crate::tracking::forget::{are_readable, property_at, texts_of, values_of_key};
+use crate::tracking::table::Tracked;
+use gundb_core::fold::REVERTED;
+use gundb_core::tracked::{DELETED, INSERTED};
+use gundb_core::{Event, Hlc, StreamId};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// A row that others may refer to.
+#[derive(Default)]
+pub struct Parent {
+    /// The values that it has in its table, or only those of its key.
+    pub values: Values,
+    /// True if its table has it.
+    pub is_present: bool,
+    /// Its key in a history, if all rows with that key are meant.
+    pub key: Option<String>,
+    /// Key and id of each of its events.
+    pub events: Vec<(String, Uuid)>,
+}
+
+/// A time in which a row had some values.
+struct Claim {
+    from: Hlc,
+    until: Hlc,
+    /// Index of the row among the parents; None for any other row.
+    parent: Option<usize>,
+}
+
+/// The claims to the values that some parents have had in the columns of a foreign key.
+pub struct Claims<'a> {
+    log: &'a Database,
+    foreign_key: &'a ForeignKey,
+    /// Claims by values, the earliest first.
+    claims: BTreeMap<Vec<String>, Vec<Claim>>,
+    /// The values by which existing rows refer to the parents, each with the parent's index.
+    present: BTreeMap<Vec<String>, usize>,
+}
+
+/// Rows in a history that last referred to the parents, and have had one key.
+pub struct FormerChild {
+    /// The rows, each with the index of its parent.
+    pub lives: Vec<(Life, usize)>,
+    /// True if one of them is the key's last row, and no other row has the key now.
+    pub owns_key: bool,
+}
+
+impl<'a> Claims<'a> {
+    /// Reads the claims. `table` describes the table of the parents, if it has a history.
+    pub fn read(
+        log: &'a Database,
+        foreign_key: &'a ForeignKey,
+        table: Option<&Tracked>,
+        parents: &[Parent],
+    ) -> Result<Claims<'a>> {
+        let mut claims = Claims { log, foreign_key, claims: BTreeMap::new(), present: BTreeMap::new() };
+        if let Some(table) = table {
+            claims.read_history(table, parents)?;
+        }
+        for (index, parent) in parents.iter().enumerate() {
+            let Some(texts) = claims.texts(&parent.values) else { continue };
+            claims.present.extend(parent.is_present.then(|| (texts.clone(), index)));
+            let of_texts = claims.claims.entry(texts).or_default();
+            if of_texts.iter().all(|claim| claim.parent != Some(index)) {
+                of_texts.push(Claim { from: Hlc::MIN, until: Hlc::MAX, parent: Some(index) });
+            }
+        }
+        claims.claims.retain(|_, all| all.iter().any(|claim| claim.parent.is_some()));
+        claims.claims.values_mut().for_each(|all| all.sort_by_key(|claim| claim.from));
+        if let Some(table) = table {
+            claims.add_vacant(table)?;
+        }
+        Ok(claims)
+    }
+
+    /// Returns the values by which existing rows refer to the parents, and the index of the parent of each.
+    pub fn present(&self) -> (Vec<Values>, Vec<usize>) {
+        self.present.iter().map(|(texts, parent)| (self.values(texts), *parent)).unzip()
+    }
+
+    /// Returns the rows in the history of the referring table that last referred to the parents, key by key. It takes
+    /// one query, and a lookup in the index for each key that has ever referred to them.
+    pub fn former_children(&self, child: &Tracked) -> Result<Vec<FormerChild>> {
+        let properties = self.foreign_key.pairs.iter().map(|pair| property_at(child, pair.child_place));
+        let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(Vec::new()) };
+        let (mut reader, mut children) = (Lives::new(self.log, StreamId::of_name(&child.stream)), Vec::new());
+        for key in self.keys_with(child, properties.iter().copied().enumerate())? {
+            let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
+            for life in reader.of_key(&key)? {
+                let parent = life.last_values(&properties).filter(|_| !life.has_moved).and_then(|(texts, written)| {
+                    if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
+                });
+                is_last = parent.is_some();
+                is_taken |= parent.is_none() && life.is_alive;
+                lives.extend(parent.map(|parent| (life, parent)));
+            }
+            children.extend((!lives.is_empty()).then_some(FormerChild { lives, owns_key: is_last && !is_taken }));
+        }
+        Ok(children)
+    }
+
+    /// Adds the claims of the parents' events, and those of other rows to the same values.
+    fn read_history(&mut self, table: &Tracked, parents: &[Parent]) -> Result<()> {
+        let stream = StreamId::of_name(&table.stream);
+        let is_key = |place| table.key.iter().any(|number| table.columns[*number].place == place);
+        let places = self.foreign_key.pairs.iter().map(|pair| pair.parent_place).enumerate();
+        let others = places.filter(|(_, place)| !is_key(*place));
+        let others: Vec<_> = others.filter_map(|(number, place)| Some((number, property_at(table, place)?))).collect();
+        let (mut keys, mut of_id, mut of_key) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+        for (index, parent) in parents.iter().enumerate() {
+            keys.extend(parent.events.iter().map(|(key, _)| key.clone()));
+            of_id.extend(parent.events.iter().map(|(_, id)| (*id, index)));
+            of_key.extend(parent.key.as_deref().map(|key| (key, index)));
+        }
+        for key in &keys {
+            self.add(table, &events_of_key(self.log, stream, key)?, &others, |event| of_id.get(&event.id).copied());
+        }
+        for event in if others.is_empty() { Vec::new() } else { catalog::noted_references(stream)? } {
+            let parent = event.key.as_deref().and_then(|key| of_key.get(key)).copied();
+            // A forgotten row has no values any more, so its claims count only where no other row has had them.
+            let end = Event { kind: DELETED.to_owned(), ..event.clone() };
+            self.add(table, &[event, end], &others, |_| parent);
+        }
+        if self.foreign_key.pairs.len() - others.len() < table.key.len() {
+            let all = self.foreign_key.pairs.iter().map(|pair| property_at(table, pair.parent_place)).enumerate();
+            let all = all.filter_map(|(number, property)| Some((number, property?)));
+            for key in self.keys_with(table, all)?.iter().filter(|key| !keys.contains(*key)) {
+                self.add(table, &events_of_key(self.log, stream, key)?, &others, |_| None);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the claims that the events of one key make. `others` has the number in the foreign key, and the property,
+    /// of each column that is not part of the key.
+    fn add(
+        &mut self,
+        table: &Tracked,
+        events: &[Event],
+        others: &[(usize, &str)],
+        parent_of: impl Fn(&Event) -> Option<usize>,
+    ) {
+        let Some(mut values) = events.first().and_then(|first| values_of_key(table, first.key.as_ref()?).ok()) else {
+            return;
+        };
+        let mut claims = Vec::<(Vec<String>, Claim)>::new();
+        for event in events {
+            let (mut data, mut begins) = (texts_of(&event.data), event.kind == INSERTED);
+            for (number, property) in others {
+                let (place, Some(text)) = (self.foreign_key.pairs[*number].parent_place, data.remove(*property)) else {
+                    continue;
+                };
+                values.remove(&place);
+                values.extend(text.map(|text| (place, text)));
+                begins = true;
+            }
+            let ends = [DELETED, REVERTED].contains(&event.kind.as_str());
+            if let Some((_, last)) = claims.last_mut().filter(|_| begins || ends) {
+                last.until = last.until.min(event.xact);
+            }
+            let claim = Claim { from: event.xact, until: Hlc::MAX, parent: parent_of(event) };
+            claims.extend(self.texts(&values).filter(|_| begins && !ends).map(|texts| (texts, claim)));
+        }
+        for (texts, claim) in claims {
+            self.claims.entry(texts).or_default().push(claim);
+        }
+    }
+
+    /// Adds the values that a parent was the last to have, and that no row has now. Only orphans refer to them.
+    fn add_vacant(&mut self, table: &Tracked) -> Result<()> {
+        let (mut values, mut last) = (Vec::new(), Vec::new());
+        for texts in self.claims.keys().filter(|texts| !self.present.contains_key(*texts)) {
+            if let Some(parent) = self.holder(texts, Hlc::MAX)
+                && are_readable(table, &self.values(texts))?
+            {
+                values.push(self.values(texts));
+                last.push((texts.clone(), parent));
+            }
+        }
+        if !values.is_empty() {
+            self.present.extend(self.foreign_key.vacant(&values)?.into_iter().map(|index| last[index].clone()));
+        }
+        Ok(())
+    }
+
+    /// Returns the parent that had some values at a time. While no row had them, they belong to the last one that did:
+    /// another site may not have heard of their end.
+    fn holder(&self, texts: &[String], at: Hlc) -> Option<usize> {
+        let claims = self.claims.get(texts)?;
+        let lasting = claims.iter().filter(|claim| (claim.from..claim.until).contains(&at));
+        let last = || claims.iter().rfind(|claim| claim.from <= at).or(claims.first());
+        lasting.max_by_key(|claim| claim.parent.is_some()).or_else(last)?.parent
+    }
+
+    /// Returns keys of a history, among them all that have had values of the parents. `properties` come with their
+    /// numbers in the foreign key. The one with the most values is searched, since it probably selects best.
+    fn keys_with<'p>(
+        &self,
+        table: &Tracked,
+        properties: impl Iterator<Item = (usize, &'p str)>,
+    ) -> Result<Vec<String>> {
+        let own = || self.claims.iter().filter(|(_, claims)| claims.iter().any(|claim| claim.parent.is_some()));
+        let texts = |number: usize| own().map(|(texts, _)| texts[number].as_str()).collect::<BTreeSet<_>>();
+        match properties.map(|(number, property)| (property, texts(number))).max_by_key(|(_, texts)| texts.len()) {
+            Some((property, texts)) if !texts.is_empty() => catalog::keys_with(table.stream_table()?, property, &texts),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    /// Returns a row's values in the order of the foreign key, if it has all of them.
+    fn texts(&self, values: &Values) -> Option<Vec<String>> {
+        self.foreign_key.pairs.iter().map(|pair| values.get(&pair.parent_place).cloned()).collect()
+    }
+
+    fn values(&self, texts: &[String]) -> Values {
+        self.foreign_key.pairs.iter().map(|pair| pair.parent_place).zip(texts.iter().cloned()).collect()
+    }
+}

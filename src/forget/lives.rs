@@ -1,0 +1,155 @@
+//! The rows that one key of a tracked table has had, one after another or at different sites.
+//!
+//! Must hold: without the events of one life, the other lives of the key are as they were.
+
+use crate::error::Result;
+use crate::forget::log::Database;
+use crate::tracking::forget::texts_of;
+use gundb_core::fold::{REVERTED, is_reverted, revert_id};
+use gundb_core::forget::{Log, is_order};
+use gundb_core::tracked::{BECAME, DELETED, INSERTED, SEEN, WAS};
+use gundb_core::{Clock, Epoch, Event, Hlc, StreamId, happened_before};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// An insert, and the events whose authors had seen no later insert of its key.
+pub struct Life {
+    pub key: String,
+    /// The events in total order, each with false if it is a revert or reverted.
+    events: Vec<(Event, bool)>,
+    /// Copies of the insert, which several sites may have written.
+    inserts: Vec<Event>,
+    /// False if the row was deleted, or its insert reverted.
+    pub is_alive: bool,
+    /// True if the row went on under another key.
+    pub has_moved: bool,
+}
+
+impl Life {
+    pub fn events(&self) -> impl Iterator<Item = &Event> {
+        self.events.iter().map(|(event, _)| event)
+    }
+
+    /// Returns the last values of these properties, unless one is NULL, with the stamp of their last write.
+    pub fn last_values(&self, properties: &[&str]) -> Option<(Vec<String>, Hlc)> {
+        let (mut values, mut written) = (BTreeMap::new(), Hlc::MIN);
+        for (event, _) in self.events.iter().filter(|(event, stands)| *stands || event.kind == INSERTED) {
+            for (property, text) in texts_of(&event.data).into_iter().filter(|one| properties.contains(&&*one.0)) {
+                values.insert(property, text);
+                written = event.hlc;
+            }
+        }
+        Some((properties.iter().map(|property| values.get(*property)?.clone()).collect::<Option<_>>()?, written))
+    }
+}
+
+/// Reads the lives of keys in one stream.
+pub struct Lives<'a> {
+    log: &'a Database,
+    stream: StreamId,
+    contexts: BTreeMap<Epoch, Clock>,
+}
+
+impl<'a> Lives<'a> {
+    pub fn new(log: &'a Database, stream: StreamId) -> Lives<'a> {
+        Lives { log, stream, contexts: BTreeMap::new() }
+    }
+
+    /// Returns the lives of a key, in the order of their inserts.
+    pub fn of_key(&mut self, key: &str) -> Result<Vec<Life>> {
+        let events = events_of_key(self.log, self.stream, key)?;
+        let reverts: BTreeSet<_> = events.iter().filter(|event| event.kind == REVERTED).map(|event| event.id).collect();
+        let (mut lives, mut life_of_id) = (Vec::<Life>::new(), BTreeMap::new());
+        for event in events {
+            let holds = |id: &_| Ok::<_, ()>(reverts.contains(id));
+            let stands = event.kind != REVERTED && is_reverted(&event.id, holds) == Ok(false);
+            let index = match (life_of_id.get(&event.id), event.kind.as_str()) {
+                (Some(index), _) => Some(*index),
+                (None, INSERTED) => {
+                    let (key, events, inserts) = (key.to_owned(), Vec::new(), Vec::new());
+                    lives.push(Life { key, events, inserts, is_alive: stands, has_moved: false });
+                    Some(lives.len() - 1)
+                }
+                (None, DELETED) if stands => self.end(&mut lives, &event)?,
+                (None, REVERTED) => None,
+                (None, _) => self.last_seen(&lives, &event)?,
+            };
+            let Some(index) = index else { continue };
+            life_of_id.extend([(event.id, index), (revert_id(&event.id), index)]);
+            lives[index].inserts.extend((event.kind == INSERTED).then(|| event.clone()));
+            lives[index].events.push((event, stands));
+        }
+        Ok(lives)
+    }
+
+    /// Returns a life, and those that its row has had under former keys.
+    pub fn with_former(&mut self, life: Life) -> Result<Vec<Life>> {
+        let mut lives = vec![life];
+        while let Some(insert) = lives.last().and_then(|last| last.inserts.first())
+            && let Some(key) = member(insert, WAS)
+        {
+            let is_other_end = |event: &Event| {
+                (event.dot.site, event.xact) == (insert.dot.site, insert.xact) && member(event, BECAME) == insert.key
+            };
+            let is_earlier = |former: &Life| former.inserts.first().is_some_and(|first| first.hlc < insert.hlc);
+            let former = self.of_key(&key)?.into_iter().find(|one| is_earlier(one) && one.events().any(is_other_end));
+            let Some(former) = former else { break };
+            lives.push(former);
+        }
+        Ok(lives)
+    }
+
+    /// Ends the lives that a delete has seen. Returns the one to which it belongs; None if several need it.
+    fn end(&mut self, lives: &mut [Life], delete: &Event) -> Result<Option<usize>> {
+        let mut ended = Vec::new();
+        for (index, life) in lives.iter_mut().enumerate().filter(|(_, life)| life.is_alive) {
+            if self.has_seen(delete, life)? {
+                (life.is_alive, life.has_moved) = (false, member(delete, BECAME).is_some());
+                ended.push(index);
+            }
+        }
+        match ended[..] {
+            [] => self.last_seen(lives, delete),
+            [only] => Ok(Some(only)),
+            _ => Ok(None),
+        }
+    }
+
+    fn last_seen(&mut self, lives: &[Life], event: &Event) -> Result<Option<usize>> {
+        for (index, life) in lives.iter().enumerate().rev() {
+            if self.has_seen(event, life)? {
+                return Ok(Some(index));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns true if the author of an event had seen the insert of a life.
+    fn has_seen(&mut self, event: &Event, life: &Life) -> Result<bool> {
+        let is_known = |context: &Clock| {
+            let (site, run) = (event.dot.site, event.dot.lane.run());
+            life.inserts.iter().any(|insert| happened_before(&insert.dot, insert.hlc, site, run, event.hlc, context))
+        };
+        // Within one run the stamps decide, which saves reading the epoch.
+        if is_known(&member(event, SEEN).and_then(|clock| clock.parse().ok()).unwrap_or_default()) {
+            return Ok(true);
+        }
+        Ok(is_known(match self.contexts.entry(event.epoch_id()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(self.log.epoch_clock(&event.epoch_id())?.unwrap_or_default()),
+        }))
+    }
+}
+
+/// Returns the events of a key in total order.
+pub fn events_of_key(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Event>> {
+    let mut events = log.events_of_key(stream, key, usize::MAX)?;
+    events.retain(|event| !is_order(event));
+    events.sort_by(Event::cmp_total);
+    Ok(events)
+}
+
+/// Returns a member of an event's meta.
+fn member(event: &Event, name: &str) -> Option<String> {
+    texts_of(&event.meta).remove(name)?
+}

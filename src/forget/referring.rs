@@ -1,0 +1,162 @@
+//! The tables that keep an order open: those with rows that refer to the forgotten row, also in their histories, and
+//! the row's own table if this site has stopped tracking it.
+//!
+//! Must hold: a table that cannot be read now counts as having such rows. Each table is read as its owner.
+
+use crate::catalog::{self, ForeignKey, StreamTable};
+use crate::error::Result;
+use crate::forget::claims::{Claims, Parent};
+use crate::forget::log::Database;
+use crate::pg::attempt::{LockTimeout, attempt};
+use crate::pg::spi;
+use crate::tracking::forget::{property_at, readable_key, tracked_by};
+use crate::tracking::pinned::Settings;
+use crate::tracking::table::Tracked;
+use crate::tracking::untracked;
+use gundb_core::StreamId;
+use gundb_core::forget::{Decision, Log, Obstacle, Progress, Record, Request};
+use pgrx::pg_sys::Oid;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Names of tables, by the keys of the rows that they tell of.
+pub type Tables = BTreeMap<String, BTreeSet<String>>;
+
+/// Gives the requests of a stream the tables that hold them up.
+pub fn add_obstacles(log: &Database, stream: &StreamTable, requests: &mut [Request]) -> Result<()> {
+    let of_stream = || requests.iter().filter(|request| request.first.dot.stream == stream.stream);
+    let (mut keys, mut unrestored) = (BTreeSet::new(), BTreeSet::new());
+    for Request { first, .. } in of_stream() {
+        let Some(key) = &first.key else { continue };
+        // Rows may refer to a new life of the key.
+        let is_gone = log.events_of_key(stream.stream, key, 1)?.is_empty();
+        keys.extend(is_gone.then(|| key.clone()));
+        unrestored.extend((is_gone || first.decision != Some(Decision::Approve)).then(|| key.clone()));
+    }
+    let mut tables = log.reading(|| tables_referring(&stream.name, &keys, &unrestored))?;
+    let waiting = waiting_keys(stream.stream, of_stream().flat_map(|request| &request.records));
+    for key in log.reading(|| catalog::noted_references(stream.stream))?.into_iter().filter_map(|event| event.key) {
+        // The worker has yet to see that the last row is gone.
+        if !waiting.contains(&key) {
+            tables.entry(key).or_insert_with(|| BTreeSet::from(["gundb.forget_reference".to_owned()]));
+        }
+    }
+    for request in requests.iter_mut().filter(|request| request.first.dot.stream == stream.stream) {
+        if let Some(tables) = request.first.key.as_ref().and_then(|key| tables.get(key)) {
+            request.obstacle = Some(Obstacle::Tables(tables.iter().cloned().collect()));
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the noted values of rows whose content is destroyed, unless other rows refer to them. The stream is locked.
+pub fn drop_notes(log: &Database, stream: &StreamTable) -> Result<()> {
+    let mut notes = log.reading(|| catalog::noted_references(stream.stream))?;
+    if notes.is_empty() {
+        return Ok(());
+    }
+    let records = log.records()?;
+    let waiting = waiting_keys(stream.stream, records.iter());
+    notes.retain(|event| event.key.as_ref().is_none_or(|key| !waiting.contains(key)));
+    let (noted, mut keys) =
+        (notes.iter().filter_map(|event| event.key.as_ref()).collect::<BTreeSet<_>>(), BTreeSet::new());
+    for key in records.iter().filter_map(|record| record.key.as_ref()).filter(|key| noted.contains(key)) {
+        keys.extend(log.events_of_key(stream.stream, key, 1)?.is_empty().then(|| key.clone()));
+    }
+    let search = || log.reading(|| tables_referring(&stream.name, &keys, &BTreeSet::new()));
+    let Ok(tables) = attempt(LockTimeout::Short, search)? else { return Ok(()) };
+    notes.retain(|event| event.key.as_ref().is_none_or(|key| !tables.contains_key(key)));
+    catalog::delete_noted_references(&notes)
+}
+
+/// Returns the keys of a stream's orders that are not carried out yet.
+fn waiting_keys<'a>(stream: StreamId, records: impl Iterator<Item = &'a Record>) -> BTreeSet<String> {
+    let waiting = records.filter(|record| record.dot.stream == stream && record.progress != Progress::Destroyed);
+    waiting.filter_map(|record| record.key.clone()).collect()
+}
+
+/// Returns the tables with rows that refer to the forgotten rows with these `keys`. The stream's own table is among
+/// them if it is no longer tracked, and has a row with one of the `own_keys`.
+pub fn tables_referring(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>) -> Result<Tables> {
+    // The caller's log may be open for one stream only, and would show the histories of other tables as empty.
+    let log = &Database::for_reading()?;
+    let (_settings, mut tables) = (Settings::pin(), Tables::new());
+    if let Some(tracked) = spi::as_owner(|| tracked_by(stream))? {
+        add_children(log, &tracked, keys, &mut tables)?;
+    } else if let Some(table) = spi::as_owner(|| untracked::table_of_stream(stream))? {
+        let mut of_children = Tables::new();
+        add(table, " (no longer tracked)", own_keys, &mut tables, || {
+            let Some(described) = spi::as_owner(|| untracked::describe(table))? else { return Ok(Vec::new()) };
+            add_children(log, &described, keys, &mut of_children)?;
+            let parents = parents(&described, own_keys)?;
+            let values: Vec<_> = parents.iter().map(|parent| parent.values.clone()).collect();
+            let found = spi::as_table_owner(table, || catalog::key_as_foreign_key(table)?.referred(&values))?;
+            Ok(keys_at(&parents, found))
+        })?;
+        of_children.into_iter().for_each(|(key, mut more)| tables.entry(key).or_default().append(&mut more));
+    }
+    Ok(tables)
+}
+
+fn add_children(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+    let foreign_keys = if keys.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table.table)? };
+    let parents = if foreign_keys.is_empty() { Vec::new() } else { parents(table, keys)? };
+    for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
+        add(foreign_key.child, "", keys, tables, || {
+            Ok(keys_at(&parents, referred(log, foreign_key, table, &parents)?))
+        })?;
+    }
+    Ok(())
+}
+
+/// Adds a table for the keys that a search finds, or for all if the search fails.
+fn add(
+    table: Oid,
+    remark: &str,
+    keys: &BTreeSet<String>,
+    tables: &mut Tables,
+    search: impl FnOnce() -> Result<Vec<String>>,
+) -> Result<()> {
+    let label = catalog::quoted_table(table)? + remark;
+    let (found, label) = match attempt(LockTimeout::Short, search)? {
+        Ok(found) => (found, label),
+        Err(why) => {
+            (keys.iter().cloned().collect(), format!("{label} (perhaps; reading it fails with {})", why.sqlstate))
+        }
+    };
+    for key in found {
+        tables.entry(key).or_default().insert(label.clone());
+    }
+    Ok(())
+}
+
+/// Returns the indexes of the forgotten parents to which rows refer, or did when they were deleted.
+fn referred(log: &Database, foreign_key: &ForeignKey, table: &Tracked, parents: &[Parent]) -> Result<Vec<usize>> {
+    let claims = spi::as_table_owner(table.table, || Claims::read(log, foreign_key, Some(table), parents))?;
+    let child = spi::as_owner(|| untracked::with_history(foreign_key.child))?.filter(|_| !foreign_key.unlinks());
+    // Events have no values of generated and excluded columns.
+    let (values, indexes) = match foreign_key.pairs.iter().all(|pair| property_at(table, pair.parent_place).is_some()) {
+        true => claims.present(),
+        false => parents.iter().map(|parent| parent.values.clone()).zip(0..).unzip(),
+    };
+    let found = spi::as_table_owner(foreign_key.child, || foreign_key.referred(&values))?;
+    let mut found: Vec<usize> = found.into_iter().map(|index| indexes[index]).collect();
+    if let Some(child) = child {
+        let children = spi::as_table_owner(child.stream_table()?, || claims.former_children(&child))?;
+        found.extend(children.iter().flat_map(|child| &child.lives).map(|(_, parent)| *parent));
+    }
+    Ok(found)
+}
+
+/// Returns the forgotten rows with those of these keys that the table could have.
+fn parents(table: &Tracked, keys: &BTreeSet<String>) -> Result<Vec<Parent>> {
+    let mut parents = Vec::new();
+    for key in keys {
+        let values = spi::as_table_owner(table.table, || readable_key(table, key))?;
+        parents.extend(values.map(|values| Parent { values, key: Some(key.clone()), ..Parent::default() }));
+    }
+    Ok(parents)
+}
+
+fn keys_at(parents: &[Parent], indexes: Vec<usize>) -> Vec<String> {
+    indexes.into_iter().filter_map(|index| parents[index].key.clone()).collect()
+}
