@@ -31,7 +31,7 @@ sql_function! {
         }
         let as_table = call.text(1);
         let closed = call.bool(2).unwrap_or(false);
-        let place = catalog::place_of(as_table, name)?;
+        let place = catalog::qualified_name_of(as_table, name)?;
         let table = as_owner(|| {
             catalog::lock_streams()?;
             catalog::stream_table(name)
@@ -84,7 +84,7 @@ fn refuse_table_name(name: &str) -> Result<()> {
 }
 
 /// Raises an error if another relation has the name of the stream's new table.
-fn refuse_taken(name: &str, place: &catalog::Place) -> Result<()> {
+fn refuse_taken(name: &str, place: &catalog::QualifiedName) -> Result<()> {
     let Some(there) = spi::with_latest_snapshot(|| catalog::find_table(place))? else { return Ok(()) };
     let label = catalog::table_label(there)?;
     Err(Error::new(b"42P07", format!("relation {label} already exists and is not the table of stream \"{name}\""))

@@ -2,13 +2,13 @@
 
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
-use gundb_core::former_self::Place;
+use gundb_core::copy_detection::Location;
 use gundb_core::{Hlc, SiteId};
 use pgrx::pg_sys::{self, Datum};
 
 /// A row of `gundb.place`.
 pub struct Recorded {
-    pub place: Place,
+    pub place: Location,
     /// True if a peer has confirmed that no other copy of this site was running, or if no confirmation was needed.
     pub is_verified: bool,
     /// Peer with an open session with another copy of this site, if the exchange of events is on hold for that reason.
@@ -25,7 +25,7 @@ pub fn recorded_place() -> Result<Option<Recorded>> {
 
 fn recorded(row: Row) -> Result<Recorded> {
     let damaged = || internal("gundb.place holds a damaged row");
-    let place = Place {
+    let place = Location {
         system: row.int8(1).ok_or_else(damaged)? as u64,
         timeline: row.int8(2).ok_or_else(damaged)? as u32,
         database: row.oid(3).ok_or_else(damaged)?.to_u32(),
@@ -36,7 +36,7 @@ fn recorded(row: Row) -> Result<Recorded> {
 }
 
 /// Records the place of this database.
-pub fn record_place(place: &Place, is_verified: bool, held_by: Option<&str>) -> Result<()> {
+pub fn record_place(place: &Location, is_verified: bool, held_by: Option<&str>) -> Result<()> {
     super::peers::change(
         "INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
          VALUES ($1, $2, $3, $4, $5, $6, $7)

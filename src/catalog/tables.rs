@@ -6,14 +6,14 @@ use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
 use pgrx::pg_sys::{self, Oid};
 
 /// Schema and name of a stream's table.
-pub struct Place {
+pub struct QualifiedName {
     pub schema: String,
     pub table: String,
 }
 
 /// Parses `table` or `schema.table` as an identifier. The defaults are the given name and the caller's current schema.
 /// The caller must be allowed to create tables there.
-pub fn place_of(as_table: Option<&str>, otherwise: &str) -> Result<Place> {
+pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<QualifiedName> {
     let current = spi::connect_as_caller(|spi| {
         let rows = spi.run("SELECT pg_catalog.current_schema()::pg_catalog.text", &[], Mode::Read, 1)?;
         Ok(rows.first().and_then(|row| row.text(1)))
@@ -58,12 +58,12 @@ pub fn place_of(as_table: Option<&str>, otherwise: &str) -> Result<Place> {
         if row.bool(2) != Some(true) {
             return Err(Error::new(state::PRIVILEGE, format!("permission denied for schema {schema}")).into());
         }
-        Ok(Place { schema, table })
+        Ok(QualifiedName { schema, table })
     })
 }
 
 /// Returns the table at a place, if there is one.
-pub fn find_table(place: &Place) -> Result<Option<Oid>> {
+pub fn find_table(place: &QualifiedName) -> Result<Option<Oid>> {
     spi::connect(|spi| {
         let rows = spi.run(
             "SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
@@ -127,7 +127,7 @@ pub fn refuse_long_name(name: &str) -> Result<()> {
 }
 
 /// Creates a stream's table: a child of gundb.event with its keys and triggers, owned by the caller.
-pub fn create_stream_table(name: &str, place: &Place) -> Result<Oid> {
+pub fn create_stream_table(name: &str, place: &QualifiedName) -> Result<Oid> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     refuse_long_name(&place.table)?;

@@ -119,7 +119,7 @@ impl Sequence {
         key.map_or(Ok(()), |key| self.advance_to(key))
     }
 
-    /// Makes a key the last one taken, unless the sequence has passed it.
+    /// Advances the sequence to `key`, never backwards.
     pub fn advance_to(&self, key: i64) -> Result<()> {
         self.advance(key, true)
     }

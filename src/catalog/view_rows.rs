@@ -22,7 +22,7 @@ pub(super) fn sql_type(column: &gundb_core::view::Column) -> String {
 }
 
 /// Creates a view's table, owned by the caller, with the trigger that rejects other writers.
-pub fn create_view_table(view: &View, stream: &str, place: &super::Place) -> Result<Oid> {
+pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName) -> Result<Oid> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));

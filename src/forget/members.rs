@@ -13,9 +13,9 @@ use crate::replication::peer::Options;
 use crate::trust::keyring::{self, Keys};
 use crate::{catalog, sql_function, tracking};
 use gundb_core::SiteId;
-use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, Situation};
+use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
 use gundb_core::health::{Commands, Finding, Status};
-use gundb_core::members::{self, Members, Readers, Roll, Stability, Statement};
+use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement};
 use gundb_core::sync::filter::Filter;
 use gundb_transport::url::PeerUrl;
 use std::collections::btree_map::Entry;
@@ -26,17 +26,17 @@ use uuid::Uuid;
 const POSTGRES_EPOCH_MS: i64 = 946_684_800_000;
 
 /// Returns the time, the settings and the oldest open transaction.
-pub fn situation() -> Result<Situation> {
+pub fn situation() -> Result<UpkeepInput> {
     let (now_ms, forget_after_ms) = (run::now_ms(), settings::forget_after_ms());
     let open_since_ms = catalog::oldest_writer()?.map(|(since_ms, _)| since_ms);
-    Ok(Situation { now_ms, forget_after_ms, open_since_ms, ..Situation::default() })
+    Ok(UpkeepInput { now_ms, forget_after_ms, open_since_ms, ..UpkeepInput::default() })
 }
 
 pub fn read(log: &Database) -> Result<Members> {
     ensure_readable(&["definition", "definer", "epoch", "epoch_block", "trust_note", "forget_order", "forget_name"])?;
     let retired = members::retired(log, catalog::is_definer)?;
-    let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { Roll::default() };
-    Members::read(log, Roll { retired, peers: catalog::peer_software()?, ..roll })
+    let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { KnownSites::default() };
+    Members::read(log, KnownSites { retired, peers: catalog::peer_software()?, ..roll })
 }
 
 /// Returns the requests as they stand now, with all that may still have their content.

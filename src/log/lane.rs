@@ -7,7 +7,7 @@ use crate::pg::advisory;
 use crate::pg::scan::{Scan, Visibility};
 use crate::state::shared::Database;
 use crate::state::stream::Stream;
-use crate::state::transaction::{self, Held};
+use crate::state::transaction::{self, HeldLane};
 use gundb_core::{Chain, Lane, Run, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
@@ -31,15 +31,15 @@ pub unsafe fn hold(
     database: &Database,
     site: &SiteId,
     run: Run,
-) -> Result<Held> {
+) -> Result<HeldLane> {
     if let Some(held) = transaction::with(|t| t.held(stream.table)) {
         return Ok(held);
     }
     let lane = take(stream, database, run)?;
     let head = unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane) };
     let held = match head {
-        Some(head) => Held { lane, seq: head.seq, chain: head.chain },
-        None => Held { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane) },
+        Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain },
+        None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane) },
     };
     transaction::with(|t| t.hold(stream.table, held));
     Ok(held)

@@ -23,7 +23,7 @@ use crate::pg::scan::{Stored, column};
 use crate::state::appending::is_appending;
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
-use crate::state::transaction::{self, Held, Stamped};
+use crate::state::transaction::{self, HeldLane, Stamped};
 use crate::state::writers::Target;
 use crate::{apply, catalog};
 use gundb_core::chain::{Header, content_hash};
@@ -338,7 +338,7 @@ pub unsafe fn coordinates(
     transaction::with(|t| {
         t.wrote(stream.table, lane, held.seq);
         t.gave_ids |= given_id.is_some();
-        t.hold(stream.table, Held { lane, seq, chain });
+        t.hold(stream.table, HeldLane { lane, seq, chain });
     });
     Ok(Coordinates { lane, seq, hlc: stamp.hlc, xact, epoch: stamp.epoch, id, salt, chain })
 }

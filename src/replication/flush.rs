@@ -14,7 +14,7 @@ use crate::log::run;
 use crate::pg::call::ret;
 use crate::pg::{boundary, wal};
 use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
-use crate::replication::{compare, former_self, peer, url};
+use crate::replication::{compare, copy_detection, peer, url};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::Clock;
@@ -105,7 +105,7 @@ sql_function! {
         if peer.is_paused {
             return Err(peer::is_paused(&peer.name).into());
         }
-        former_self::refuse_held()?;
+        copy_detection::refuse_held()?;
         let database = shared::database()?;
         let (asked, started_ms) = (database.ask_sync(), run::now_ms());
         let mut is_done = false;

@@ -13,7 +13,7 @@ use crate::replication::courier;
 use crate::replication::link_configuration;
 use crate::replication::session::{self, malformed};
 use crate::replication::store::Database;
-use crate::replication::{former_self, incoming, peer as peers, url};
+use crate::replication::{copy_detection, incoming, peer as peers, url};
 use crate::sql_function;
 use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;
@@ -81,7 +81,7 @@ pub fn peer(name: &str) -> Result<Peer> {
             .hint("ALTER SYSTEM SET gundb.dial_peers = on; SELECT pg_reload_conf();")
             .into());
     }
-    former_self::refuse_unsettled()?;
+    copy_detection::refuse_unsettled()?;
     Ok(peer)
 }
 

@@ -5,7 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
-use crate::replication::former_self;
+use crate::replication::copy_detection;
 use crate::state::shared::Running;
 use crate::state::transaction;
 use crate::trust::keyring;
@@ -48,7 +48,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     catalog::record_run(&record, None)?;
     // Definitions made by this database under its old identity remain valid.
     catalog::add_definers(&[SiteId(Uuid::from_bytes(before.site))])?;
-    former_self::settle(true)?;
+    copy_detection::settle(true)?;
     catalog::delete_inbound_contacts()?;
     transaction::with(|t| t.ends_run = true);
     Ok(SiteId(Uuid::from_bytes(site)))

@@ -25,15 +25,15 @@
 //! | `status` | lag, waiting, statistics |
 //! | `flush` | waiting until events are applied, or on a disk |
 //! | `compare` | comparing the contents of this site and a peer |
-//! | `former_self` | decides whether a restored copy may exchange events beside its original |
+//! | `copy_detection` | decides whether a restored copy may exchange events beside its original |
 //! | `identity` | turns a copy into a site of its own |
 //! | `restamp` | recovery from a wrong clock |
 
 mod buffer;
 pub mod compare;
+pub mod copy_detection;
 pub mod courier;
 mod flush;
-pub mod former_self;
 pub mod gateway;
 mod identity;
 mod incoming;

@@ -17,7 +17,7 @@ use crate::pg::{boundary, datum};
 use crate::replication::gateway::{self, ReportedStatus};
 use crate::replication::peer::Options;
 use crate::replication::store::Database;
-use crate::replication::{compare, former_self, incoming, link_configuration, settings};
+use crate::replication::{compare, copy_detection, incoming, link_configuration, settings};
 use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::apply::Problem;
@@ -26,7 +26,7 @@ use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Run, SiteId};
 use gundb_replication::session::handshake::{Arrival, Dialled, Guard};
 use gundb_replication::{LinkConfiguration, ServerSession, SessionError};
-use gundb_trust::{Expected, Terms, Way};
+use gundb_trust::{AuthMethod, Expected, Terms};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::RefCell;
 
@@ -137,10 +137,10 @@ impl PeerSession {
         // SAFETY: reads who has connected.
         let role = unsafe { pg_sys::GetSessionUserId() };
         let (role_name, grant) = (catalog::role_name(role)?, has_grant.then(granted).transpose()?.map(|found| found.2));
-        former_self::refuse_held()?;
+        copy_detection::refuse_held()?;
         let generation = shared::database()?.peers_generation();
         as_owner(catalog::ensure_system_table)?;
-        let way = if has_grant { Way::Grant(role_name.clone()) } else { Way::Key };
+        let way = if has_grant { AuthMethod::Grant(role_name.clone()) } else { AuthMethod::Key };
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
         let arrival = Arrival::new(&Database::default(), hello, (way, Some(&role_name)), accept, &incoming::limits());
         let arrival = arrival.map_err(|why| failure("hello", why))?;

@@ -20,7 +20,7 @@ use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
-use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, Recipient, Recovery, Visitor, lost};
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -111,7 +111,7 @@ impl Store for Database {
         Ok(Some(own))
     }
 
-    fn admit(&self, visitor: &Visitor) -> Result<core::result::Result<Admitted, Denial>> {
+    fn admit(&self, visitor: &PeerIdentity) -> Result<core::result::Result<Admitted, Denial>> {
         if !catalog::keeps_keys()? {
             return Ok(Ok(Admitted::default()));
         }

@@ -6,7 +6,7 @@
 //! that an open transaction may hold, so each attempt has a short timeout.
 
 use crate::admin::settings;
-use crate::catalog::{self, Place};
+use crate::catalog::{self, QualifiedName};
 use crate::error::Result;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
@@ -67,7 +67,7 @@ fn create_table(name: &str) -> Result<bool> {
     }
     for number in 1..=NAMES_MAX {
         let table = if number == 1 { name.to_owned() } else { format!("{name}_{number}") };
-        let place = Place { schema: schema.clone(), table: table.clone() };
+        let place = QualifiedName { schema: schema.clone(), table: table.clone() };
         let as_made = (number > 1).then_some(table.as_str());
         let made = attempt(LockTimeout::Short, || {
             catalog::lock_streams()?;

@@ -12,7 +12,7 @@ use std::ops::Range;
 
 /// Position of a version of a row in its table.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Place {
+pub struct Tid {
     pub block: u32,
     pub offset: u16,
 }
@@ -20,7 +20,7 @@ pub struct Place {
 /// The first version of a changed row.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct First {
-    pub place: Place,
+    pub tid: Tid,
     /// True if the version existed before the change, false if the change inserted it.
     pub existed: bool,
 }

@@ -5,7 +5,7 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::state::shared;
-use gundb_core::former_self::{Change, Place};
+use gundb_core::copy_detection::{Change, Location};
 use pgrx::pg_sys;
 use std::ffi::{CStr, OsStr};
 use std::os::unix::ffi::OsStrExt;
@@ -26,7 +26,7 @@ pub enum Standing {
 }
 
 /// Returns the place where this database runs now.
-pub fn here() -> Place {
+pub fn here() -> Location {
     // SAFETY: reads values that are constant while the server runs as a primary. The directory's name is
     // NUL-terminated.
     let (system, timeline, database, data) = unsafe {
@@ -40,7 +40,7 @@ pub fn here() -> Place {
         format!("{}-{}", metadata.ino(), created.map_or(0, |created| created.as_nanos()))
     });
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().map(|name| name.trim().to_owned());
-    Place { system, timeline, database, directory, host }
+    Location { system, timeline, database, directory, host }
 }
 
 /// Returns whether this database may exchange events now.
@@ -53,7 +53,7 @@ pub fn standing() -> Result<Standing> {
     if recorded.is_none() && !has_past()? {
         return Ok(Standing::Settled);
     }
-    let change = Place::change_to(recorded.as_ref().map(|recorded| &recorded.place), &here());
+    let change = Location::change_to(recorded.as_ref().map(|recorded| &recorded.place), &here());
     Ok(match (change, recorded.and_then(|recorded| recorded.held_by)) {
         (Change::None, None) => Standing::Settled,
         (Change::None, Some(peer)) => Standing::Held(peer),

@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 
 /// A lane that this transaction holds in a stream.
 #[derive(Clone, Copy)]
-pub struct Held {
+pub struct HeldLane {
     pub lane: Lane,
     /// Seq (0 if none) and chain of the last event in the lane.
     pub seq: u64,
@@ -33,7 +33,7 @@ pub struct Transaction {
     /// The transaction's first stamp, which identifies it; kept through rollbacks to savepoints.
     pub xact: Option<Hlc>,
     /// Held lanes by stream table.
-    held: BTreeMap<u32, Held>,
+    held: BTreeMap<u32, HeldLane>,
     /// Cache of recently stamped events, for the views.
     recent: EventCache,
     /// Written lanes by stream table, each with the last seq before this transaction.
@@ -149,11 +149,11 @@ pub fn with<T>(f: impl FnOnce(&mut Transaction) -> T) -> T {
 }
 
 impl Transaction {
-    pub fn held(&self, stream: pg_sys::Oid) -> Option<Held> {
+    pub fn held(&self, stream: pg_sys::Oid) -> Option<HeldLane> {
         self.held.get(&stream.to_u32()).copied()
     }
 
-    pub fn hold(&mut self, stream: pg_sys::Oid, held: Held) {
+    pub fn hold(&mut self, stream: pg_sys::Oid, held: HeldLane) {
         self.held.insert(stream.to_u32(), held);
     }
 

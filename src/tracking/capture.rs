@@ -18,7 +18,7 @@ use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
-use crate::tracking::versions::{self, place_of};
+use crate::tracking::versions::{self, tid_of};
 use crate::tracking::{blank, commit_trigger, merge, refusal, restored, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
@@ -64,7 +64,7 @@ unsafe fn note(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
         if existed && !versions::existed(relation, tuple.t_data, written_before) {
             return Ok(());
         }
-        let first = First { place: place_of(&tuple.t_self), existed };
+        let first = First { tid: tid_of(&tuple.t_self), existed };
         let add = |context: Option<&str>| transaction::with(|t| t.changes.add((*relation).rd_id, first, context));
         if !settings::with_context(add) {
             return Ok(());

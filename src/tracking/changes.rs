@@ -9,11 +9,11 @@ use crate::admin::settings;
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
-use crate::state::changes::{First, Place, TableChanges};
+use crate::state::changes::{First, TableChanges, Tid};
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
 use crate::tracking::table::Tracked;
-use crate::tracking::told::Told;
+use crate::tracking::told::ExpectedRow;
 use crate::tracking::versions::{Version, Versions};
 use gundb_core::Json;
 use gundb_core::tracked::{BECAME, DELETED, INSERTED, UPDATED, WAS};
@@ -26,7 +26,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 pub struct Expected {
     pub table: Oid,
     /// Rows by key; None for a row that was deleted.
-    pub rows: HashMap<String, Option<Told>>,
+    pub rows: HashMap<String, Option<ExpectedRow>>,
 }
 
 /// Writes the events of rows that are gone, and of rows that came, by the places of their versions. A row that did both
@@ -34,7 +34,7 @@ pub struct Expected {
 ///
 /// # Safety
 /// `relation` is the table that `tracked` describes, open.
-pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &[Place], came: &[Place]) -> Result<()> {
+pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &[Tid], came: &[Tid]) -> Result<()> {
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of(relation) };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
@@ -48,10 +48,11 @@ pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &
     };
     let changes =
         TableChanges { rows: Vec::new(), contexts: vec![(0, settings::with_context(|c| c.map(str::to_owned)))] };
-    let ways = gone.iter().map(|place| (place, Way::Gone)).chain(came.iter().map(|place| (place, Way::Came)));
-    for (number, (place, way)) in ways.enumerate() {
-        in_memory(&mut || match writer.versions.at(*place) {
-            Some(version) => writer.moved(&version, number, way),
+    let key_changes =
+        gone.iter().map(|tid| (tid, KeyChange::Removed)).chain(came.iter().map(|tid| (tid, KeyChange::Added)));
+    for (number, (tid, key_change)) in key_changes.enumerate() {
+        in_memory(&mut || match writer.versions.at(*tid) {
+            Some(version) => writer.moved(&version, number, key_change),
             None => Ok(()),
         })?;
     }
@@ -101,20 +102,20 @@ pub unsafe fn write(
 struct Move {
     /// Hash of the key.
     hash: u64,
-    place: Place,
+    tid: Tid,
     /// Number of the change.
     number: u32,
-    way: Way,
+    key_change: KeyChange,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
-    Gone,
-    /// Gone, but another version of the row has come to the key.
+enum KeyChange {
+    Removed,
+    /// Removed, but another version of the row has come to the key.
     Returned,
-    Came,
+    Added,
     /// The version that replaces one that is gone, by the number of its move.
-    CameFor(u32),
+    Replaces(u32),
 }
 
 struct Writer<'a> {
@@ -129,12 +130,12 @@ struct Writer<'a> {
 impl<'a> Writer<'a> {
     /// Writes the event of a changed row, unless it left its key or came to it.
     fn take(&mut self, changes: &TableChanges, number: usize, first: First, can_return: bool) -> Result<()> {
-        let before = self.versions.at(first.place).ok_or_else(|| internal("a changed row is gone"))?;
-        let place = before.place();
+        let before = self.versions.at(first.tid).ok_or_else(|| internal("a changed row is gone"))?;
+        let tid = before.tid();
         if !first.existed {
             let Some(after) = self.versions.last_of(before) else { return Ok(()) };
             if can_return {
-                return self.moved(&after, number, Way::Came);
+                return self.moved(&after, number, KeyChange::Added);
             }
             let row = self.versions.row(&after);
             return self.inserted(changes, number, &row, None);
@@ -143,7 +144,7 @@ impl<'a> Writer<'a> {
         let Some(after) = self.versions.next_of(&before) else {
             // SAFETY: a row of the table.
             let key = unsafe { self.content.key(&old)? };
-            self.moves.push(Move { hash: hash(&key), place, number: number as u32, way: Way::Gone });
+            self.moves.push(Move { hash: hash(&key), tid, number: number as u32, key_change: KeyChange::Removed });
             return Ok(());
         };
         let new = self.versions.row(&after);
@@ -153,43 +154,43 @@ impl<'a> Writer<'a> {
                 return self.updated(changes, number, &old, &new);
             }
         }
-        self.moved(&before, number, Way::Gone)?;
-        self.moved(&after, number, Way::Came)
+        self.moved(&before, number, KeyChange::Removed)?;
+        self.moved(&after, number, KeyChange::Added)
     }
 
-    fn moved(&mut self, version: &Version, number: usize, way: Way) -> Result<()> {
+    fn moved(&mut self, version: &Version, number: usize, key_change: KeyChange) -> Result<()> {
         let row = self.versions.row(version);
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(&row)? };
-        self.moves.push(Move { hash: hash(&key), place: version.place(), number: number as u32, way });
+        self.moves.push(Move { hash: hash(&key), tid: version.tid(), number: number as u32, key_change });
         Ok(())
     }
 
     /// Finds the rows that came to the key of one that is gone.
     fn match_keys(&mut self, in_memory: &mut impl FnMut(&mut dyn FnMut() -> Result<()>) -> Result<()>) -> Result<()> {
-        let of = |way: Way| move |(_, one): &(usize, &Move)| one.way == way;
-        if !self.moves.iter().any(|one| one.way == Way::Came) {
+        let of = |key_change: KeyChange| move |(_, one): &(usize, &Move)| one.key_change == key_change;
+        if !self.moves.iter().any(|one| one.key_change == KeyChange::Added) {
             return Ok(());
         }
-        let gone = self.moves.iter().enumerate().filter(of(Way::Gone)).map(|(i, one)| (one.hash, i as u32));
+        let gone = self.moves.iter().enumerate().filter(of(KeyChange::Removed)).map(|(i, one)| (one.hash, i as u32));
         let mut gone = gone.collect::<Vec<_>>();
         gone.sort_unstable();
         for i in 0..self.moves.len() {
-            let Move { hash, place, way, .. } = self.moves[i];
-            if way != Way::Came {
+            let Move { hash, tid, key_change, .. } = self.moves[i];
+            if key_change != KeyChange::Added {
                 continue;
             }
             let start = gone.partition_point(|(other, _)| *other < hash);
             for &(_, candidate) in gone[start..].iter().take_while(|(other, _)| *other == hash) {
-                let other = self.moves[candidate as usize].place;
+                let other = self.moves[candidate as usize].tid;
                 let mut is_same = false;
                 in_memory(&mut || {
-                    is_same = self.have_same_key(place, other);
+                    is_same = self.have_same_key(tid, other);
                     Ok(())
                 })?;
-                if is_same && self.moves[candidate as usize].way == Way::Gone {
-                    self.moves[candidate as usize].way = Way::Returned;
-                    self.moves[i].way = Way::CameFor(candidate);
+                if is_same && self.moves[candidate as usize].key_change == KeyChange::Removed {
+                    self.moves[candidate as usize].key_change = KeyChange::Returned;
+                    self.moves[i].key_change = KeyChange::Replaces(candidate);
                     break;
                 }
             }
@@ -197,7 +198,7 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    fn have_same_key(&mut self, a: Place, b: Place) -> bool {
+    fn have_same_key(&mut self, a: Tid, b: Tid) -> bool {
         let (Some(a), Some(b)) = (self.versions.at(a), self.versions.at(b)) else { return false };
         let (a, b) = (self.versions.row(&a), self.versions.row(&b));
         // SAFETY: rows of the table.
@@ -206,28 +207,28 @@ impl<'a> Writer<'a> {
 
     /// Writes the event of a row that left its key, or came to it.
     fn write_move(&mut self, changes: &TableChanges, i: usize) -> Result<()> {
-        let Move { place, number, way, .. } = self.moves[i];
+        let Move { tid, number, key_change, .. } = self.moves[i];
         let number = number as usize;
-        let Some(version) = self.versions.at(place) else { return Err(internal("a changed row is gone")) };
+        let Some(version) = self.versions.at(tid) else { return Err(internal("a changed row is gone")) };
         let row = self.versions.row(&version);
-        match way {
-            Way::Returned => Ok(()),
-            Way::Came => {
-                let former = self.other_key(i, i.wrapping_sub(1), Way::Gone)?;
+        match key_change {
+            KeyChange::Returned => Ok(()),
+            KeyChange::Added => {
+                let former = self.other_key(i, i.wrapping_sub(1), KeyChange::Removed)?;
                 self.inserted(changes, number, &row, former)
             }
-            Way::Gone => {
+            KeyChange::Removed => {
                 // SAFETY: a row of the table.
                 let key = unsafe { self.content.key(&row)? };
                 if self.expected_at(&key).is_some_and(Option::is_none) {
                     return Ok(());
                 }
-                let later = self.other_key(i, i + 1, Way::Came)?;
+                let later = self.other_key(i, i + 1, KeyChange::Added)?;
                 self.push(changes, number, RowEvent::new(DELETED, key, "{}".to_owned()), later.map(|key| (BECAME, key)))
             }
-            Way::CameFor(other) => {
-                let place = self.moves[other as usize].place;
-                let Some(before) = self.versions.at(place) else { return Err(internal("a deleted row is gone")) };
+            KeyChange::Replaces(other) => {
+                let tid = self.moves[other as usize].tid;
+                let Some(before) = self.versions.at(tid) else { return Err(internal("a deleted row is gone")) };
                 let before = self.versions.row(&before);
                 self.updated(changes, number, &before, &row)
             }
@@ -235,9 +236,12 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns the key of the move `other`, if it and the move `i` are a delete and an insert that change a row's key.
-    fn other_key(&mut self, i: usize, other: usize, way: Way) -> Result<Option<String>> {
-        let other = self.moves.get(other).filter(|other| (other.number, other.way) == (self.moves[i].number, way));
-        let Some(version) = other.and_then(|other| self.versions.at(other.place)) else { return Ok(None) };
+    fn other_key(&mut self, i: usize, other: usize, key_change: KeyChange) -> Result<Option<String>> {
+        let other = self
+            .moves
+            .get(other)
+            .filter(|other| (other.number, other.key_change) == (self.moves[i].number, key_change));
+        let Some(version) = other.and_then(|other| self.versions.at(other.tid)) else { return Ok(None) };
         let row = self.versions.row(&version);
         // SAFETY: a row of the table.
         unsafe { self.content.key(&row).map(Some) }
@@ -247,7 +251,7 @@ impl<'a> Writer<'a> {
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(row)? };
         let (kind, before) = match self.expected_at(&key) {
-            Some(Some(told)) => (UPDATED, Before::Told(told)),
+            Some(Some(told)) => (UPDATED, Before::Expected(told)),
             _ => (INSERTED, Before::Nothing),
         };
         // SAFETY: as above.
@@ -265,14 +269,14 @@ impl<'a> Writer<'a> {
             if told.is_none() && self.content.needs_merge(before, row)? {
                 self.unmerged.push(self.content.key(row)?);
             }
-            let before = told.map_or(Before::Row(before), Before::Told);
+            let before = told.map_or(Before::Row(before), Before::Expected);
             let Some(data) = self.content.data(before, row)? else { return Ok(()) };
             let key = self.content.key(row)?;
             self.push(changes, number, RowEvent::new(UPDATED, key, data), None)
         }
     }
 
-    fn expected_at(&self, key: &str) -> Option<&'a Option<Told>> {
+    fn expected_at(&self, key: &str) -> Option<&'a Option<ExpectedRow>> {
         self.expected.and_then(|expected| expected.rows.get(key))
     }
 

@@ -12,7 +12,7 @@ use crate::tracking::content::{Content, Row};
 use crate::tracking::histories::{Histories, change, with_histories};
 use crate::tracking::lookup::{Lookup, with_lookup};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, own_text, told};
+use crate::tracking::told::{ExpectedRow, own_text, told};
 use crate::view::online_build::with_stream;
 use gundb_core::self_check::{Contribution, EventMark, Subject, Tally};
 use gundb_core::tracked::Change;
@@ -65,12 +65,12 @@ pub fn step(tracked: &Tracked, cursor: &mut Cursor, scope: Scope, found: &mut Ve
 }
 
 /// Returns the row that the events of a key give.
-pub fn row_of(histories: &Histories, key: &str) -> Result<Option<Told>> {
+pub fn row_of(histories: &Histories, key: &str) -> Result<Option<ExpectedRow>> {
     Ok(histories.of(key)?.row().map(|row| told(histories.tracked, &row)))
 }
 
 /// Keys with the rows that their events give.
-type Expected = Vec<(String, Option<Told>)>;
+type Expected = Vec<(String, Option<ExpectedRow>)>;
 
 /// Folds the next keys of the stream, and adds them to the digests.
 fn fold_next(histories: &Histories, cursor: &mut KeyCursor, tally: &mut Tally) -> Result<Expected> {
@@ -116,7 +116,7 @@ fn next_without_events(histories: &Histories, lookup: &mut Lookup, cursor: &mut 
 pub unsafe fn differing_columns(
     tracked: &Tracked,
     content: &mut Content,
-    told: &Told,
+    told: &ExpectedRow,
     row: &Row,
 ) -> Result<Vec<usize>> {
     let mut differing = Vec::new();
@@ -136,7 +136,7 @@ pub unsafe fn differing_columns(
 unsafe fn differing_values(
     tracked: &Tracked,
     content: &mut Content,
-    told: &Told,
+    told: &ExpectedRow,
     row: &Row,
 ) -> Result<Option<Problem>> {
     let mut values = Vec::new();

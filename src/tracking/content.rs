@@ -17,7 +17,7 @@ use crate::pg::jsonb;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, UNLIMITED, own_text};
+use crate::tracking::told::{ExpectedRow, UNLIMITED, own_text};
 use crate::tracking::{conversion, events};
 use gundb_core::Decimal;
 use gundb_core::json::{Json, Limits, Printer, TooLarge, canonical_text};
@@ -93,7 +93,7 @@ pub enum Before<'a> {
     Nothing,
     Row(&'a Row),
     /// The row as its events give it.
-    Told(&'a Told),
+    Expected(&'a ExpectedRow),
 }
 
 /// Prints the rows of a tracked table.
@@ -158,7 +158,7 @@ impl<'a> Content<'a> {
             let is_same = match before {
                 Before::Nothing => break,
                 Before::Row(before) => unsafe { is_same(column, before, row) },
-                Before::Told(told) => match &told[number] {
+                Before::Expected(told) => match &told[number] {
                     Some(json) => unsafe { self.is_as_told(number, json, row)? },
                     None => true,
                 },
@@ -238,7 +238,7 @@ impl<'a> Content<'a> {
             Before::Nothing => Some(Decimal::zero()),
             Before::Row(before) if before.value(column).is_none() => Some(Decimal::zero()),
             Before::Row(before) => tracked::number(&value_in(before)?),
-            Before::Told(_) => None,
+            Before::Expected(_) => None,
         };
         Ok(tracked::number(&after).zip(before).map(|(after, before)| after.plus(&before.negated())))
     }
@@ -266,7 +266,7 @@ impl<'a> Content<'a> {
     ///
     /// # Safety
     /// The row is one of the table's.
-    pub unsafe fn told(&mut self, row: &Row) -> Result<Told> {
+    pub unsafe fn told(&mut self, row: &Row) -> Result<ExpectedRow> {
         let columns = self.tracked.columns.iter().enumerate();
         // SAFETY: the caller's promise.
         columns.map(|(number, column)| unsafe { self.json(number, row.value(column)) }.map(Some)).collect()

@@ -1,7 +1,7 @@
 //! `track_table`, `track_table_with` and `untrack_table`.
 
 use crate::admin::{name_of_site, object_access};
-use crate::catalog::{self, Place, SCHEMA};
+use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
 use crate::pg::boundary;
@@ -365,7 +365,7 @@ fn is_on_its_way(name: &str) -> Result<bool> {
 
 /// Creates the stream for a table's events, which belongs to the table's owner.
 fn create_stream(table: Oid, name: &str) -> Result<Oid> {
-    let place = Place { schema: SCHEMA.to_owned(), table: name.to_owned() };
+    let place = QualifiedName { schema: SCHEMA.to_owned(), table: name.to_owned() };
     catalog::ensure_tracked_schema()?;
     let stream_table = as_table_owner(table, || catalog::create_stream_table(name, &place))?;
     catalog::revoke_all(stream_table)?;

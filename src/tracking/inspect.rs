@@ -55,7 +55,7 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
                 (Some(_), None) => report(Some(key), "the row has no events"),
                 // SAFETY: a row of the table.
                 (Some(row), Some(told)) => {
-                    if let Some(data) = unsafe { content.data(Before::Told(&told), row)? } {
+                    if let Some(data) = unsafe { content.data(Before::Expected(&told), row)? } {
                         report(Some(key), &format!("the row has values that its events lack: {data:.200}"));
                     }
                 }

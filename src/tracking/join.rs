@@ -14,7 +14,7 @@ use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::sync::{appending_for_each_key, write_unspoken};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{Told, own_text, told};
+use crate::tracking::told::{ExpectedRow, own_text, told};
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::tracked::{INSERTED, row_id};
 use gundb_core::{Json, SiteId, StreamId, quantity};
@@ -91,7 +91,7 @@ impl<'a> Differences<'a> {
         Differences { tracked, count: 0, examples: Vec::new() }
     }
 
-    fn compare(&mut self, key: &str, here: Option<Told>, there: Option<Told>) -> Result<()> {
+    fn compare(&mut self, key: &str, here: Option<ExpectedRow>, there: Option<ExpectedRow>) -> Result<()> {
         let difference = match (here, there) {
             (None, None) => None,
             (None, Some(_)) => Some("deleted here".to_owned()),
@@ -105,7 +105,7 @@ impl<'a> Differences<'a> {
         Ok(())
     }
 
-    fn first_difference(&self, here: Told, there: Told) -> Result<Option<String>> {
+    fn first_difference(&self, here: ExpectedRow, there: ExpectedRow) -> Result<Option<String>> {
         for (column, (here, there)) in self.tracked.columns.iter().zip(here.into_iter().zip(there)) {
             let Some((here, there)) = here.zip(there).filter(|(here, there)| here != there) else { continue };
             let read = |json: &str| own_text(json).map_or(Ok(None), |text| shown(column, &text));

@@ -54,7 +54,7 @@ fn event_for(histories: &Histories, lookup: &mut Lookup, key: &str) -> Result<Op
             (Some(row), Some(told)) => {
                 let differing = differing_columns(histories.tracked, content, &told, &row)?;
                 let told = told.into_iter().enumerate().map(|(at, json)| json.filter(|_| differing.contains(&at)));
-                (UPDATED, content.data(Before::Told(&told.collect()), &row)?)
+                (UPDATED, content.data(Before::Expected(&told.collect()), &row)?)
             }
         }
     };

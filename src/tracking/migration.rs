@@ -10,7 +10,7 @@ use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::conversion::{loses, shown};
 use crate::tracking::first::{self, Proposals};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{ANYTHING_ELSE, Told, own_text, told};
+use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, own_text, told};
 use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
 use gundb_core::tracked::UPDATED;
@@ -86,7 +86,7 @@ pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Res
             has_same_keys &= row.is_none() || !is_shared || changed.iter().all(|(new, _)| !now.key.contains(new));
             return Ok(None);
         };
-        let mut written: Told = vec![None; events.len()];
+        let mut written: ExpectedRow = vec![None; events.len()];
         for &(number, old) in changed.iter().filter(|(number, _)| !now.key.contains(number)) {
             let (Some(json), column) = (&events[number], &now.columns[number]) else { continue };
             match judge(content, number, column, &before.columns[old], json, row)? {
@@ -101,7 +101,7 @@ pub fn follow_types(before: &Tracked, now: &Tracked, computed: &[String]) -> Res
             }
         }
         // SAFETY: a row of the table.
-        let data = unsafe { content.data(Before::Told(&written), row)? };
+        let data = unsafe { content.data(Before::Expected(&written), row)? };
         Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
     })?;
     if !outdated.is_empty() {

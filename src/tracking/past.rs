@@ -7,7 +7,7 @@ use crate::pg::scan::Visibility;
 use crate::tracking::conversion::session_text;
 use crate::tracking::histories::with_histories;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::told::{Told, told};
+use crate::tracking::told::{ExpectedRow, told};
 use crate::view::build::clock_up_to;
 use crate::view::reading::may_read;
 use gundb_core::{Clock, Json};
@@ -65,7 +65,7 @@ pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
 }
 
 /// Returns a row as a JSON object, with the present names of its columns.
-fn object(tracked: &Tracked, row: Told) -> String {
+fn object(tracked: &Tracked, row: ExpectedRow) -> String {
     let names = tracked.columns.iter().map(|column| Json::String(column.name.clone()));
     let members = names.zip(row).map(|(name, json)| format!("{name}: {}", json.as_deref().unwrap_or("null")));
     format!("{{{}}}", members.collect::<Vec<_>>().join(", "))

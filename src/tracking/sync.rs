@@ -13,7 +13,7 @@ use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{ANYTHING_ELSE, Told, told};
+use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, told};
 use gundb_core::tracked::{DELETED, INSERTED, UPDATED};
 use pgrx::pg_sys;
 use std::collections::HashSet;
@@ -55,7 +55,7 @@ pub fn write(tracked: &Tracked, anyway: &[String]) -> Result<u64> {
         // SAFETY: a row of the table.
         let (kind, data) = unsafe {
             match (row, &before) {
-                (Some(row), Some(before)) => (UPDATED, content.data(Before::Told(before), row)?),
+                (Some(row), Some(before)) => (UPDATED, content.data(Before::Expected(before), row)?),
                 (Some(row), None) => (INSERTED, content.data(Before::Nothing, row)?),
                 (None, before) => (DELETED, before.as_ref().map(|_| "{}".to_owned())),
             }
@@ -76,9 +76,9 @@ pub fn write_unspoken(tracked: &Tracked, properties: &[String], otherwise: &str)
             let is_due = properties.contains(&column.property) && !spoken.cells.contains_key(column.property.as_str());
             is_due.then(|| column.first.as_ref().map_or_else(|| otherwise.to_owned(), ToString::to_string))
         };
-        let before: Told = tracked.columns.iter().map(first).collect();
+        let before: ExpectedRow = tracked.columns.iter().map(first).collect();
         // SAFETY: a row of the table.
-        let data = unsafe { content.data(Before::Told(&before), row)? };
+        let data = unsafe { content.data(Before::Expected(&before), row)? };
         Ok(data.map(|data| RowEvent::new(UPDATED, key.to_owned(), data)))
     })
 }

@@ -11,13 +11,13 @@ use std::borrow::Cow;
 pub const UNLIMITED: Limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX };
 
 /// The values of a row's columns as JSON. A column with neither an event nor a first value has None.
-pub type Told = Vec<Option<String>>;
+pub type ExpectedRow = Vec<Option<String>>;
 
-/// Stands in a [`Told`] for a value that no row has, so that the column is written.
+/// Stands in an [`ExpectedRow`] for a value that no row has, so that the column is written.
 pub const ANYTHING_ELSE: &str = "";
 
 /// Returns the values that a row has for the columns of this site's table.
-pub fn told(tracked: &Tracked, row: &Row) -> Told {
+pub fn told(tracked: &Tracked, row: &Row) -> ExpectedRow {
     let value = |column: &Column| {
         let Some(cell) = row.cells.get(column.property.as_str()) else {
             return column.first.as_ref().map(Json::to_string);

@@ -16,7 +16,7 @@ use crate::tracking::content::Content;
 use crate::tracking::conversion::session_text;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table;
-use crate::tracking::told::{ANYTHING_ELSE, Told, key_texts, own_text, told};
+use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, key_texts, own_text, told};
 use crate::tracking::unfinished::refuse_unfinished;
 use gundb_core::tracked::Patch;
 use pgrx::pg_sys;
@@ -47,7 +47,7 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
 }
 
 /// Writes a row as its events give it, and returns that. Columns that have the value already are left alone.
-fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<Told>> {
+fn write(histories: &Histories, access: &RowAccess, key: &str) -> Result<Option<ExpectedRow>> {
     let tracked = histories.tracked;
     let texts = match subtransaction::attempt(|| key_texts(tracked, key).and_then(|texts| access.readable(texts)))? {
         // An event that was written by hand may have a key that no row can have.

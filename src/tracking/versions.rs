@@ -7,7 +7,7 @@
 //!
 //! Unsafe: the heap.
 
-use crate::state::changes::Place;
+use crate::state::changes::Tid;
 use crate::tracking::content::Row;
 use pgrx::itemptr::{item_pointer_get_both, item_pointer_set_all};
 use pgrx::pg_sys::{self, CommandId, Datum, HeapTupleHeader};
@@ -32,7 +32,7 @@ pub struct Version {
 enum Fate {
     Stands,
     Deleted,
-    Replaced(Place),
+    Replaced(Tid),
 }
 
 impl Versions {
@@ -44,10 +44,10 @@ impl Versions {
         Versions { relation, any: Box::new(any), now: Box::new(now) }
     }
 
-    /// Returns the version at a place, or None if there is none any more.
-    pub fn at(&mut self, place: Place) -> Option<Version> {
+    /// Returns the version at `tid`, or None if there is none any more.
+    pub fn at(&mut self, tid: Tid) -> Option<Version> {
         let mut tuple = pg_sys::HeapTupleData::default();
-        item_pointer_set_all(&mut tuple.t_self, place.block, place.offset);
+        item_pointer_set_all(&mut tuple.t_self, tid.block, tid.offset);
         let mut buffer = 0;
         // SAFETY: the relation is open; the buffer stays pinned until the value drops.
         unsafe {
@@ -64,7 +64,7 @@ impl Versions {
             match version.fate() {
                 Fate::Stands => return Some(version),
                 Fate::Deleted => return None,
-                Fate::Replaced(place) => version = self.at(place)?,
+                Fate::Replaced(tid) => version = self.at(tid)?,
             }
         }
     }
@@ -72,8 +72,8 @@ impl Versions {
     /// Like [`Versions::last_of`], for a version that this transaction has changed, and which is still needed.
     pub fn next_of(&mut self, version: &Version) -> Option<Version> {
         match version.fate() {
-            Fate::Replaced(place) => {
-                let next = self.at(place)?;
+            Fate::Replaced(tid) => {
+                let next = self.at(tid)?;
                 self.last_of(next)
             }
             Fate::Stands | Fate::Deleted => None,
@@ -99,7 +99,7 @@ impl Versions {
     }
 
     /// Returns the versions on a page that others may have written or removed since a snapshot.
-    pub fn changed_since(&self, snapshot: pg_sys::Snapshot, block: u32) -> Vec<Place> {
+    pub fn changed_since(&self, snapshot: pg_sys::Snapshot, block: u32) -> Vec<Tid> {
         // SAFETY: the block exists; its buffer is locked while it is read, and released here.
         unsafe {
             // The snapshot's xmin is this transaction's own id, which is much older than those of the writers.
@@ -118,9 +118,9 @@ impl Versions {
                 is_multi || is_recent(header.t_choice.t_heap.t_xmin) || is_recent(header.t_choice.t_heap.t_xmax)
             };
             let changed = (1..).zip(items).filter(|(_, item)| item.lp_flags() == pg_sys::LP_NORMAL && is_changed(item));
-            let places = changed.map(|(offset, _)| Place { block, offset }).collect();
+            let tids = changed.map(|(offset, _)| Tid { block, offset }).collect();
             pg_sys::UnlockReleaseBuffer(buffer);
-            places
+            tids
         }
     }
 
@@ -139,8 +139,8 @@ impl Versions {
 }
 
 impl Version {
-    pub fn place(&self) -> Place {
-        place_of(&self.tuple.t_self)
+    pub fn tid(&self) -> Tid {
+        tid_of(&self.tuple.t_self)
     }
 
     fn fate(&self) -> Fate {
@@ -161,8 +161,8 @@ impl Version {
             if !pg_sys::TransactionIdIsCurrentTransactionId(changer) {
                 return Fate::Stands;
             }
-            let next = place_of(&next);
-            if next == self.place() { Fate::Deleted } else { Fate::Replaced(next) }
+            let next = tid_of(&next);
+            if next == self.tid() { Fate::Deleted } else { Fate::Replaced(next) }
         }
     }
 }
@@ -177,9 +177,9 @@ impl Drop for Version {
     }
 }
 
-pub fn place_of(pointer: &pg_sys::ItemPointerData) -> Place {
+pub fn tid_of(pointer: &pg_sys::ItemPointerData) -> Tid {
     let (block, offset) = item_pointer_get_both(*pointer);
-    Place { block, offset }
+    Tid { block, offset }
 }
 
 /// Returns whether a row existed before this transaction, or before the command up to which its rows are in events.

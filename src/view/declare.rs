@@ -82,7 +82,7 @@ fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
     with_stream(table, |relation, stream| unsafe {
         if stream.views.is_empty() { lock::refuse_in_use(relation) } else { Ok(()) }
     })?;
-    let place = catalog::place_of(Some(name), name)?;
+    let place = catalog::qualified_name_of(Some(name), name)?;
     catalog::refuse_long_name(&place.table)?;
     // Another session may be creating the view; its result is visible after the wait.
     advisory::lock_name(&place.schema, &place.table)?;

@@ -10,14 +10,14 @@ use crate::log::run::now_ms;
 use crate::replication;
 use crate::replication::peer::Options;
 use crate::worker::compare::Comparisons;
+use crate::worker::copy_detection::Inquiry;
 use crate::worker::event_loop;
-use crate::worker::former_self::Inquiry;
 use crate::worker::store::Transactions;
 use crate::worker::transaction::{TransactionError, transaction};
 use crate::worker::violations;
 use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;
-use gundb_core::former_self::Answer;
+use gundb_core::copy_detection::Answer;
 use gundb_core::sync::message::Hello;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, SessionError};
@@ -393,7 +393,7 @@ impl PeerConnection {
             if !inquiry.take_due(now) {
                 return Ok(false);
             }
-            let question = transaction(replication::former_self::question)?;
+            let question = transaction(replication::copy_detection::question)?;
             return self.ask(network, Asked::OtherRun, Function::OtherRun, Some(question), now).map(|()| true);
         }
         if self.session.peer().is_some()

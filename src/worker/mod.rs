@@ -21,7 +21,7 @@
 //! | `connection` | one such peer |
 //! | `probes` | signs of life of idle sessions |
 //! | `compare` | comparisons with a peer |
-//! | `former_self` | asking peers whether another copy of this site is running |
+//! | `copy_detection` | asking peers whether another copy of this site is running |
 //! | `launcher` | the process that starts a worker for each database |
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
@@ -34,10 +34,10 @@
 mod chore;
 mod compare;
 mod connection;
+mod copy_detection;
 mod deferred;
 mod epochs;
 pub mod event_loop;
-mod former_self;
 pub mod launcher;
 mod notices;
 mod orders;

@@ -14,7 +14,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
 use crate::state::{shared, transaction};
 use crate::worker::chore::chore;
-use gundb_core::forget::{self, Situation};
+use gundb_core::forget::{self, UpkeepInput};
 use gundb_core::members::Members;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Run, StreamId};
@@ -112,7 +112,7 @@ enum Work {
     Found {
         unsearched: Vec<StreamTable>,
         open: Vec<StreamTable>,
-        situation: Situation,
+        situation: UpkeepInput,
     },
 }
 
@@ -133,18 +133,18 @@ fn find_work() -> Result<Work> {
     Ok(Work::Found { unsearched, open: streams, situation: members::situation()? })
 }
 
-fn attend(stream: &StreamTable, situation: &Situation) -> Result<Option<u64>> {
+fn attend(stream: &StreamTable, situation: &UpkeepInput) -> Result<Option<u64>> {
     let mut log = Database::for_changing(stream.clone(), LockTimeout::Short)?;
     let pending = log.reading(|| catalog::pending_orders(stream.stream))?.into_iter().collect();
     let now_ms = run::now_ms();
-    let next_ms = forget::attend(&mut log, stream.stream, &Situation { now_ms, pending, ..situation.clone() })?;
+    let next_ms = forget::attend(&mut log, stream.stream, &UpkeepInput { now_ms, pending, ..situation.clone() })?;
     referring::drop_notes(&log, stream)?;
     Ok(next_ms.map(|next_ms| if next_ms <= now_ms { 0 } else { next_ms }))
 }
 
 /// Answers and writes recalls, drops the keys that no member needs any more, and acknowledges if that is due. Returns
 /// the time at which more will be.
-fn acknowledge(situation: &Situation, run: Option<Run>, with_events: bool) -> Result<Option<u64>> {
+fn acknowledge(situation: &UpkeepInput, run: Option<Run>, with_events: bool) -> Result<Option<u64>> {
     if standing()? != Standing::Settled {
         return Ok(Some(situation.now_ms + NOT_YET_MS));
     }

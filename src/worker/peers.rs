@@ -8,21 +8,21 @@ use crate::catalog::{self, Peer};
 use crate::error::Result;
 use crate::pg::boundary;
 use crate::replication;
-use crate::replication::former_self;
+use crate::replication::copy_detection;
 use crate::replication::peer::Options;
 use crate::state::place::{Standing, standing};
 use crate::state::shared::Database;
 use crate::trust::keyring;
 use crate::worker::compare;
 use crate::worker::connection::PeerConnection;
+use crate::worker::copy_detection::Asking;
 use crate::worker::event_loop;
-use crate::worker::former_self::Asking;
 use crate::worker::notices::{self, Notices};
 use crate::worker::store::Transactions;
 use crate::worker::transaction::transaction;
 use crate::worker::violations;
 use gundb_core::SiteId;
-use gundb_core::former_self::{Answer, Decision};
+use gundb_core::copy_detection::{Answer, Decision};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_transport::postgres::{Event, Network};
 use gundb_trust::Invite;
@@ -130,9 +130,9 @@ impl Peers {
             }
             let peers = catalog::peers()?;
             match standing()? {
-                Standing::Settled => former_self::settle_new()?,
-                Standing::Unsettled(change) => match former_self::original_on_this_server()? {
-                    Some(original) => return former_self::hold(&original).map(|()| Vec::new()),
+                Standing::Settled => copy_detection::settle_new()?,
+                Standing::Unsettled(change) => match copy_detection::original_on_this_server()? {
+                    Some(original) => return copy_detection::hold(&original).map(|()| Vec::new()),
                     None => asking = Some(Asking::new(change, &peers, now)),
                 },
                 Standing::Held(_) => return Ok(Vec::new()),
@@ -185,7 +185,7 @@ impl Peers {
         match asking.decide(answers().map(|(_, answer)| answer), now) {
             Decision::Ask => return Ok(()),
             Decision::Exchange { is_verified } => {
-                transaction(|| former_self::settle(is_verified))?;
+                transaction(|| copy_detection::settle(is_verified))?;
                 self.connections.values_mut().for_each(PeerConnection::start_exchange);
             }
             Decision::Hold => {
@@ -196,7 +196,7 @@ impl Peers {
                      site"
                 ))?;
                 // This notifies the worker that peers have changed, so it closes all links.
-                transaction(|| former_self::hold(witness))?;
+                transaction(|| copy_detection::hold(witness))?;
             }
         }
         self.asking = None;

@@ -12,7 +12,7 @@ use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Identity, Origin, Store, StoreError};
-use gundb_trust::{Admitted, Denial, Key, OwnKeys, Recovery, Visitor};
+use gundb_trust::{Admitted, Denial, Key, OwnKeys, PeerIdentity, Recovery};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ impl Store for Transactions {
         with_keys(|| Database::default().own_keys())
     }
 
-    fn admit(&self, visitor: &Visitor) -> Result<Result<Admitted, Denial>, TransactionError> {
+    fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, TransactionError> {
         with_keys(|| Database::default().admit(visitor))
     }
 

@@ -66,7 +66,7 @@ pub trait Receiver {
 
 /// Returns the first event of each lane. The events must be in the order of their lanes.
 pub fn firsts<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Dot> {
-    let mut firsts: BTreeMap<Place, Dot> = BTreeMap::new();
+    let mut firsts: BTreeMap<LaneId, Dot> = BTreeMap::new();
     for event in events {
         firsts.entry(place(&event.dot)).or_insert(event.dot);
     }
@@ -207,9 +207,9 @@ impl Problem {
     }
 }
 
-type Place = (SiteId, StreamId, Lane);
+type LaneId = (SiteId, StreamId, Lane);
 
-fn place(dot: &Dot) -> Place {
+fn place(dot: &Dot) -> LaneId {
     (dot.site, dot.stream, dot.lane)
 }
 

@@ -19,18 +19,18 @@ use crate::id::{Dot, Lane, SEQ_MAX, Seq, SiteId, StreamId};
 pub use encoding::ClockDecodeError;
 pub use text::{ClockProblem, ClockTextError};
 
-type Place = (SiteId, StreamId, Lane);
+type LaneId = (SiteId, StreamId, Lane);
 
 /// A vector clock. Each operation is linear in the entries of its operands, except `get`, `covers` and `advance`, which
 /// are logarithmic.
 #[derive(Clone, PartialEq, Eq, Default, Hash)]
 pub struct Clock {
-    entries: BTreeMap<Place, Seq>,
+    entries: BTreeMap<LaneId, Seq>,
 }
 
 /// The seqs of two clocks in one lane, zero if a clock has no entry.
 struct Pair {
-    place: Place,
+    place: LaneId,
     a: Seq,
     b: Seq,
 }
@@ -141,8 +141,8 @@ struct Pairs<A: Iterator, B: Iterator> {
 
 impl<'a, A, B> Iterator for Pairs<A, B>
 where
-    A: Iterator<Item = (&'a Place, &'a Seq)>,
-    B: Iterator<Item = (&'a Place, &'a Seq)>,
+    A: Iterator<Item = (&'a LaneId, &'a Seq)>,
+    B: Iterator<Item = (&'a LaneId, &'a Seq)>,
 {
     type Item = Pair;
 
@@ -156,7 +156,7 @@ where
         let a = if order.is_le() { self.a.next() } else { None };
         let b = if order.is_ge() { self.b.next() } else { None };
         let (place, _) = a.or(b)?;
-        let seq = |entry: Option<(&Place, &Seq)>| entry.map_or(0, |(_, seq)| *seq);
+        let seq = |entry: Option<(&LaneId, &Seq)>| entry.map_or(0, |(_, seq)| *seq);
         Some(Pair { place: *place, a: seq(a), b: seq(b) })
     }
 }

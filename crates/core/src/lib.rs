@@ -16,7 +16,7 @@
 //! | [`bundle`] | the unit of transfer between sites |
 //! | [`sync`] | stream filters, hellos and receipts |
 //! | [`compare`] | comparison of what two sites hold |
-//! | [`former_self`] | whether a restored copy may exchange events beside its original |
+//! | [`copy_detection`] | whether a restored copy may exchange events beside its original |
 //! | [`forget`] | orders that remove the content of events |
 //! | [`members`] | acknowledgements, and stable history |
 //! | [`health`] | health checks that all kinds of sites share |
@@ -57,6 +57,7 @@ pub mod chain;
 pub mod clock;
 pub mod compare;
 pub mod context;
+pub mod copy_detection;
 pub mod crdt;
 pub mod datum;
 pub mod decimal;
@@ -66,7 +67,6 @@ pub mod epochs;
 pub mod event;
 pub mod fold;
 pub mod forget;
-pub mod former_self;
 pub mod health;
 pub mod hlc;
 pub mod id;
@@ -110,3 +110,7 @@ pub use quantity::quantity;
 pub use schema::{CheckError, Schema, SchemaError};
 pub use stream_name::{STREAM_DECLARED, StreamName, StreamNameError};
 pub use suggest::similar;
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use copy_detection as former_self;

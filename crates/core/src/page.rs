@@ -137,11 +137,11 @@ pub fn transaction_end<E>(mut seq: Seq, mut is_of_transaction: impl FnMut(Seq) -
 }
 
 /// Position of a transaction among others. Stamps are unique in a run, so no two transactions share a place.
-type Place = (Hlc, SiteId, Run);
+type SortKey = (Hlc, SiteId, Run);
 
 /// A lane's entry in the heap. At the same place, a lower bound comes before a known head, since it may belong to the
 /// same transaction.
-type Entry = Reverse<(Place, Readiness, usize)>;
+type Entry = Reverse<(SortKey, Readiness, usize)>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Readiness {

@@ -10,12 +10,12 @@ use gundb_core::{Chain, Clock, Dot, Lane, Run, SiteId, StreamId, digest};
 use proptest::prelude::*;
 use uuid::Uuid;
 
-type Place = (SiteId, StreamId, Lane);
+type LaneId = (SiteId, StreamId, Lane);
 
 /// A site: the chain of each event in each lane, or None if its row is missing.
 #[derive(Clone, Debug, Default)]
 struct Site {
-    lanes: BTreeMap<Place, Vec<Option<Chain>>>,
+    lanes: BTreeMap<LaneId, Vec<Option<Chain>>>,
     streams: BTreeMap<String, bool>,
     views: BTreeMap<String, ViewDefinition>,
 }
@@ -52,7 +52,7 @@ impl Site {
     }
 }
 
-fn dot(&(site, stream, lane): &Place, seq: u64) -> Option<Dot> {
+fn dot(&(site, stream, lane): &LaneId, seq: u64) -> Option<Dot> {
     Dot::new(site, stream, lane, seq)
 }
 

@@ -40,14 +40,14 @@ const FAULTS: [Fault; 6] = [
 ];
 
 /// Contexts as the maintenance sees them, with planted faults.
-struct Told<'a> {
+struct FaultyContexts<'a> {
     contexts: &'a Contexts,
     by_stamp: bool,
     /// Events that no event is said to have seen.
     unseen: RefCell<BTreeSet<EventPosition>>,
 }
 
-impl Causality for Told<'_> {
+impl Causality for FaultyContexts<'_> {
     fn happened_before(&self, a: &EventPosition, b: &EventPosition) -> bool {
         !self.unseen.borrow().contains(a) && (self.by_stamp || self.contexts.happened_before(a, b))
     }
@@ -153,7 +153,7 @@ impl<'a> Maintained<'a> {
 
     fn merge(&mut self, mut events: Vec<FoldEvent>) -> RowState {
         let by_stamp = self.fault == Some(Fault::RemoveKillsUnseenAdd);
-        let told = Told { contexts: &self.world.contexts, by_stamp, unseen: RefCell::default() };
+        let told = FaultyContexts { contexts: &self.world.contexts, by_stamp, unseen: RefCell::default() };
         match self.fault {
             Some(Fault::FloatArithmeticInASum) => events.iter_mut().for_each(through_floats),
             Some(Fault::RwSetForgetsRemoves) => self.forget_removes(&mut events),

@@ -58,7 +58,7 @@ impl From<&Hello> for Peer {
 
 /// The reports that a peer has already.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct SentReports {
     /// The substance and the time of this site's last one.
     own: Option<([u8; 32], u64)>,
     /// The signature of each other site's.
@@ -67,7 +67,7 @@ pub(crate) struct Told {
     rest: Option<(u64, u64)>,
 }
 
-impl Told {
+impl SentReports {
     /// Returns the reports that the peer lacks and takes, and counts them as sent.
     pub fn news<S: Store + ?Sized>(
         &mut self,

@@ -14,7 +14,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Run, SiteId, StreamId};
-use gundb_trust::{Admitted, Denial, Expected, OwnKeys, Recipient, Recovery, Visitor};
+use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery};
 
 /// The site that a store belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,7 +86,7 @@ pub trait Store {
     }
 
     /// Decides whether a site is let in, and notes its key ([`gundb_trust::admit`]).
-    fn admit(&self, _: &Visitor) -> Result<Result<Admitted, Denial>, Self::Error> {
+    fn admit(&self, _: &PeerIdentity) -> Result<Result<Admitted, Denial>, Self::Error> {
         Ok(Ok(Admitted::default()))
     }
 

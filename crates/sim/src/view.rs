@@ -61,13 +61,13 @@ impl Causality for Contexts<'_> {
 }
 
 /// The events of a stream, as core looks them up, with planted faults.
-struct Held<'a> {
+struct StreamEvents<'a> {
     views: &'a Views,
     stream: StreamId,
     mutation: Mutation,
 }
 
-impl Lookup for Held<'_> {
+impl Lookup for StreamEvents<'_> {
     type Error = Failure;
 
     fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, Failure> {
@@ -116,7 +116,7 @@ impl Views {
             }
         }
         for (stream, mut batch) in batches {
-            for (key, update) in batch.decide(&mut Held { views: self, stream, mutation })? {
+            for (key, update) in batch.decide(&mut StreamEvents { views: self, stream, mutation })? {
                 let row = (stream, key);
                 let contexts = Contexts { stream, epochs, view_mutation: ViewMutation::new(mutation, is_own) };
                 let state = match update {

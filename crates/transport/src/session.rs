@@ -21,7 +21,7 @@ pub enum Function {
     /// Takes a question about the events that the site holds, and returns an answer ([`gundb_core::compare`]).
     Compare,
     /// Takes the question whether another run of a site has an open session, and returns the answer
-    /// ([`gundb_core::former_self`]), or nothing if the peer cannot tell.
+    /// ([`gundb_core::copy_detection`]), or nothing if the peer cannot tell.
     OtherRun,
 }
 
@@ -33,7 +33,7 @@ pub struct Call {
 
 /// Messages from the peer.
 #[derive(Debug)]
-pub enum Told {
+pub enum PeerMessage {
     /// The answer to the oldest unanswered call.
     Reply {
         /// Function that was called.
@@ -84,7 +84,7 @@ pub use conversation::converse;
 
 #[cfg(any(feature = "postgres", feature = "grpc"))]
 mod conversation {
-    use super::{Call, Caller, Function, Session, Told};
+    use super::{Call, Caller, Function, PeerMessage, Session};
     use crate::fault::Fault;
     use futures_util::FutureExt;
     use futures_util::future::BoxFuture;
@@ -95,7 +95,7 @@ mod conversation {
     use tokio::sync::mpsc;
 
     /// A call in flight. Resolves to the message to report, if any.
-    type Answer = BoxFuture<'static, Result<Option<Told>, Fault>>;
+    type Answer = BoxFuture<'static, Result<Option<PeerMessage>, Fault>>;
 
     /// Makes calls until the channel of calls is closed, and reports the peer's messages. If the connection is silent
     /// for `keep_alive`, the peer is pinged. The connection is still open when this returns `Ok`.
@@ -107,7 +107,7 @@ mod conversation {
     ) -> Result<(), Fault>
     where
         S: Session,
-        T: Fn(Told) -> F,
+        T: Fn(PeerMessage) -> F,
         F: Future<Output = ()>,
     {
         let mut under_way: FuturesOrdered<Answer> = FuturesOrdered::new();
@@ -130,7 +130,7 @@ mod conversation {
                     Some(call) => under_way.push_back(answer(Arc::clone(session.caller()), call).boxed()),
                     None => break,
                 },
-                () = news.notified() => tell(Told::News).await,
+                () = news.notified() => tell(PeerMessage::News).await,
                 fault = session.end() => return Err(fault),
                 () = quiet(keep_alive), if under_way.is_empty() || pinged => {
                     if pinged {
@@ -145,10 +145,10 @@ mod conversation {
         Ok(())
     }
 
-    async fn answer<C: Caller>(caller: Arc<C>, call: Call) -> Result<Option<Told>, Fault> {
+    async fn answer<C: Caller>(caller: Arc<C>, call: Call) -> Result<Option<PeerMessage>, Fault> {
         let (function, begun): (Function, _) = (call.function, Instant::now());
         let bytes = caller.call(function, call.argument).await?;
-        Ok(Some(Told::Reply { function, bytes, took: begun.elapsed() }))
+        Ok(Some(PeerMessage::Reply { function, bytes, took: begun.elapsed() }))
     }
 
     /// Replaces the fault of an interrupted call by the connection's own, which says why it ended.
@@ -167,3 +167,7 @@ mod conversation {
         }
     }
 }
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use PeerMessage as Told;

@@ -20,7 +20,7 @@ const INVITE_AGAIN: &str = "If it was restored or replaced, invite it again.";
 
 /// A site that has sent a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Visitor {
+pub struct PeerIdentity {
     /// The site that the message names.
     pub site: SiteId,
     /// The name in the message if it is a hello; None if it is a bundle.
@@ -28,12 +28,12 @@ pub struct Visitor {
     /// The key that it has shown.
     pub claim: Claim,
     /// The way by which the message has come.
-    pub way: Way,
+    pub way: AuthMethod,
     /// True if that way has accept = any.
     pub accepts_any: bool,
     /// The key that the peer's configuration demands.
     pub expected: Option<Expected>,
-    /// The role as which it has logged in, if it has come by [`Way::Key`] to a database.
+    /// The role as which it has logged in, if it has come by [`AuthMethod::Key`] to a database.
     pub role: Option<String>,
     /// The events of this site that its hello says it holds.
     pub holds: Clock,
@@ -52,7 +52,7 @@ pub enum Claim {
 
 /// The way by which a message has come.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Way {
+pub enum AuthMethod {
     /// A session that the visitor has begun as this role, or by the token or certificate of this grant.
     Grant(String),
     /// A session that the visitor has begun with nothing but its key.
@@ -91,19 +91,19 @@ pub enum Recipient {
     Known(Key),
 }
 
-impl Way {
+impl AuthMethod {
     fn label(&self) -> String {
         match self {
-            Way::Grant(name) => format!("{GRANT}{name}"),
-            Way::Dialled(peer) | Way::Courier(peer) => peer_note(peer),
-            Way::Key => "key".to_owned(),
-            Way::Import => "import".to_owned(),
+            AuthMethod::Grant(name) => format!("{GRANT}{name}"),
+            AuthMethod::Dialled(peer) | AuthMethod::Courier(peer) => peer_note(peer),
+            AuthMethod::Key => "key".to_owned(),
+            AuthMethod::Import => "import".to_owned(),
         }
     }
 
     fn peer(&self) -> Option<&str> {
         match self {
-            Way::Dialled(peer) | Way::Courier(peer) => Some(peer),
+            AuthMethod::Dialled(peer) | AuthMethod::Courier(peer) => Some(peer),
             _ => None,
         }
     }
@@ -120,7 +120,7 @@ impl Recipient {
 }
 
 /// Decides whether a visitor is let in. Notes its key, and the lost events that it shows.
-pub fn admit<K: Keyring>(keyring: &K, visitor: &Visitor) -> Decided<Result<Admitted, Denial>, K> {
+pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<Admitted, Denial>, K> {
     let register = Register::read(keyring)?;
     let before = register.known.get(&visitor.site).cloned().unwrap_or_else(|| Known::new(visitor.site));
     let peer = visitor.way.peer();
@@ -145,7 +145,8 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &Visitor) -> Decided<Result<Admit
         true => Lost::read(keyring)?,
         false => Lost::with_hello(keyring, visitor.site, &visitor.holds)?,
     };
-    admitted.recovery = lost.recovery(&register, Some(visitor.site), visitor.accepts_any && visitor.way != Way::Key);
+    admitted.recovery =
+        lost.recovery(&register, Some(visitor.site), visitor.accepts_any && visitor.way != AuthMethod::Key);
     if visitor.site == register.own || case.is_courier_bundle() {
         return Ok((Ok(admitted), Vec::new()));
     }
@@ -175,7 +176,7 @@ pub fn refused_key<K: Keyring>(keyring: &K, site: SiteId, key: Key) -> Decided<(
 
 struct Case<'a> {
     register: &'a Register,
-    visitor: &'a Visitor,
+    visitor: &'a PeerIdentity,
     name: String,
     way: String,
     known: Known,
@@ -188,7 +189,7 @@ struct Case<'a> {
 
 impl Case<'_> {
     fn is_courier_bundle(&self) -> bool {
-        self.visitor.name.is_none() && matches!(self.visitor.way, Way::Courier(_))
+        self.visitor.name.is_none() && matches!(self.visitor.way, AuthMethod::Courier(_))
     }
 
     fn decide<K: Keyring>(&mut self, keyring: &K) -> Result<Result<Admitted, Denial>, K::Error> {
@@ -221,7 +222,7 @@ impl Case<'_> {
                     (invited, self.changes) = (Some(terms), changes);
                 }
                 // A site that is known by this key does not need the code.
-                Err(_) if is_known && (self.visitor.way != Way::Key || is_invited) => {}
+                Err(_) if is_known && (self.visitor.way != AuthMethod::Key || is_invited) => {}
                 Err(_) if self.known.former.contains(&proof.key) => return Ok(Err(self.replaced_key())),
                 Err(denial) => return Ok(Err(denial)),
             }
@@ -233,7 +234,7 @@ impl Case<'_> {
     fn other_occupant(&self) -> Option<Key> {
         let admitted = self.register.admitted_as(self.visitor.way.peer()?);
         let site = match self.visitor.way {
-            Way::Courier(_) => admitted.or(self.present)?,
+            AuthMethod::Courier(_) => admitted.or(self.present)?,
             _ => admitted.filter(|site| *site == self.visitor.site).or(self.present)?,
         };
         self.register.key_of(site).filter(|_| site != self.visitor.site)
@@ -245,16 +246,16 @@ impl Case<'_> {
         let unproven = || Denial::denied(format!("site \"{name}\" has not proven its key")).hint(INVITE_AGAIN);
         let has_key = self.pinned.is_some() || visitor.expected.is_some() || self.other_occupant().is_some();
         match visitor.way {
-            Way::Courier(_) if has_key => {
+            AuthMethod::Courier(_) if has_key => {
                 return Err(Denial::denied("the parcel is in clear and not signed, but the peer has a key"));
             }
-            Way::Dialled(_) if has_key => return Err(unproven()),
-            Way::Key if has_own_role && visitor.claim == Claim::Lost => {
+            AuthMethod::Dialled(_) if has_key => return Err(unproven()),
+            AuthMethod::Key if has_own_role && visitor.claim == Claim::Lost => {
                 self.known.lacks_key = true;
                 let terms = self.register.terms_of(visitor.site).cloned();
                 return Ok(Admitted { only_receives: true, terms, ..Admitted::default() });
             }
-            Way::Key | Way::Import => return Err(unproven()),
+            AuthMethod::Key | AuthMethod::Import => return Err(unproven()),
             _ => {}
         }
         let has_come = self.known.ways.contains(&self.way) || visitor.site == self.register.own;
@@ -310,7 +311,7 @@ impl Case<'_> {
         let is_invited_as_peer = invited.as_ref().is_some_and(|terms| Some(terms.name.as_str()) == visitor.way.peer());
         if let Some(other) = self.other_occupant().filter(|_| !is_expected && !is_invited_as_peer) {
             let (message, hint) = match visitor.way {
-                Way::Courier(_) => ("parcel", INVITE_AGAIN),
+                AuthMethod::Courier(_) => ("parcel", INVITE_AGAIN),
                 _ => ("answer", "If another site has rightly taken its place, drop the peer and add it again."),
             };
             let (other, key) = (other.fingerprint(), key.fingerprint());
@@ -324,7 +325,7 @@ impl Case<'_> {
             Some(pinned) if pinned == key => {}
             Some(_) if self.known.former.contains(&key) => return Err(self.replaced_key()),
             Some(pinned) if proof.predecessors.contains(&pinned) || is_configured => {}
-            Some(pinned) if matches!(visitor.way, Way::Key | Way::Import) => {
+            Some(pinned) if matches!(visitor.way, AuthMethod::Key | AuthMethod::Import) => {
                 // Anybody can come this way, and must not raise an alarm about another site.
                 return Err(Denial { kind: DenialKind::Denied, ..self.other_key(pinned, key) });
             }
@@ -333,19 +334,19 @@ impl Case<'_> {
             None => self.newcomer()?,
         }
         let terms = invited.or_else(|| self.register.terms_of(visitor.site).cloned());
-        if visitor.way == Way::Key && terms.is_none() {
+        if visitor.way == AuthMethod::Key && terms.is_none() {
             return Err(self.uninvited());
         }
         self.known.former.extend(self.pinned.into_iter().chain(proof.predecessors.iter().copied()));
         self.known.pin(key);
-        Ok(Admitted { terms: terms.filter(|_| visitor.way == Way::Key), ..Admitted::default() })
+        Ok(Admitted { terms: terms.filter(|_| visitor.way == AuthMethod::Key), ..Admitted::default() })
     }
 
     /// Decides about a site that has never come this way, and has no key here.
     fn newcomer(&self) -> Result<(), Denial> {
         match self.visitor.way {
-            Way::Key => Err(self.uninvited()),
-            Way::Import => Ok(()),
+            AuthMethod::Key => Err(self.uninvited()),
+            AuthMethod::Import => Ok(()),
             _ if !self.register.is_closed(&self.way) => Ok(()),
             _ => Err(Denial::denied(format!(
                 "site \"{}\" is not known here, and a revoked site has used the same role, token or address",

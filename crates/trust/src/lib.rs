@@ -49,7 +49,7 @@ pub mod revocation;
 mod roll;
 pub mod stored;
 
-pub use admission::{Admitted, Claim, Recipient, Visitor, Way, admit, receiver, recipient, refused_key};
+pub use admission::{Admitted, AuthMethod, Claim, PeerIdentity, Recipient, admit, receiver, recipient, refused_key};
 pub use code::{Code, Invite};
 pub use credentials::{Proof, Signer};
 pub use denial::{Denial, DenialKind};
@@ -63,3 +63,7 @@ pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::known_keys;
 pub use roll::{has_answered, roll};
+
+// Names up to version 0.3.4.
+#[doc(hidden)]
+pub use {AuthMethod as Way, PeerIdentity as Visitor};

@@ -24,7 +24,7 @@ pub struct Offer {
 }
 
 /// The keys of one session, at one end.
-pub struct Line {
+pub struct SecureChannel {
     secret: Secret,
     sending: (LessSafeKey, usize),
     receiving: (LessSafeKey, usize),
@@ -44,19 +44,19 @@ pub fn verify_offer(hello: &[u8], limits: &WireLimits) -> Result<Option<Signer>,
 }
 
 /// Signs the hello that answers a verified offer.
-pub fn answer(own: &OwnKeys, offer: &[u8], signer: &Signer, hello: &[u8]) -> Result<(Vec<u8>, Line), Denial> {
+pub fn answer(own: &OwnKeys, offer: &[u8], signer: &Signer, hello: &[u8]) -> Result<(Vec<u8>, SecureChannel), Denial> {
     let (hash, share) = (blake3::hash(offer).into(), Some(share_of(own.random.0)));
     let signed = with_credentials(hello, |digest| Purpose::Answer(hash).sign(own, digest, share, true))?;
-    let line = Line::new(shared(&own.random, signer, &hash, &signed)?, false);
+    let line = SecureChannel::new(shared(&own.random, signer, &hash, &signed)?, false);
     Ok((signed, line))
 }
 
 impl Offer {
     /// Verifies the answer. Returns None if the peer's release has no keys.
-    pub fn answered(self, answer: &[u8], limits: &WireLimits) -> Result<Option<(Signer, Line)>, Denial> {
+    pub fn answered(self, answer: &[u8], limits: &WireLimits) -> Result<Option<(Signer, SecureChannel)>, Denial> {
         let Some((digest, bytes)) = credentials_of(answer, limits)? else { return Ok(None) };
         let signer = Purpose::Answer(self.hash).verify(&bytes, &digest)?;
-        let line = Line::new(shared(&self.ephemeral, &signer, &self.hash, answer)?, true);
+        let line = SecureChannel::new(shared(&self.ephemeral, &signer, &self.hash, answer)?, true);
         Ok(Some((signer, line)))
     }
 }
@@ -67,12 +67,12 @@ fn shared(ephemeral: &Secret, other: &Signer, offer: &[u8; 32], answer: &[u8]) -
     Ok(Secret(blake3::derive_key("gundb line", [agreed, *offer, blake3::hash(answer).into()].as_flattened())))
 }
 
-impl Line {
+impl SecureChannel {
     /// Returns an end of the session with this secret, before its first message.
-    pub fn new(secret: Secret, dials: bool) -> Line {
+    pub fn new(secret: Secret, dials: bool) -> SecureChannel {
         let (calls, answers) = (aead_key(&secret.0, &[], b"calls"), aead_key(&secret.0, &[], b"answers"));
         let (sending, receiving) = if dials { (calls, answers) } else { (answers, calls) };
-        Line { secret, sending: (sending, 0), receiving: (receiving, 0) }
+        SecureChannel { secret, sending: (sending, 0), receiving: (receiving, 0) }
     }
 
     /// Hands the session over to the process that carries its messages.
@@ -100,8 +100,12 @@ impl Line {
     }
 }
 
-impl fmt::Debug for Line {
+impl fmt::Debug for SecureChannel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Line(…)")
+        f.write_str("SecureChannel(…)")
     }
 }
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use SecureChannel as Line;

@@ -1,18 +1,18 @@
 //! The facts about other sites that forgetting takes from their keys.
 
 use gundb_core::SiteId;
-use gundb_core::members::Roll;
+use gundb_core::members::KnownSites;
 
 use crate::register::{Register, site_of_peer};
 use crate::{Expected, Keyring};
 
 /// Returns a roll with the sites that this one has met, its authorities, and the revoked sites.
-pub fn roll<K: Keyring>(keyring: &K) -> Result<Roll, K::Error> {
+pub fn roll<K: Keyring>(keyring: &K) -> Result<KnownSites, K::Error> {
     let register = Register::read(keyring)?;
     let counting = register.revocations.iter().filter(|revocation| revocation.counts);
     let revoked = counting.map(|revocation| revocation.data.site).collect();
     let met = register.known.keys().copied().filter(|site| !register.is_self(*site)).collect();
-    Ok(Roll { met, authorities: &register.authorities() - &revoked, revoked, ..Roll::default() })
+    Ok(KnownSites { met, authorities: &register.authorities() - &revoked, revoked, ..KnownSites::default() })
 }
 
 /// Returns true if a hello has come from a peer. With `expected`, only a site that has or had this key counts.

@@ -17,7 +17,7 @@ use crate::tracking::merge::numbers::{Numbers, Offer};
 use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::table::Tracked;
-use crate::tracking::versions::place_of;
+use crate::tracking::versions::tid_of;
 use gundb_core::Json;
 use gundb_core::tracked::{CLASH, Claim, Concession, Patch, Settlement, UniqueColumn};
 use pgrx::pg_sys::ItemPointerData;
@@ -169,7 +169,7 @@ fn confirmed(
                 writer.for_row(|writer| {
                     let key_row = writer.key_row(&holder.key)?;
                     writer.find(&key_row)?;
-                    Ok(writer.old_place().is_some_and(|place| place_of(&place) == place_of(&holder.place)))
+                    Ok(writer.old_place().is_some_and(|place| tid_of(&place) == tid_of(&holder.place)))
                 })
             };
             if blocked.contains(&holder.key) || !late.contains_key(&holder.key) && is_unchanged()? {

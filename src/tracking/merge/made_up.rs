@@ -13,7 +13,7 @@ use crate::tracking::content::Before;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::Histories;
 use crate::tracking::merge::writer::{Triggers, Writer, with_writer};
-use crate::tracking::told::{ANYTHING_ELSE, Told};
+use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow};
 use gundb_core::tracked::UPDATED;
 use uuid::Uuid;
 
@@ -47,10 +47,10 @@ fn event_for(writer: &mut Writer, histories: &Histories, key: &str) -> Result<Op
         return Ok(None);
     };
     let is_made_up = |column: &Column| column.needs_event && !spoken.cells.contains_key(column.property.as_str());
-    let before: Told =
+    let before: ExpectedRow =
         histories.tracked.columns.iter().map(|it| is_made_up(it).then(|| ANYTHING_ELSE.to_owned())).collect();
     let id = Some(Uuid::new_v5(&last.id, b"made up")).filter(|id| !history.holds(id));
     // SAFETY: a row of the table.
-    let data = unsafe { writer.content.data(Before::Told(&before), row)? };
+    let data = unsafe { writer.content.data(Before::Expected(&before), row)? };
     Ok(data.map(|data| RowEvent { id, ..RowEvent::new(UPDATED, key.to_owned(), data) }))
 }

@@ -33,18 +33,18 @@ pub enum Cable {
 
 /// Direction of data.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     There,
     Back,
 }
 
 impl Cable {
-    fn carries(self, way: Way) -> bool {
+    fn carries(self, direction: Direction) -> bool {
         match self {
             Cable::Whole | Cable::Cut | Cable::Slow { .. } => true,
             Cable::Silent => false,
-            Cable::SilentThere => way == Way::Back,
-            Cable::SilentBack => way == Way::There,
+            Cable::SilentThere => direction == Direction::Back,
+            Cable::SilentBack => direction == Direction::There,
         }
     }
 }
@@ -133,8 +133,8 @@ impl Carrier {
             let (delay, cut) = (self.delay, self.cable.subscribe());
             let ways = (self.to_server.clone(), self.from_server.clone());
             tokio::spawn(async move {
-                let there = carry(Way::There, from_client, to_server, delay, cut.clone(), ways.0);
-                let back = carry(Way::Back, from_server, to_client, delay, cut, ways.1);
+                let there = carry(Direction::There, from_client, to_server, delay, cut.clone(), ways.0);
+                let back = carry(Direction::Back, from_server, to_client, delay, cut, ways.1);
                 // If one direction ends, close the other too; half-open connections are not tested.
                 tokio::select! { () = there => {}, () = back => {} }
             });
@@ -153,7 +153,7 @@ fn socket_in(directory: &Path) -> Option<PathBuf> {
 
 /// Forwards one direction of a connection until it ends or the cable is cut.
 async fn carry(
-    way: Way,
+    direction: Direction,
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     delay: Duration,
@@ -176,7 +176,7 @@ async fn carry(
     let writing = async move {
         while let Some((due, chunk)) = receive.recv().await {
             sleep_until(due.into()).await;
-            let Ok(state) = cable.wait_for(|cable| cable.carries(way)).await.map(|state| *state) else { break };
+            let Ok(state) = cable.wait_for(|cable| cable.carries(direction)).await.map(|state| *state) else { break };
             if let Cable::Slow { late, bytes_per_second } = state {
                 sleep_until((due + late).into()).await;
                 sleep(Duration::from_secs_f64(chunk.len() as f64 / f64::from(bytes_per_second))).await;

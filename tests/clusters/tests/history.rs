@@ -4,7 +4,9 @@
 //!
 //! `GUNDB_HISTORIES` sets the number of histories, whose topologies alternate, and `GUNDB_TRANSACTIONS` their length.
 
-use gundb_clusters::history::{Arbitration, History, Operation, Outcome, Session as Told, Transaction, check};
+use gundb_clusters::history::{
+    Arbitration, History, Operation, Outcome, Session as RecordedSession, Transaction, check,
+};
 use gundb_clusters::proxy::{Cable, until};
 use gundb_clusters::session::{Failure, Result};
 use gundb_clusters::sites::{Topology, World};
@@ -89,13 +91,13 @@ impl Stage {
 struct Teller {
     stage: Arc<Stage>,
     site: usize,
-    told: Told,
+    told: RecordedSession,
     random: fastrand::Rng,
 }
 
 impl Teller {
     fn begin(stage: &Arc<Stage>, number: usize, random: fastrand::Rng) -> Teller {
-        let told = Told { name: format!("session{number}"), transactions: Vec::new() };
+        let told = RecordedSession { name: format!("session{number}"), transactions: Vec::new() };
         Teller { stage: stage.clone(), site: number % SITES, told, random }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::apply::{Place, place};
+use crate::apply::{LaneId, place};
 use crate::clock::Clock;
 use crate::context::Epoch;
 use crate::event::{Event, TransactionId};
@@ -13,7 +13,7 @@ use crate::id::{Dot, Run, Seq, SiteId};
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BlockedTransactions {
     /// First event that was not taken, in each lane.
-    lanes: BTreeMap<Place, Seq>,
+    lanes: BTreeMap<LaneId, Seq>,
     runs: BTreeMap<(SiteId, Run), OfRun>,
 }
 

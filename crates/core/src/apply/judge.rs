@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use crate::apply::{
-    BlockedTransactions, Bounds, Fresh, Incoming, LaneHead, Place, Problem, Receiver, Refusal, Verdict, Wait, place,
+    BlockedTransactions, Bounds, Fresh, Incoming, LaneHead, LaneId, Problem, Receiver, Refusal, Verdict, Wait, place,
 };
 use crate::chain::Chain;
 use crate::context::Epoch;
@@ -33,7 +33,7 @@ pub struct Judge<'a, R> {
 /// State that the verdicts so far leave for the transactions that follow.
 #[derive(Clone, Default)]
 pub struct SoFar {
-    tips: BTreeMap<Place, Tip>,
+    tips: BTreeMap<LaneId, Tip>,
     /// Chains of the events that were taken, or wait.
     chains: BTreeMap<Dot, Chain>,
     /// Waiting transactions whose events are not in `chains`.
@@ -47,7 +47,7 @@ pub struct Judging {
     id: TransactionId,
     accepted: bool,
     /// First and last event that is not held yet, in each lane.
-    lanes: BTreeMap<Place, (Dot, LaneHead)>,
+    lanes: BTreeMap<LaneId, (Dot, LaneHead)>,
     fresh: Fresh,
     greatest: Hlc,
     wait: Option<Wait>,
@@ -58,7 +58,7 @@ pub struct Judging {
     /// First event that is rejected.
     refusal: Option<Refusal>,
     /// First event that is not held, in each lane, once an event was rejected.
-    blocked: BTreeMap<Place, Dot>,
+    blocked: BTreeMap<LaneId, Dot>,
 }
 
 /// A waiting transaction whose events are not in memory.

@@ -121,7 +121,7 @@ impl Clock {
     }
 }
 
-type Entry = (super::Place, u64);
+type Entry = (super::LaneId, u64);
 
 /// Writes the number of groups among the entries, and each group.
 fn put_groups<K: PartialEq>(

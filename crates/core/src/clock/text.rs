@@ -7,7 +7,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::{Clock, Place};
+use super::{Clock, LaneId};
 use crate::id::{Dot, Lane, LaneTextError, SEQ_MAX, SiteId, StreamId, UuidTextError};
 use crate::json::{JsonError, JsonProblem, Scanner, Token};
 
@@ -110,7 +110,7 @@ impl Keys {
         Ok(())
     }
 
-    fn place(&self) -> Result<Place, ClockProblem> {
+    fn place(&self) -> Result<LaneId, ClockProblem> {
         match (self.depth, self.site, self.stream, self.lane) {
             (LEVELS, Some(site), Some(stream), Some(lane)) => Ok((site, stream, lane)),
             _ => Err(ClockProblem::Shape),
@@ -126,7 +126,7 @@ impl FromStr for Clock {
         // JSON.
         let mut scanner = Scanner::new(text, LEVELS + 1);
         let mut keys = Keys::default();
-        let mut entries: Vec<(Place, u64, usize)> = Vec::new();
+        let mut entries: Vec<(LaneId, u64, usize)> = Vec::new();
         while let Some(token) = scanner.next_token()? {
             let offset = scanner.token_offset();
             let at_token = |problem| ClockTextError { offset, problem };

@@ -154,7 +154,7 @@ impl Act {
 
 /// An add or a write that has not ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Held {
+struct LiveEntry {
     marks: Marks,
     value: Option<Datum>,
 }
@@ -163,7 +163,7 @@ struct Held {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Open {
     /// Live entries of each key, in total order.
-    live: BTreeMap<Datum, Vec<Held>>,
+    live: BTreeMap<Datum, Vec<LiveEntry>>,
     /// The last event of each run that ended anything.
     endings: Latest,
 }
@@ -188,7 +188,7 @@ impl Open {
                     _ => return Err(Late),
                 }
             }
-            let held = Held { marks: marks.clone(), value: begins.flatten() };
+            let held = LiveEntry { marks: marks.clone(), value: begins.flatten() };
             let among = self.live.entry(key).or_default();
             if !writes_end {
                 // Whatever ends the later add of a lane also ends the earlier one, so the later one stands for both.
@@ -215,7 +215,7 @@ impl Open {
     }
 
     fn entries(&self) -> Vec<(Datum, Datum)> {
-        let last = |(key, held): (&Datum, &Vec<Held>)| Some((key.clone(), held.last()?.value.clone()?));
+        let last = |(key, held): (&Datum, &Vec<LiveEntry>)| Some((key.clone(), held.last()?.value.clone()?));
         self.live.iter().filter_map(last).collect()
     }
 
@@ -224,7 +224,7 @@ impl Open {
         for (key, held) in &self.live {
             key.encode(bytes);
             put_varint(bytes, held.len() as u64);
-            for Held { marks, value } in held {
+            for LiveEntry { marks, value } in held {
                 marks.encode(bytes);
                 put_optional(bytes, value.as_ref());
             }
@@ -244,7 +244,7 @@ impl Open {
                 let offset = reader.offset();
                 let marks = order.take(Marks::decode(reader)?, offset)?;
                 let value = optional(reader)?;
-                held.push(Held { marks, value });
+                held.push(LiveEntry { marks, value });
             }
             if held.is_empty() {
                 return Err(Reader::error_at(offset, DecodeProblem::Integer));

@@ -51,7 +51,7 @@ pub use other_keys::{OtherKey, former_keys, later_key};
 pub use recall::{RECALLED, Recall, Unanswered};
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore};
-pub use upkeep::{Situation, attend};
+pub use upkeep::{UpkeepInput, attend};
 
 /// Type of orders.
 pub const FORGOTTEN: &str = "gundb.Forgotten";
@@ -158,3 +158,7 @@ fn originals_of<'a, L: Log>(
     let dots: Vec<Dot> = events.into_iter().filter(|event| is_shortened(event)).map(|event| event.dot).collect();
     if dots.is_empty() { Ok(BTreeMap::new()) } else { log.originals(&dots).map(by_dot) }
 }
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use UpkeepInput as Situation;

@@ -24,7 +24,7 @@ const LOOK_AGAIN_MS: u64 = 1_000;
 
 /// Facts about the site that does the upkeep.
 #[derive(Debug, Clone, Default)]
-pub struct Situation {
+pub struct UpkeepInput {
     /// The present time.
     pub now_ms: u64,
     /// Time between the arrival of an order and the destruction of the originals.
@@ -35,7 +35,7 @@ pub struct Situation {
     pub pending: BTreeSet<Uuid>,
 }
 
-impl Situation {
+impl UpkeepInput {
     /// Returns a day, or the waiting time if that is shorter: the pause between acknowledgements, and the time for
     /// which a late event is left to its author.
     pub fn day_ms(&self) -> u64 {
@@ -48,7 +48,7 @@ impl Situation {
         requests.iter().any(|request| request.obstacle.is_some()).then_some(self.now_ms + pause_ms)
     }
 
-    /// Returns true if all transactions have ended that were open at a time.
+    /// Returns true if every transaction that was open at `at_ms` has ended.
     pub(crate) fn has_none_open_since(&self, at_ms: u64) -> bool {
         self.open_since_ms.is_none_or(|since_ms| since_ms > at_ms)
     }
@@ -57,14 +57,14 @@ impl Situation {
 struct Upkeep<'a, L> {
     log: &'a mut L,
     stream: StreamId,
-    situation: &'a Situation,
+    situation: &'a UpkeepInput,
     next_ms: Option<u64>,
     orders: usize,
 }
 
 /// Does what is due for the orders of a stream. Call it after the stream has got events, and at the time that it
 /// returns.
-pub fn attend<L: LogMut>(log: &mut L, stream: StreamId, situation: &Situation) -> Result<Option<u64>, L::Error> {
+pub fn attend<L: LogMut>(log: &mut L, stream: StreamId, situation: &UpkeepInput) -> Result<Option<u64>, L::Error> {
     let mut open = requests(log.records()?);
     open.retain(|request| request.first.dot.stream == stream && request.records.iter().any(Record::is_open));
     let mut by_key = BTreeMap::<_, Vec<&Request>>::new();

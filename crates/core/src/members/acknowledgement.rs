@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Members;
-use crate::forget::{DAY_MS, Log, NewEvent, Progress, Receipt, Record, Request, Situation, has_seen};
+use crate::forget::{DAY_MS, Log, NewEvent, Progress, Receipt, Record, Request, UpkeepInput, has_seen};
 use crate::sync::filter::system_stream;
 use crate::{Clock, Dot, Event, Run, SiteId, StreamId, as_text};
 
@@ -177,7 +177,7 @@ impl Members {
         log: &L,
         statement: &Statement,
         run: Option<Run>,
-        situation: &Situation,
+        situation: &UpkeepInput,
     ) -> Result<Due, L::Error> {
         let own = self.sites.get(&self.own).map_or(&[][..], Vec::as_slice);
         let last_ms = self.acknowledged_ms();

@@ -31,11 +31,11 @@ pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
 pub use retirement::retired;
 pub use stability::Stability;
-pub use standing::Standing;
+pub use standing::ErasureState;
 
 /// Facts about other sites that are not in their events.
 #[derive(Debug, Clone, Default)]
-pub struct Roll {
+pub struct KnownSites {
     /// Sites that were retired.
     pub retired: BTreeSet<SiteId>,
     /// Direct peers, which may hold events without having written any, each with its software.
@@ -53,17 +53,17 @@ pub struct Roll {
 pub struct Members {
     own: SiteId,
     clock: Clock,
-    roll: Roll,
+    roll: KnownSites,
     /// Up to two acknowledgements of each site, the last one first.
     sites: BTreeMap<SiteId, Vec<Acknowledgement>>,
-    recalls: Vec<recalls::Held>,
+    recalls: Vec<recalls::StoredRecall>,
     /// True if other sites do not count this site's last acknowledgement.
     was_restored: bool,
 }
 
 impl Members {
     /// Reads the acknowledgements that count.
-    pub fn read<L: Log>(log: &L, roll: Roll) -> Result<Members, L::Error> {
+    pub fn read<L: Log>(log: &L, roll: KnownSites) -> Result<Members, L::Error> {
         let (own, clock) = (log.site(), log.clock()?);
         let mut heads: BTreeMap<SiteId, Vec<Dot>> =
             roll.peers.keys().chain(&roll.met).chain([&own]).map(|site| (*site, Vec::new())).collect();
@@ -79,7 +79,7 @@ impl Members {
             }
             sites.insert(site, last);
         }
-        let recalls = recalls::Held::all(log, &clock, &roll)?;
+        let recalls = recalls::StoredRecall::all(log, &clock, &roll)?;
         Ok(Members { own, clock, roll, sites, recalls, was_restored: restored })
     }
 
@@ -107,3 +107,7 @@ fn was_restored<L: Log>(log: &L, last: &Acknowledgement, heads: &[Dot]) -> Resul
     }
     Ok(false)
 }
+
+// Names up to version 0.3.4.
+#[doc(hidden)]
+pub use {ErasureState as Standing, KnownSites as Roll};

@@ -7,13 +7,13 @@
 //! could have events destroyed in a stream to which it may not write. A member that cannot know the key is done only if
 //! this site has seen all of its events.
 
-use super::{Acknowledgement, Members, Roll, Standing};
+use super::{Acknowledgement, ErasureState, KnownSites, Members};
 use crate::forget::{Decision, Log, Progress, Recall, Record, Request, Unanswered, requests};
 use crate::{Clock, Dot, Event, SiteId};
 
 /// A recall that this site holds.
 #[derive(Debug, Clone)]
-pub(super) struct Held {
+pub(super) struct StoredRecall {
     pub dot: Dot,
     pub recall: Recall,
     state: State,
@@ -32,8 +32,8 @@ enum State {
     Refused,
 }
 
-impl Held {
-    pub fn all<L: Log>(log: &L, clock: &Clock, roll: &Roll) -> Result<Vec<Held>, L::Error> {
+impl StoredRecall {
+    pub fn all<L: Log>(log: &L, clock: &Clock, roll: &KnownSites) -> Result<Vec<StoredRecall>, L::Error> {
         let recalls = Recall::all(log)?;
         let requests = if recalls.is_empty() { Vec::new() } else { requests(log.records()?) };
         let mut all = Vec::new();
@@ -55,7 +55,7 @@ impl Held {
                     _ => State::Refused,
                 }
             };
-            all.push(Held { dot, recall, state });
+            all.push(StoredRecall { dot, recall, state });
         }
         Ok(all)
     }
@@ -112,7 +112,7 @@ impl Members {
     pub fn recalls_due<L: Log>(&self, log: &L, requests: &[Request]) -> Result<Vec<Recall>, L::Error> {
         let mut due = Vec::new();
         for request in requests {
-            let own: Vec<&Held> = self.recalls_of(request).filter(|held| held.dot.site == self.own).collect();
+            let own: Vec<&StoredRecall> = self.recalls_of(request).filter(|held| held.dot.site == self.own).collect();
             let is_recalled = |dot: &Dot| own.iter().any(|held| held.recall.dots.contains(dot));
             let peers: Vec<&Acknowledgement> = self.peers_without(request).collect();
             for record in request.records.iter().filter(|record| record.is_reviewed() && !record.is_hindered()) {
@@ -148,19 +148,19 @@ impl Members {
         })
     }
 
-    fn recalls_of(&self, request: &Request) -> impl Iterator<Item = &Held> {
+    fn recalls_of(&self, request: &Request) -> impl Iterator<Item = &StoredRecall> {
         self.recalls.iter().filter(move |held| held.recall.is_of(request))
     }
 
     /// Returns the state of all other sites if only recalls have brought a request here; None if this site can judge.
-    pub(super) fn standing_by_hearsay(&self, request: &Request) -> Option<Standing> {
+    pub(super) fn standing_by_hearsay(&self, request: &Request) -> Option<ErasureState> {
         request.recalled_by().next()?;
         if self.is_reported_done(request) {
-            Some(Standing::Vouched)
+            Some(ErasureState::Vouched)
         } else if !self.is_lost(request) {
-            Some(Standing::Unknown)
+            Some(ErasureState::Unknown)
         } else {
-            (request.first.decision != Some(Decision::Approve)).then_some(Standing::Lost)
+            (request.first.decision != Some(Decision::Approve)).then_some(ErasureState::Lost)
         }
     }
 
@@ -183,7 +183,7 @@ impl Members {
     }
 
     /// Returns the state of a request at another site; None if its acknowledgement does not speak of the request.
-    pub(super) fn standing_at(&self, request: &Request, last: &Acknowledgement) -> Option<Standing> {
+    pub(super) fn standing_at(&self, request: &Request, last: &Acknowledgement) -> Option<ErasureState> {
         let (Request { first, records, .. }, statement) = (request, &last.statement);
         let is_absent = statement.absent.covers(&first.dot);
         let is_heard = last.heard(request).is_some();
@@ -197,18 +197,18 @@ impl Members {
                 continue;
             }
             if !record.is_reviewed() && !is_absent {
-                return Some(Standing::Recalled);
+                return Some(ErasureState::Recalled);
             }
             for dot in record.firsts.iter().filter(|dot| last.may_hold(dot)) {
                 let listing = self.recalls_of(request).filter(|held| held.recall.dots.contains(dot));
                 let said =
                     listing.filter_map(|held| Some((statement.progress_of_recall(&held.dot)?, !held.recall.by_key)));
-                let Some((progress, lacks_key)) = said.min() else { return Some(Standing::Recalled) };
+                let Some((progress, lacks_key)) = said.min() else { return Some(ErasureState::Recalled) };
                 (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key && last.holds(dot));
             }
         }
         if !is_heard && request.late.iter().any(|dot| last.may_hold(dot)) {
-            return Some(Standing::Recalled);
+            return Some(ErasureState::Recalled);
         }
         let is_unseen = |head: Dot| {
             head.stream == first.dot.stream
@@ -217,13 +217,13 @@ impl Members {
         };
         let may_have_more = !is_heard && (first.key.is_some() || first.id != first.request);
         Some(match worst {
-            Some(progress) if progress != Progress::Destroyed => Standing::Heard(progress),
+            Some(progress) if progress != Progress::Destroyed => ErasureState::Heard(progress),
             _ if may_have_more && last.context.iter().chain(statement.holds.iter()).any(is_unseen) => {
-                if self.is_reported_done(request) { Standing::Vouched } else { Standing::Unseen }
+                if self.is_reported_done(request) { ErasureState::Vouched } else { ErasureState::Unseen }
             }
-            Some(progress) => Standing::of(request, progress),
-            None if is_absent => Standing::Absent,
-            None => Standing::Unconcerned,
+            Some(progress) => ErasureState::of(request, progress),
+            None if is_absent => ErasureState::Absent,
+            None => ErasureState::Unconcerned,
         })
     }
 }

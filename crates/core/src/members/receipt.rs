@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::acknowledgement::key_of;
-use super::{ACKNOWLEDGED, Members, Standing, Statement};
+use super::{ACKNOWLEDGED, ErasureState, Members, Statement};
 use crate::forget::{Log, Progress, Request};
 use crate::sync::filter::system_stream;
 use crate::{Event, SiteId};
@@ -14,7 +14,7 @@ pub struct ReceiptLine {
     /// The site.
     pub site: SiteId,
     /// State of the request that is furthest behind there.
-    pub standing: Standing,
+    pub standing: ErasureState,
     /// Number of the events there. None until they are destroyed, or if the site's version does not tell.
     pub events: Option<u64>,
     /// Time of the destruction by the site's clock; that of its acknowledgement if its version does not tell.
@@ -24,7 +24,7 @@ pub struct ReceiptLine {
 impl Members {
     /// Returns the receipt of the requests of one call: a line for each site. Reads all acknowledgements.
     pub fn receipt<L: Log>(&self, log: &L, requests: &[Request]) -> Result<Vec<ReceiptLine>, L::Error> {
-        let mut standings = BTreeMap::<SiteId, Vec<(&Request, Standing)>>::new();
+        let mut standings = BTreeMap::<SiteId, Vec<(&Request, ErasureState)>>::new();
         for request in requests {
             self.standings(request)
                 .for_each(|(site, standing, _)| standings.entry(site).or_default().push((request, standing)));
@@ -38,7 +38,7 @@ impl Members {
                 line.events = Some(0);
                 for (request, standing) in &standings {
                     let (events, at_ms) = match standing {
-                        Standing::Absent | Standing::Unconcerned | Standing::Unmatched => (Some(0), None),
+                        ErasureState::Absent | ErasureState::Unconcerned | ErasureState::Unmatched => (Some(0), None),
                         _ if site == self.own => request.first.receipt.map(|one| (one.events, one.at_ms)).unzip(),
                         _ => reported(&statements, request),
                     };

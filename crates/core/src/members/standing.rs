@@ -12,7 +12,7 @@ const FORGETS_SINCE: [u32; 3] = [0, 3, 3];
 
 /// State of a request at a site, as far as it is known here.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Standing {
+pub enum ErasureState {
     /// The site holds the request.
     Heard(Progress),
     /// This site holds the request, and something outside the stream may still have the content.
@@ -41,41 +41,41 @@ pub enum Standing {
     Silent,
 }
 
-impl Standing {
+impl ErasureState {
     /// Returns the state of a request at a site that reports this progress.
-    pub(super) fn of(request: &Request, progress: Progress) -> Standing {
+    pub(super) fn of(request: &Request, progress: Progress) -> ErasureState {
         if progress == Progress::Destroyed && request.is_unmatched() {
-            Standing::Unmatched
+            ErasureState::Unmatched
         } else {
-            Standing::Heard(progress)
+            ErasureState::Heard(progress)
         }
     }
 
     /// Returns true if the site has none of the content.
     pub fn is_destroyed(&self) -> bool {
-        use Standing::{Absent, Heard, Unconcerned, Unmatched, Vouched};
+        use ErasureState::{Absent, Heard, Unconcerned, Unmatched, Vouched};
         matches!(self, Heard(Progress::Destroyed) | Unmatched | Absent | Unconcerned | Vouched)
     }
 
     fn is_awaited(&self) -> bool {
-        !self.is_destroyed() && *self != Standing::Retired
+        !self.is_destroyed() && *self != ErasureState::Retired
     }
 
     /// Returns a number that is the greater the further a site is from having destroyed the content.
     pub(super) fn backlog(&self) -> (usize, bool) {
         let rank =
             ["destroyed", "unmatched", "retired", "hidden", "stopped"].iter().position(|one| *one == self.state());
-        (rank.unwrap_or(usize::MAX), matches!(self, Standing::Heard(_)))
+        (rank.unwrap_or(usize::MAX), matches!(self, ErasureState::Heard(_)))
     }
 
     /// Returns the word that users see.
     pub fn state(&self) -> &'static str {
         match self {
-            Standing::Unmatched => "unmatched",
+            ErasureState::Unmatched => "unmatched",
             _ if self.is_destroyed() => "destroyed",
-            Standing::Retired => "retired",
-            Standing::Heard(Progress::Stopped | Progress::Untrusted | Progress::Altered) => "stopped",
-            Standing::Heard(Progress::Waiting | Progress::OpenTransaction) => "hidden",
+            ErasureState::Retired => "retired",
+            ErasureState::Heard(Progress::Stopped | Progress::Untrusted | Progress::Altered) => "stopped",
+            ErasureState::Heard(Progress::Waiting | Progress::OpenTransaction) => "hidden",
             _ => "open",
         }
     }
@@ -83,32 +83,36 @@ impl Standing {
     /// Returns the explanation that users see.
     pub fn reason(&self) -> Option<String> {
         Some(String::from(match self {
-            Standing::Heard(Progress::Destroyed) => return None,
-            Standing::Heard(Progress::OpenTransaction) => "a transaction from before the order is still open",
-            Standing::Heard(Progress::Waiting) => "the waiting time is not over",
-            Standing::Heard(Progress::LateEvents) => "it shows events whose authors have not heard of the order",
-            Standing::Heard(Progress::Stopped) => "its owner has stopped the destruction",
-            Standing::Heard(Progress::Untrusted) => "the order needs approval: it came from a peer with accept = own",
-            Standing::Heard(Progress::Altered) => "the order needs approval: it changes values that it keeps",
-            Standing::Heard(Progress::Pending) => "a table or view has not taken what is left; see its pending events",
-            Standing::Heard(Progress::Unread) => "a consumer has read the events, but not the order",
-            Standing::Heard(Progress::Unanswered) => "it has sent the events to a peer that has never answered",
-            Standing::Heard(Progress::Referred) => "rows of other tables refer to the forgotten row",
-            Standing::Heard(Progress::Refused) => {
+            ErasureState::Heard(Progress::Destroyed) => return None,
+            ErasureState::Heard(Progress::OpenTransaction) => "a transaction from before the order is still open",
+            ErasureState::Heard(Progress::Waiting) => "the waiting time is not over",
+            ErasureState::Heard(Progress::LateEvents) => "it shows events whose authors have not heard of the order",
+            ErasureState::Heard(Progress::Stopped) => "its owner has stopped the destruction",
+            ErasureState::Heard(Progress::Untrusted) => {
+                "the order needs approval: it came from a peer with accept = own"
+            }
+            ErasureState::Heard(Progress::Altered) => "the order needs approval: it changes values that it keeps",
+            ErasureState::Heard(Progress::Pending) => {
+                "a table or view has not taken what is left; see its pending events"
+            }
+            ErasureState::Heard(Progress::Unread) => "a consumer has read the events, but not the order",
+            ErasureState::Heard(Progress::Unanswered) => "it has sent the events to a peer that has never answered",
+            ErasureState::Heard(Progress::Referred) => "rows of other tables refer to the forgotten row",
+            ErasureState::Heard(Progress::Refused) => {
                 "it does not get the order, nor trust its recall; give the order there"
             }
-            Standing::HeldUp(obstacle) => return Some(obstacle.reason()),
-            Standing::Unmatched => "no event had the key; check its spelling",
-            Standing::Absent => "it does not have the stream",
-            Standing::Unconcerned => "it has none of the events",
-            Standing::Recalled => "it does not get the stream, and has not acknowledged the recall of its events",
-            Standing::Unseen => "it does not get the order, and has events of the stream that have not come here",
-            Standing::Unknown => "only sites that get the stream know; ask there",
-            Standing::Lost => "the order was lost in a restore, and only its recall is left",
-            Standing::Vouched => "a site that gets the stream says so",
-            Standing::Retired => "it was retired, and may still have the content",
-            Standing::Unable(software) => return Some(format!("{software} cannot forget; update it")),
-            Standing::Silent => "it has not acknowledged the order",
+            ErasureState::HeldUp(obstacle) => return Some(obstacle.reason()),
+            ErasureState::Unmatched => "no event had the key; check its spelling",
+            ErasureState::Absent => "it does not have the stream",
+            ErasureState::Unconcerned => "it has none of the events",
+            ErasureState::Recalled => "it does not get the stream, and has not acknowledged the recall of its events",
+            ErasureState::Unseen => "it does not get the order, and has events of the stream that have not come here",
+            ErasureState::Unknown => "only sites that get the stream know; ask there",
+            ErasureState::Lost => "the order was lost in a restore, and only its recall is left",
+            ErasureState::Vouched => "a site that gets the stream says so",
+            ErasureState::Retired => "it was retired, and may still have the content",
+            ErasureState::Unable(software) => return Some(format!("{software} cannot forget; update it")),
+            ErasureState::Silent => "it has not acknowledged the order",
         }))
     }
 }
@@ -151,7 +155,7 @@ impl Acknowledgement {
 
 impl Members {
     /// Returns the state of a request at each site, with the stamp of the acknowledgement that says so.
-    pub fn standings(&self, request: &Request) -> impl Iterator<Item = (SiteId, Standing, Option<Hlc>)> {
+    pub fn standings(&self, request: &Request) -> impl Iterator<Item = (SiteId, ErasureState, Option<Hlc>)> {
         let hearsay = self.standing_by_hearsay(request);
         self.sites.iter().map(move |(&site, last)| {
             if site == self.own {
@@ -164,10 +168,10 @@ impl Members {
             };
             let standing = match (said, self.roll.peers.get(&site)) {
                 (Some(said), _) if said.is_destroyed() => said,
-                _ if self.roll.retired.contains(&site) => Standing::Retired,
+                _ if self.roll.retired.contains(&site) => ErasureState::Retired,
                 (Some(said), _) => said,
-                (None, Some(software)) if is_too_old(software) => Standing::Unable(software.clone()),
-                (None, _) => Standing::Silent,
+                (None, Some(software)) if is_too_old(software) => ErasureState::Unable(software.clone()),
+                (None, _) => ErasureState::Silent,
             };
             (site, standing, last.first().map(|last| last.event.hlc))
         })
@@ -193,7 +197,7 @@ impl Members {
         let finding = |status, message, advice: &str| Finding::new("forgotten", status, message, advice);
         let stuck: Vec<&Request> = requests.iter().filter(|request| request.progress() > Progress::Stopped).collect();
         if let Some(request @ Request { first, .. }) = stuck.first() {
-            let reason = Standing::Heard(request.progress()).reason().unwrap_or_default();
+            let reason = ErasureState::Heard(request.progress()).reason().unwrap_or_default();
             let (count, by) = (quantity(stuck.len() as u64, "order"), name(first.dot.site));
             let message = format!("{count} to forget cannot be carried out. The first is from {by}, and {reason}.");
             return finding(Status::Critical, message, &commands.for_order(first.request, request.progress()));
@@ -202,11 +206,11 @@ impl Members {
             let (id, is_own) = (request.first.request, request.first.dot.site == self.own);
             for (site, standing, _) in self.standings(request) {
                 let advice = match standing {
-                    Standing::HeldUp(Obstacle::Tables(_)) | Standing::Heard(Progress::Referred) => {
+                    ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => {
                         "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them.".to_owned()
                     }
-                    Standing::Unmatched if is_own && site == self.own => commands.for_unmatched_order(id),
-                    Standing::Lost => commands.for_lost_order(id),
+                    ErasureState::Unmatched if is_own && site == self.own => commands.for_unmatched_order(id),
+                    ErasureState::Lost => commands.for_lost_order(id),
                     _ => continue,
                 };
                 let reason = standing.reason().unwrap_or_default();
@@ -226,12 +230,12 @@ impl Members {
     }
 }
 
-fn own_standing(request: &Request) -> Standing {
+fn own_standing(request: &Request) -> ErasureState {
     match (request.progress(), &request.obstacle) {
         (Progress::Unread | Progress::Unanswered | Progress::Referred, Some(obstacle)) => {
-            Standing::HeldUp(obstacle.clone())
+            ErasureState::HeldUp(obstacle.clone())
         }
-        (progress, _) => Standing::of(request, progress),
+        (progress, _) => ErasureState::of(request, progress),
     }
 }
 

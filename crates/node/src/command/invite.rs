@@ -10,7 +10,7 @@ use crate::command::forget::parse_duration;
 use crate::command::peers::file;
 use crate::command::{Context, warn};
 use crate::error::Result;
-use crate::peers::command::invite::{Wish, invite};
+use crate::peers::command::invite::{InviteOptions, invite};
 use crate::peers::command::peer;
 use crate::site::postgres::connection::{Connection, Value};
 use crate::site::trust::Trust;
@@ -92,7 +92,7 @@ impl Invite {
         if self.replace {
             edge.revoke_site(&self.name, false)?;
         }
-        let wish = Wish {
+        let wish = InviteOptions {
             name: self.name.clone(),
             address: self.address.clone(),
             push: self.push.clone(),

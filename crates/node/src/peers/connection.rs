@@ -7,7 +7,7 @@ use futures_util::FutureExt;
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres;
-use gundb_transport::session::{Call, Session, Told, converse};
+use gundb_transport::session::{Call, PeerMessage, Session, converse};
 use gundb_transport::url::PeerUrl;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(super) enum ConnectionEvent {
     /// The peer is ready for calls.
     Connected,
     /// The peer has sent a message.
-    Told(Told),
+    Message(PeerMessage),
     /// The connection has ended, or could not be established.
     Closed(Fault),
 }
@@ -112,7 +112,7 @@ async fn talk<S: Session>(
 ) -> Result<(), Fault> {
     slot.put(Event::Connection(number, ConnectionEvent::Connected));
     let tell = |told| {
-        slot.put(Event::Connection(number, ConnectionEvent::Told(told)));
+        slot.put(Event::Connection(number, ConnectionEvent::Message(told)));
         std::future::ready(())
     };
     converse(&mut session, called, Some(keep_alive), tell).await?;

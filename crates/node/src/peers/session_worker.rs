@@ -11,7 +11,7 @@ use gundb_replication::session::bridge::End;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, SessionError, SharedStore};
 use gundb_transport::fault::Fault;
-use gundb_transport::session::{Call, Function, Told};
+use gundb_transport::session::{Call, Function, PeerMessage};
 use gundb_transport::supervisor::{ANSWER_MAX, Redial, Settle, Violations};
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
@@ -122,8 +122,8 @@ impl Peer {
                     self.connected = Some(Instant::now());
                     self.session.connected();
                 }
-                ConnectionEvent::Told(Told::News) => self.session.news_there(),
-                ConnectionEvent::Told(Told::Reply { function, bytes, .. }) => self.replied(function, bytes),
+                ConnectionEvent::Message(PeerMessage::News) => self.session.news_there(),
+                ConnectionEvent::Message(PeerMessage::Reply { function, bytes, .. }) => self.replied(function, bytes),
                 ConnectionEvent::Closed(fault) => self.closed(&fault),
             },
             Event::Connection(..) => {}

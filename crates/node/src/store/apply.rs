@@ -28,7 +28,7 @@ use crate::store::epochs;
 use crate::store::forget::upkeep::come_again;
 use crate::store::reader::{Reader, WriteTables};
 use crate::store::refusal::Refusal;
-use crate::store::tables::{Place, transaction_bytes, waiter_bytes};
+use crate::store::tables::{EventAddress, transaction_bytes, waiter_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
 use crate::store::writer_state::WriterState;
 
@@ -41,7 +41,7 @@ pub fn limits() -> WireLimits {
 }
 
 /// Local state needed to validate incoming transactions.
-struct Held<'a> {
+struct LocalState<'a> {
     tables: &'a WriteTables<'a>,
     state: &'a WriterState,
     own: (SiteId, Run),
@@ -53,7 +53,7 @@ struct Held<'a> {
     failure: RefCell<Option<Error>>,
 }
 
-impl Held<'_> {
+impl LocalState<'_> {
     fn note<T>(&self, found: Result<Option<T>>) -> Option<T> {
         found.unwrap_or_else(|error| {
             self.failure.replace(Some(error));
@@ -61,13 +61,13 @@ impl Held<'_> {
         })
     }
 
-    fn place(&self, dot: &Dot) -> Option<Place> {
+    fn place(&self, dot: &Dot) -> Option<EventAddress> {
         let lane = LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane };
-        Place::new(self.state.lanes.get(&lane)?.0, dot.seq)
+        EventAddress::new(self.state.lanes.get(&lane)?.0, dot.seq)
     }
 }
 
-impl Receiver for Held<'_> {
+impl Receiver for LocalState<'_> {
     fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead> {
         self.state.lanes.get(&LaneKey { site, stream, lane }).map(|(_, head)| *head)
     }
@@ -107,7 +107,7 @@ impl Receiver for Held<'_> {
     }
 }
 
-impl ApplyState for Held<'_> {
+impl ApplyState for LocalState<'_> {
     fn has_id(&self, stream: StreamId, site: SiteId, run: Run, id: &Uuid) -> bool {
         let places = self.note(self.tables.places_of_id(id).map(Some)).unwrap_or_default();
         places.into_iter().any(|place| {
@@ -160,7 +160,7 @@ pub(super) fn judge_and_write(
     store_epochs(writing, own, epochs)?;
     let waited = if writing.state.has_pending { waiting(writing.tables)? } else { Vec::new() };
     add_declared(writing, waited.iter().chain(&delivered))?;
-    let held = Held {
+    let held = LocalState {
         tables: writing.tables,
         state: writing.state,
         own,

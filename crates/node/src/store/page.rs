@@ -11,7 +11,7 @@ use gundb_core::{Clock, Dot, Event, LaneKey, Seq, TransactionId};
 use crate::error::{Error, Result};
 use crate::store::definitions::Stream;
 use crate::store::reader::{ReadSnapshot, Reader, dot};
-use crate::store::tables::{self, Place};
+use crate::store::tables::{self, EventAddress};
 
 /// Maximum events of a lane that are fetched at once.
 const CHUNK_EVENTS: u64 = 256;
@@ -157,7 +157,7 @@ impl Cursor {
     /// Fetches the next events whose keys have the hash of this one.
     fn fetch_of_key(&mut self, snapshot: &ReadSnapshot, group: u32, key: &str) -> Result<Vec<Event>> {
         let (hash, mut events) = (tables::hash(key.as_bytes()), Vec::new());
-        let range = Place::new(self.number, self.fetched + 1).zip(Place::new(self.number, self.last));
+        let range = EventAddress::new(self.number, self.fetched + 1).zip(EventAddress::new(self.number, self.last));
         let (from, to) = range.ok_or_else(|| Error::damaged("a lane is too long"))?;
         self.fetched = self.last;
         snapshot.each_keyed_in(group, (hash, from)..=(hash, to), &mut |_, place| {
@@ -175,7 +175,7 @@ impl Cursor {
     /// Returns the last event of a transaction in this lane, if the next fetched event belongs to it.
     fn end_of(&self, snapshot: &ReadSnapshot, id: TransactionId) -> Result<Option<Event>> {
         let Some(first) = self.events.front().filter(|event| event.transaction() == id) else { return Ok(None) };
-        let event = |seq| Place::new(self.number, seq).map_or(Ok(None), |place| Reader::event(snapshot, place));
+        let event = |seq| EventAddress::new(self.number, seq).map_or(Ok(None), |place| Reader::event(snapshot, place));
         event(transaction_end(first.dot.seq, |seq| {
             event(seq).map(|event| event.is_some_and(|event| event.xact == id.xact))
         })?)

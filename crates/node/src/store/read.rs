@@ -10,7 +10,7 @@ use crate::progress::Progress;
 use crate::store::Edge;
 use crate::store::page::{Reading, Selection, page};
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::Place;
+use crate::store::tables::EventAddress;
 
 impl Edge {
     /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction. Each id is read
@@ -52,7 +52,8 @@ impl Edge {
             if events.len() >= events_max && events.last().is_none_or(|oldest| hlc < oldest.hlc) {
                 break;
             }
-            let event = Place::new(number, seq).map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
+            let event =
+                EventAddress::new(number, seq).map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
             let event = event.ok_or_else(|| Error::damaged("a lane has a gap"))?;
             next.extend((seq > 1).then(|| (event.hlc, number, seq - 1)));
             if is_selected(&event)? {
@@ -66,7 +67,7 @@ impl Edge {
     pub fn event(&self, dot: &Dot) -> Result<Event> {
         let lane = LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane };
         let snapshot = self.snapshot()?;
-        let found = Reader::lane(&snapshot, &lane)?.and_then(|(number, _)| Place::new(number, dot.seq));
+        let found = Reader::lane(&snapshot, &lane)?.and_then(|(number, _)| EventAddress::new(number, dot.seq));
         let event = found.map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
         event.ok_or_else(|| {
             let origin = self.shown().definitions.origin(dot.site, dot.stream);
@@ -151,7 +152,8 @@ fn clock_before(snapshot: &ReadSnapshot, before: Hlc) -> Result<Clock> {
         let (mut low, mut high) = (0, head.last.seq);
         while low < high {
             let middle = low + (high - low).div_ceil(2);
-            let event = Place::new(number, middle).map(|place| Reader::event(snapshot, place)).transpose()?.flatten();
+            let event =
+                EventAddress::new(number, middle).map(|place| Reader::event(snapshot, place)).transpose()?.flatten();
             let event = event.ok_or_else(|| Error::damaged("an event is missing in its lane"))?;
             if event.hlc < before {
                 low = middle;

@@ -43,27 +43,36 @@ pub trait Reader {
     /// its number; its last event has seq 0.
     fn all_lanes(&self) -> Result<Vec<(u32, Head)>>;
     /// Returns an encoded event.
-    fn event_bytes(&self, place: Place) -> Result<Option<Vec<u8>>>;
+    fn event_bytes(&self, place: EventAddress) -> Result<Option<Vec<u8>>>;
     /// Passes the encoded events of a lane to `found`, in order, until it returns false.
-    fn each_bytes(&self, from: Place, to: Place, found: &mut dyn FnMut(Place, &[u8]) -> Result<bool>) -> Result<()>;
+    fn each_bytes(
+        &self,
+        from: EventAddress,
+        to: EventAddress,
+        found: &mut dyn FnMut(EventAddress, &[u8]) -> Result<bool>,
+    ) -> Result<()>;
     /// Returns the places of the events with an id, in any stream.
-    fn places_of_id(&self, id: &Uuid) -> Result<Vec<Place>>;
+    fn places_of_id(&self, id: &Uuid) -> Result<Vec<EventAddress>>;
     /// Passes the places of a key's events to `found`, including those of other keys with the same hash. If the hash is
     /// None, passes the events of all keys, ordered by hash.
     fn each_keyed(
         &self,
         group: u32,
         hash: Option<u64>,
-        found: &mut dyn FnMut(u64, Place) -> Result<bool>,
+        found: &mut dyn FnMut(u64, EventAddress) -> Result<bool>,
     ) -> Result<()> {
-        self.each_keyed_in(group, (hash.unwrap_or(0), Place(0))..=(hash.unwrap_or(u64::MAX), Place(u64::MAX)), found)
+        self.each_keyed_in(
+            group,
+            (hash.unwrap_or(0), EventAddress(0))..=(hash.unwrap_or(u64::MAX), EventAddress(u64::MAX)),
+            found,
+        )
     }
     /// Like [`Reader::each_keyed`], for a range of hashes and places.
     fn each_keyed_in(
         &self,
         group: u32,
-        range: RangeInclusive<(u64, Place)>,
-        found: &mut dyn FnMut(u64, Place) -> Result<bool>,
+        range: RangeInclusive<(u64, EventAddress)>,
+        found: &mut dyn FnMut(u64, EventAddress) -> Result<bool>,
     ) -> Result<()>;
     /// Returns the clock of an epoch.
     fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>>;
@@ -78,9 +87,9 @@ pub trait Reader {
     /// Like [`Reader::each_row`], for the keys after one.
     fn each_row_after(&self, view: u32, after: Option<&[u8]>, found: Found<'_>) -> Result<()>;
     /// Returns the reason if a view leaves out an event.
-    fn left_out(&self, view: u32, place: Place) -> Result<Option<String>>;
+    fn left_out(&self, view: u32, place: EventAddress) -> Result<Option<String>>;
     /// Returns the events that a view leaves out, with the reasons.
-    fn all_left_out(&self, view: u32) -> Result<Vec<(Place, String)>>;
+    fn all_left_out(&self, view: u32) -> Result<Vec<(EventAddress, String)>>;
     /// Returns a value of the table `meta`.
     fn meta(&self, key: &str) -> Result<Option<Vec<u8>>>;
     /// Returns the values of the table `meta` whose keys begin with a text.
@@ -113,7 +122,7 @@ pub trait Reader {
         Ok(lanes)
     }
 
-    fn event(&self, place: Place) -> Result<Option<Event>> {
+    fn event(&self, place: EventAddress) -> Result<Option<Event>> {
         let Some(bytes) = self.event_bytes(place)? else { return Ok(None) };
         let lane = self.lane_key(place.lane())?;
         Ok(Some(decode_event(dot(&lane, place.seq())?, &bytes)?))
@@ -124,16 +133,18 @@ pub trait Reader {
         &self,
         (number, lane): (u32, &LaneKey),
         (from, to): (Seq, Seq),
-        found: &mut dyn FnMut(Place, Event) -> Result<bool>,
+        found: &mut dyn FnMut(EventAddress, Event) -> Result<bool>,
     ) -> Result<()> {
-        let (Some(first), Some(last)) = (Place::new(number, from), Place::new(number, to.min(SEQS_MAX - 1))) else {
+        let (Some(first), Some(last)) =
+            (EventAddress::new(number, from), EventAddress::new(number, to.min(SEQS_MAX - 1)))
+        else {
             return Ok(());
         };
         self.each_bytes(first, last, &mut |place, bytes| found(place, decode_event(dot(lane, place.seq())?, bytes)?))
     }
 
     /// Returns the events of a stream with an id and their places, in total order.
-    fn events_of_id(&self, stream: StreamId, id: &Uuid) -> Result<Vec<(Place, Event)>> {
+    fn events_of_id(&self, stream: StreamId, id: &Uuid) -> Result<Vec<(EventAddress, Event)>> {
         let mut events = Vec::new();
         for place in self.places_of_id(id)? {
             let event = self.event(place)?.ok_or_else(|| Error::damaged("an id refers to a missing event"))?;
@@ -260,20 +271,20 @@ macro_rules! reader {
                 })
             }
 
-            fn event_bytes(&self, place: Place) -> Result<Option<Vec<u8>>> {
+            fn event_bytes(&self, place: EventAddress) -> Result<Option<Vec<u8>>> {
                 catch_corruption(|| Ok(self.event.get(place.0)?.map(|bytes| bytes.value().to_vec())))
             }
 
             fn each_bytes(
                 &self,
-                from: Place,
-                to: Place,
-                found: &mut dyn FnMut(Place, &[u8]) -> Result<bool>,
+                from: EventAddress,
+                to: EventAddress,
+                found: &mut dyn FnMut(EventAddress, &[u8]) -> Result<bool>,
             ) -> Result<()> {
                 catch_corruption(|| {
                     for entry in self.event.range(from.0..=to.0)? {
                         let (place, bytes) = entry?;
-                        if !found(Place(place.value()), bytes.value())? {
+                        if !found(EventAddress(place.value()), bytes.value())? {
                             break;
                         }
                     }
@@ -281,9 +292,9 @@ macro_rules! reader {
                 })
             }
 
-            fn places_of_id(&self, id: &Uuid) -> Result<Vec<Place>> {
+            fn places_of_id(&self, id: &Uuid) -> Result<Vec<EventAddress>> {
                 catch_corruption(|| {
-                    let (first, last) = (id_bytes(id, Place(0)), id_bytes(id, Place(u64::MAX)));
+                    let (first, last) = (id_bytes(id, EventAddress(0)), id_bytes(id, EventAddress(u64::MAX)));
                     let mut places = Vec::new();
                     for entry in self.id.range::<&[u8; 24]>(&first..=&last)? {
                         places.push(place_in_id(entry?.0.value()));
@@ -295,8 +306,8 @@ macro_rules! reader {
             fn each_keyed_in(
                 &self,
                 group: u32,
-                range: RangeInclusive<(u64, Place)>,
-                found: &mut dyn FnMut(u64, Place) -> Result<bool>,
+                range: RangeInclusive<(u64, EventAddress)>,
+                found: &mut dyn FnMut(u64, EventAddress) -> Result<bool>,
             ) -> Result<()> {
                 catch_corruption(|| {
                     let ends = [*range.start(), *range.end()];
@@ -343,16 +354,16 @@ macro_rules! reader {
                 })
             }
 
-            fn left_out(&self, view: u32, place: Place) -> Result<Option<String>> {
+            fn left_out(&self, view: u32, place: EventAddress) -> Result<Option<String>> {
                 catch_corruption(|| Ok(self.left_out.get((view, place.0))?.map(|reason| reason.value().to_owned())))
             }
 
-            fn all_left_out(&self, view: u32) -> Result<Vec<(Place, String)>> {
+            fn all_left_out(&self, view: u32) -> Result<Vec<(EventAddress, String)>> {
                 catch_corruption(|| {
                     let mut all = Vec::new();
                     for entry in self.left_out.range((view, 0)..=(view, u64::MAX))? {
                         let (place, reason) = entry?;
-                        all.push((Place(place.value().1), reason.value().to_owned()));
+                        all.push((EventAddress(place.value().1), reason.value().to_owned()));
                     }
                     Ok(all)
                 })

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::store::reader::{Reader, head_bytes};
-use crate::store::tables::{Place, hash, id_bytes, keyed_bytes, lane_bytes, transaction_bytes};
+use crate::store::tables::{EventAddress, hash, id_bytes, keyed_bytes, lane_bytes, transaction_bytes};
 use crate::store::transaction::{StoreTransaction, now_ms, random_run};
 use crate::store::{Edge, apply, consume, keys, meta_keys};
 use crate::view::fold_anew;
@@ -92,7 +92,7 @@ fn ahead(reader: &impl Reader, bound: Hlc) -> Result<Vec<Ahead>> {
     let mut all = Vec::new();
     for (number, head) in reader.lanes(None)? {
         let (mut keep, mut events, mut last) = (head.last.seq, Vec::new(), None);
-        while let Some(place) = Place::new(number, keep).filter(|_| keep > 0) {
+        while let Some(place) = EventAddress::new(number, keep).filter(|_| keep > 0) {
             let event = reader.event(place)?.ok_or_else(|| Error::damaged("a lane has a gap"))?;
             let transaction = event.transaction();
             if event.hlc <= bound && last != Some(transaction) && reader.span_of(&transaction)? <= Some(bound) {
@@ -230,7 +230,7 @@ fn restamp_all(writing: &mut StoreTransaction<'_, '_>) -> Result<Restamped> {
 fn take_out(writing: &mut StoreTransaction<'_, '_>, ahead: Ahead) -> Result<Vec<Event>> {
     let Ahead { number, lane, keep, mut events } = ahead;
     let group = writing.group_of(lane.stream);
-    let place = |seq| Place::new(number, seq).ok_or_else(|| Error::damaged("a lane is too long"));
+    let place = |seq| EventAddress::new(number, seq).ok_or_else(|| Error::damaged("a lane is too long"));
     for event in &events {
         let place = place(event.dot.seq)?;
         writing.tables.event.remove(place.0)?;

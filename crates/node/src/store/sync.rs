@@ -15,7 +15,7 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
 };
-use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, Recipient, Recovery, Visitor, lost};
+use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 
 use crate::error::{Error, Result};
 use crate::store::reader::Reader;
@@ -71,7 +71,7 @@ impl Store for Edge {
         Ok(self.directory().map(|_| self.decide(|keys| gundb_trust::own_keys(keys))).transpose()?)
     }
 
-    fn admit(&self, visitor: &Visitor) -> Result<Result<Admitted, Denial>, StoreError> {
+    fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, StoreError> {
         if self.directory().is_none() {
             return Ok(Ok(Admitted::default()));
         }

@@ -54,17 +54,17 @@ pub const CONSUMER: TableDefinition<&str, &[u8]> = TableDefinition::new("consume
 
 /// Position of an event: its lane's number and its seq, so that a lane's events are stored together, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place(pub u64);
+pub struct EventAddress(pub u64);
 
 const SEQ_BITS: u32 = 40;
 /// Maximum lanes of a store, and events of a lane.
 pub const LANES_MAX: u32 = 1 << 24;
 pub const SEQS_MAX: Seq = 1 << SEQ_BITS;
 
-impl Place {
+impl EventAddress {
     /// Returns None if the store or the lane is full: a lane holds a trillion events.
-    pub fn new(lane: u32, seq: Seq) -> Option<Place> {
-        (lane < LANES_MAX && seq < SEQS_MAX).then(|| Place(u64::from(lane) << SEQ_BITS | seq))
+    pub fn new(lane: u32, seq: Seq) -> Option<EventAddress> {
+        (lane < LANES_MAX && seq < SEQS_MAX).then(|| EventAddress(u64::from(lane) << SEQ_BITS | seq))
     }
 
     pub fn lane(self) -> u32 {
@@ -106,12 +106,12 @@ pub fn lane_of(bytes: &[u8; 40]) -> Result<LaneKey> {
     Ok(LaneKey { site: SiteId(uuid(site)?), stream: StreamId(uuid(stream)?), lane })
 }
 
-pub fn id_bytes(id: &Uuid, place: Place) -> [u8; 24] {
+pub fn id_bytes(id: &Uuid, place: EventAddress) -> [u8; 24] {
     joined(&[id.as_bytes(), &place.0.to_be_bytes()])
 }
 
-pub fn place_in_id(bytes: &[u8; 24]) -> Place {
-    Place(last_u64(bytes))
+pub fn place_in_id(bytes: &[u8; 24]) -> EventAddress {
+    EventAddress(last_u64(bytes))
 }
 
 /// Returns the hash that indexes a key's events. Readers must compare the key itself too.
@@ -119,7 +119,7 @@ pub fn hash(key: &[u8]) -> u64 {
     last_u64(&gundb_core::record::key_hash(key))
 }
 
-pub fn keyed_bytes(group: u32, hash: u64, place: Place) -> [u8; 20] {
+pub fn keyed_bytes(group: u32, hash: u64, place: EventAddress) -> [u8; 20] {
     joined(&[&group.to_be_bytes(), &hash.to_be_bytes(), &place.0.to_be_bytes()])
 }
 
@@ -127,8 +127,8 @@ pub fn hash_in_keyed(bytes: &[u8; 20]) -> u64 {
     last_u64(&bytes[..12])
 }
 
-pub fn place_in_keyed(bytes: &[u8; 20]) -> Place {
-    Place(last_u64(bytes))
+pub fn place_in_keyed(bytes: &[u8; 20]) -> EventAddress {
+    EventAddress(last_u64(bytes))
 }
 
 fn last_u64(bytes: &[u8]) -> u64 {
@@ -160,3 +160,7 @@ pub fn letter_bytes(id: &BundleId, part: u64) -> [u8; 39] {
 pub fn waiter_bytes(waiter: &PendingId) -> [u8; 86] {
     joined(&[&waiter.ends.to_bits().to_be_bytes(), &transaction_bytes(&waiter.id), &waiter.first.to_bytes()])
 }
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use EventAddress as Place;

@@ -167,7 +167,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         self.state.lanes.get(lane).map_or_else(genesis, |(_, head)| *head)
     }
 
-    pub fn store(&mut self, event: &Event) -> Result<Place> {
+    pub fn store(&mut self, event: &Event) -> Result<EventAddress> {
         let lane = LaneKey { site: event.dot.site, stream: event.dot.stream, lane: event.dot.lane };
         let head = self.head(&lane);
         if event.dot.seq != head.seq + 1 {
@@ -182,7 +182,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
                 number
             }
         };
-        let place = Place::new(number, event.dot.seq).ok_or_else(|| {
+        let place = EventAddress::new(number, event.dot.seq).ok_or_else(|| {
             Error::new(Kind::Storage, "the store has the maximum number of lanes, or of events of a lane")
                 .hint("Create another store beside it, which gets the events from a peer.")
         })?;
@@ -212,9 +212,9 @@ impl<'w, 't> StoreTransaction<'w, 't> {
     }
 
     /// Stores events, which must be in order within each lane, and updates the views of their streams.
-    pub fn store_events(&mut self, events: &[Event], whose: EventSource) -> Result<Vec<Place>> {
+    pub fn store_events(&mut self, events: &[Event], whose: EventSource) -> Result<Vec<EventAddress>> {
         let mut places = Vec::with_capacity(events.len());
-        let mut by_stream: BTreeMap<StreamId, Vec<(Place, &Event)>> = BTreeMap::new();
+        let mut by_stream: BTreeMap<StreamId, Vec<(EventAddress, &Event)>> = BTreeMap::new();
         for event in events {
             let place = self.store(event)?;
             places.push(place);

@@ -67,12 +67,12 @@ impl<'de> Deserializer<'de> for Tagged<'_> {
 
 impl<'de> EnumAccess<'de> for Tagged<'_> {
     type Error = Failure;
-    type Variant = Held;
+    type Variant = VariantContent;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Held), Failure> {
+    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, VariantContent), Failure> {
         let name: StrDeserializer<'_, Failure> = self.kind.into_deserializer();
         match seed.deserialize(name) {
-            Ok(variant) => Ok((variant, Held(self.data))),
+            Ok(variant) => Ok((variant, VariantContent(self.data))),
             Err(why) => {
                 self.is_known.set(false);
                 Err(why)
@@ -82,9 +82,9 @@ impl<'de> EnumAccess<'de> for Tagged<'_> {
 }
 
 /// Content of a variant.
-struct Held(Value);
+struct VariantContent(Value);
 
-impl<'de> VariantAccess<'de> for Held {
+impl<'de> VariantAccess<'de> for VariantContent {
     type Error = Failure;
 
     // A unit variant accepts any data.

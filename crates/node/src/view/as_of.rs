@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Reason, Result};
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::Place;
+use crate::store::tables::EventAddress;
 use crate::store::{Appended, Edge};
 use crate::view::View;
 use crate::view::folding::{Counted, contexts, events_of_key, is_out, refold};
@@ -212,7 +212,7 @@ impl Edge {
             let mut reasons = Vec::new();
             for Dot { site, stream, lane, seq } in appended.iter().filter(|one| !one.duplicate).map(|one| one.dot) {
                 let number = snapshot.lane(&LaneKey { site, stream, lane })?.map(|(number, _)| number);
-                if let Some(place) = number.and_then(|number| Place::new(number, seq)) {
+                if let Some(place) = number.and_then(|number| EventAddress::new(number, seq)) {
                     reasons.extend(snapshot.left_out(view.group, place)?);
                 }
             }

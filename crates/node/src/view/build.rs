@@ -11,7 +11,7 @@ use gundb_core::view::Reading;
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::store::reader::Reader;
-use crate::store::tables::{Place, hash, keyed_bytes};
+use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::store::writer_state::Views;
 use crate::store::{Edge, meta_keys};
@@ -119,7 +119,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     let group = view.group;
     writing.tables.row.retain_in((group, [].as_slice())..(group + 1, [].as_slice()), |_, _| false)?;
     writing.tables.left_out.retain_in((group, 0)..=(group, u64::MAX), |_, _| false)?;
-    let (first, last) = (keyed_bytes(group, 0, Place(0)), keyed_bytes(group, u64::MAX, Place(u64::MAX)));
+    let (first, last) = (keyed_bytes(group, 0, EventAddress(0)), keyed_bytes(group, u64::MAX, EventAddress(u64::MAX)));
     writing.tables.keyed.retain_in::<&[u8; 20], _>(&first..=&last, |_, _| false)?;
     writing.remove_meta(&meta_keys::walked(group))?;
     contested::clear(writing, view)
@@ -174,8 +174,8 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
 /// Returns the smallest hash of the view's keys that is not less than `from`.
 fn next_hash(writing: &StoreTransaction<'_, '_>, view: &View, from: Option<u64>) -> Result<Option<u64>> {
     use redb::ReadableTable;
-    let first = keyed_bytes(view.group, from.unwrap_or(0), Place(0));
-    let last = keyed_bytes(view.group, u64::MAX, Place(u64::MAX));
+    let first = keyed_bytes(view.group, from.unwrap_or(0), EventAddress(0));
+    let last = keyed_bytes(view.group, u64::MAX, EventAddress(u64::MAX));
     let found = writing.tables.keyed.range::<&[u8; 20]>(&first..=&last)?.next().transpose()?;
     Ok(found.map(|(key, _)| crate::store::tables::hash_in_keyed(key.value())))
 }

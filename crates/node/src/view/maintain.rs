@@ -9,7 +9,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::store::meta_keys;
 use crate::store::reader::Reader;
-use crate::store::tables::{Place, hash, keyed_bytes};
+use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::view::folding::{contexts, is_out, living, refold_judging};
 use crate::view::reading::{read, reverts};
@@ -45,7 +45,7 @@ impl<L: Reader> Lookup for Stored<'_, L> {
 pub fn maintain(
     writing: &mut StoreTransaction<'_, '_>,
     stream: StreamId,
-    events: &[(Place, &Event)],
+    events: &[(EventAddress, &Event)],
     whose: EventSource,
 ) -> Result<()> {
     if events.iter().any(|(_, event)| reverts(event).is_some()) && writing.state.reverting.insert(stream) {
@@ -80,7 +80,7 @@ pub fn maintain(
 pub fn replace(
     writing: &mut StoreTransaction<'_, '_>,
     stream: StreamId,
-    changes: &[(Place, &Event, &Event)],
+    changes: &[(EventAddress, &Event, &Event)],
 ) -> Result<()> {
     let views = writing.state.views.clone();
     for view in views.of_stream(stream) {
@@ -163,7 +163,7 @@ fn leave_out(
     }
     let lane = LaneKey { site: mark.site, stream: view.stream, lane: mark.lane };
     let number = writing.state.lanes.get(&lane).map(|(number, _)| *number);
-    let place = number.and_then(|number| Place::new(number, mark.seq));
+    let place = number.and_then(|number| EventAddress::new(number, mark.seq));
     let place = place.ok_or_else(|| Error::damaged("an event of a view has no lane"))?;
     writing.tables.left_out.insert((view.group, place.0), reason)?;
     Ok(())

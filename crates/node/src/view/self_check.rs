@@ -20,7 +20,7 @@ use gundb_core::{Clock, LaneKey, Seq};
 use crate::error::{Error, Result};
 use crate::store::corruption::catch_corruption;
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::{Place, hash};
+use crate::store::tables::{EventAddress, hash};
 use crate::store::transaction::{StoreTransaction, now_ms};
 use crate::store::writer_state::Views;
 use crate::store::{Edge, meta_keys, reports};
@@ -54,12 +54,12 @@ enum Stage {
 /// Keys that differed, each with an event that the index lacks if there is one.
 #[derive(Default)]
 struct Suspects {
-    keys: BTreeMap<Vec<u8>, Option<Place>>,
+    keys: BTreeMap<Vec<u8>, Option<EventAddress>>,
     unlisted: u64,
 }
 
 impl Suspects {
-    fn add(&mut self, key: &[u8], unindexed: Option<Place>) {
+    fn add(&mut self, key: &[u8], unindexed: Option<EventAddress>) {
         if self.keys.len() < SUSPECTS_MAX || self.keys.contains_key(key) {
             self.keys.insert(key.to_vec(), unindexed);
         } else {
@@ -99,12 +99,16 @@ impl Walk {
 
     fn compare_keys(&mut self, snapshot: &ReadSnapshot, from: u64) -> Result<Stage> {
         let (view, mut places, mut last, mut next) = (&*self.view, Vec::new(), None, None);
-        snapshot.each_keyed_in(view.group, (from, Place(0))..=(u64::MAX, Place(u64::MAX)), &mut |hash, place| {
-            next = (places.len() >= AT_ONCE && last != Some(hash)).then_some(hash);
-            places.extend(next.is_none().then_some(place));
-            last = Some(hash);
-            Ok(next.is_none())
-        })?;
+        snapshot.each_keyed_in(
+            view.group,
+            (from, EventAddress(0))..=(u64::MAX, EventAddress(u64::MAX)),
+            &mut |hash, place| {
+                next = (places.len() >= AT_ONCE && last != Some(hash)).then_some(hash);
+                places.extend(next.is_none().then_some(place));
+                last = Some(hash);
+                Ok(next.is_none())
+            },
+        )?;
         let mut keys = std::collections::BTreeSet::new();
         for place in places {
             let event =
@@ -203,9 +207,9 @@ fn has_state(reader: &impl Reader, view: &View, key: &[u8], state: &RowState) ->
 }
 
 /// Returns true if the view's index leads from a key to this event, or else to any.
-fn is_indexed(reader: &impl Reader, view: &View, key: &[u8], event: Option<Place>) -> Result<bool> {
+fn is_indexed(reader: &impl Reader, view: &View, key: &[u8], event: Option<EventAddress>) -> Result<bool> {
     let (hash, mut is_indexed) = (hash(key), false);
-    let range = (hash, event.unwrap_or(Place(0)))..=(hash, event.unwrap_or(Place(u64::MAX)));
+    let range = (hash, event.unwrap_or(EventAddress(0)))..=(hash, event.unwrap_or(EventAddress(u64::MAX)));
     reader.each_keyed_in(view.group, range, &mut |_, _| {
         is_indexed = true;
         Ok(false)
@@ -213,7 +217,7 @@ fn is_indexed(reader: &impl Reader, view: &View, key: &[u8], event: Option<Place
     Ok(is_indexed)
 }
 
-fn differs(reader: &impl Reader, view: &View, key: &[u8], unindexed: Option<Place>) -> Result<bool> {
+fn differs(reader: &impl Reader, view: &View, key: &[u8], unindexed: Option<EventAddress>) -> Result<bool> {
     if let Some(event) = unindexed.map(|place| reader.event(place)).transpose()?.flatten()
         && read(view, &event)?.key().is_some_and(|(of, _)| of == key)
         && !is_indexed(reader, view, key, unindexed)?

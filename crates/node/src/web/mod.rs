@@ -16,10 +16,10 @@
 //! | `overview` | one reading of the site |
 //! | `reader` | readings that all viewers share |
 //! | `age` | the age of a reading, as pages show it |
-//! | `trouble` | what needs a person, worst first |
+//! | `problem` | what needs a person, worst first |
 //! | `action` | the list of what buttons can do, and who may press them |
 //! | `plan`, `settle` | what an action would do now |
-//! | `deed` | changes, each as SQL and as a command |
+//! | `statement` | changes, each as SQL and as a command |
 //! | `paging` | parts of long lists |
 //! | `layout` | the frame of all pages, and pages without a login |
 //! | `pages` | the pages |
@@ -27,7 +27,6 @@
 
 mod action;
 mod age;
-mod deed;
 mod form;
 mod guard;
 mod layout;
@@ -37,13 +36,14 @@ mod pages;
 mod paging;
 mod people;
 mod plan;
+mod problem;
 mod reader;
 mod routes;
 mod server;
 mod settle;
 mod source;
+mod statement;
 mod text;
-mod trouble;
 
 use std::net::SocketAddr;
 

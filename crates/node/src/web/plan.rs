@@ -9,13 +9,13 @@ use gundb_core::fold::revert_id;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::invite::Wish;
+use crate::peers::command::invite::InviteOptions;
 use crate::site::ReadEvent;
 use crate::site::inspect::{Inspect, VALUE_CHARS_MAX};
 use crate::web::action::Action;
-use crate::web::deed::Deed;
 use crate::web::settle;
 use crate::web::source::Source;
+use crate::web::statement::Statement;
 use crate::web::text::{moment, plain};
 
 pub struct Plan {
@@ -23,46 +23,52 @@ pub struct Plan {
     pub title: String,
     /// Sentences about what it does besides.
     pub notes: Vec<String>,
-    pub deed: Deed,
+    pub statement: Statement,
     /// Ids of the events on which it relies.
     pub basis: Vec<Uuid>,
 }
 
 impl Plan {
     pub fn of(action: &Action, source: &Source, actor: &str) -> Result<Plan> {
-        let plan =
-            |title: String, note: &str, deed| Plan { title, notes: vec![note.to_owned()], deed, basis: Vec::new() };
+        let plan = |title: String, note: &str, statement| Plan {
+            title,
+            notes: vec![note.to_owned()],
+            statement,
+            basis: Vec::new(),
+        };
         Ok(match action.clone() {
             Action::Try { peer } => {
-                plan(format!("Try {} now", plain(&peer)), "It is tried by itself too, but later.", Deed::Try(peer))
+                plan(format!("Try {} now", plain(&peer)), "It is tried by itself too, but later.", Statement::Try(peer))
             }
             Action::Pause { peer } => {
                 let note = "Nothing is exchanged with it until it is resumed. Both sites go on writing.";
-                plan(format!("Pause {}", plain(&peer)), note, Deed::Pause { peer, is_paused: true })
+                plan(format!("Pause {}", plain(&peer)), note, Statement::Pause { peer, is_paused: true })
             }
             Action::Resume { peer } => {
                 let note = "Both sites get what the other has written meanwhile.";
-                plan(format!("Resume {}", plain(&peer)), note, Deed::Pause { peer, is_paused: false })
+                plan(format!("Resume {}", plain(&peer)), note, Statement::Pause { peer, is_paused: false })
             }
-            Action::Retry => plan("Try again what waits".to_owned(), "What fails again goes on waiting.", Deed::Retry),
+            Action::Retry => {
+                plan("Retry pending events".to_owned(), "What fails again goes on waiting.", Statement::Retry)
+            }
             Action::Accept => {
                 let note =
                     "This takes those of all sites that are up to a day ahead. This site's stamps move past them.";
-                plan("Take transactions from the future".to_owned(), note, Deed::Accept)
+                plan("Take transactions from the future".to_owned(), note, Statement::Accept)
             }
             Action::Declare { stream } => {
                 let note = "Its waiting events are then applied.";
-                plan(format!("Declare the stream {}", plain(&stream)), note, Deed::Declare(stream))
+                plan(format!("Declare the stream {}", plain(&stream)), note, Statement::Declare(stream))
             }
             Action::Revert { stream, id } => {
                 let note = source.inspect(|site| described(site, &event(site, &stream, id, VALUE_CHARS_MAX)?))?;
                 let note = format!("Views and tables at all sites will be as if this had not happened: {note}");
-                plan("Revert an event".to_owned(), &note, Deed::Revert { stream, id })
+                plan("Revert an event".to_owned(), &note, Statement::Revert { stream, id })
             }
             Action::BringBack { stream, id } => {
                 let note = source.inspect(|site| described(site, &event(site, &stream, id, VALUE_CHARS_MAX)?))?;
                 let note = format!("This will count again at all sites: {note}");
-                plan("Bring an event back".to_owned(), &note, Deed::Revert { stream, id: revert_id(&id) })
+                plan("Bring an event back".to_owned(), &note, Statement::Revert { stream, id: revert_id(&id) })
             }
             Action::Settle { table, key, column, chosen, other } => {
                 let choice = settle::Choice { table, key, column, chosen, other };
@@ -72,20 +78,26 @@ impl Plan {
                 let note = "One device can join with the code, once. It replaces earlier codes for this name.";
                 let (address, valid) = (given(&address), given(&days).as_deref().map(in_days).transpose()?);
                 let title = format!("Invite {}", plain(&name));
-                let wish =
-                    Wish { name, address, push: patterns(&push), pull: patterns(&pull), accepts_any: None, valid };
-                plan(title, note, Deed::Invite(wish))
+                let wish = InviteOptions {
+                    name,
+                    address,
+                    push: patterns(&push),
+                    pull: patterns(&pull),
+                    accepts_any: None,
+                    valid,
+                };
+                plan(title, note, Statement::Invite(wish))
             }
             Action::Revoke { site } => {
                 let note = "Every site that hears of it refuses the device. Its events that arrive later are reverted.";
-                plan(format!("Revoke {}", name_of(source, &site)?), note, Deed::Revoke { site, undo: false })
+                plan(format!("Revoke {}", name_of(source, &site)?), note, Statement::Revoke { site, undo: false })
             }
             Action::TakeBack { site } => {
                 let note = "The device is let in again, and its reverted events come back.";
                 plan(
                     format!("Take back the revocation of {}", name_of(source, &site)?),
                     note,
-                    Deed::Revoke { site, undo: true },
+                    Statement::Revoke { site, undo: true },
                 )
             }
         })
@@ -94,7 +106,7 @@ impl Plan {
     /// Returns a text that changes with anything that the plan says or relies on.
     pub fn fingerprint(&self) -> String {
         let mut hasher = DefaultHasher::new();
-        (&self.notes, self.deed.sql(), &self.basis).hash(&mut hasher);
+        (&self.notes, self.statement.sql(), &self.basis).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
 }

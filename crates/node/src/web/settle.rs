@@ -16,8 +16,8 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, Side, Table, VALUE_CHARS_MAX};
 use crate::store::New;
 use crate::view::{View, shown};
-use crate::web::deed::Deed;
 use crate::web::plan::{Plan, described, event};
+use crate::web::statement::Statement;
 use crate::web::text::plain;
 
 /// Maximum characters of data that a person is shown before it is written again.
@@ -32,8 +32,8 @@ pub struct Choice {
     pub other: Uuid,
 }
 
-/// A deed that writes the chosen value again, or the reason why there is none.
-type Rewrite = std::result::Result<Deed, String>;
+/// A statement that writes the chosen value again, or the reason why there is none.
+type Rewrite = std::result::Result<Statement, String>;
 
 pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     let table = site.table(&choice.table)?;
@@ -56,12 +56,13 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     if table.tracked_key.is_some() && chosen.id == conflict.winner.id {
         let others = conflicts.iter().filter(|one| !is_it(one)).chain(&of_others);
         let notes = ["The row stays as it is, at all sites.".to_owned()].into_iter().chain(others.map(also_closed));
-        let deed = Deed::Close { table: table.name.clone(), key: choice.key.clone(), actor: actor.to_owned() };
-        return Ok(Plan { title, notes: notes.collect(), deed, basis });
+        let statement =
+            Statement::Close { table: table.name.clone(), key: choice.key.clone(), actor: actor.to_owned() };
+        return Ok(Plan { title, notes: notes.collect(), statement, basis });
     }
     let rewrite = match (&conflict.column, &table.tracked_key) {
         (None, _) => Err("The conflict concerns the whole row.".to_owned()),
-        (Some(column), Some(key_columns)) => Ok(Deed::Update {
+        (Some(column), Some(key_columns)) => Ok(Statement::Update {
             table: table.name.clone(),
             key: key_of(key_columns, &choice.key)?,
             column: column.clone(),
@@ -71,19 +72,19 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
         (Some(column), None) => repeat(site, &table, (column, chosen), chosen_event, version, actor)?,
     };
     Ok(match rewrite {
-        Ok(deed) => {
+        Ok(statement) => {
             let (column, value) = (plain(&choice.column), chosen.value.as_deref().unwrap_or("null"));
             let mut notes = vec![format!("At all sites, {column} will be {value}")];
             if conflicts.len() > 1 && table.tracked_key.is_none() {
                 notes.push("The conflicts between these two events in other columns end too.".to_owned());
             }
-            Plan { title, notes, deed, basis }
+            Plan { title, notes, statement, basis }
         }
         Err(why) => {
             let other = described(site, &event(site, &table.stream, choice.other, VALUE_CHARS_MAX)?)?;
             let instead = format!("Instead, the other event is reverted, with all that it did: {other}");
             let notes = vec![why, instead, "An earlier write that it had replaced may then show again.".to_owned()];
-            Plan { title, notes, deed: Deed::Revert { stream: table.stream, id: choice.other }, basis }
+            Plan { title, notes, statement: Statement::Revert { stream: table.stream, id: choice.other }, basis }
         }
     })
 }
@@ -160,7 +161,7 @@ fn repeat(
         (true, false) => Err(format!("Writing this event again would also {}.", besides.join(", and "))),
         (true, true) => {
             let (stream, ReadEvent { kind, key, data, .. }) = (table.stream.clone(), event);
-            Ok(Deed::Append(New { stream, kind, key, data, meta: Some(meta), id: None, expected_version }))
+            Ok(Statement::Append(New { stream, kind, key, data, meta: Some(meta), id: None, expected_version }))
         }
     })
 }

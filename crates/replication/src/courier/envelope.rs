@@ -11,10 +11,10 @@ use gundb_core::report::CURRENT_MS;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::parcel::{self, Opened};
-use gundb_trust::{Claim, Denial, Expected, Recipient, Recovery, Visitor, Way};
+use gundb_trust::{AuthMethod, Claim, Denial, Expected, PeerIdentity, Recipient, Recovery};
 use uuid::Uuid;
 
-use crate::reports::{Peer, Told};
+use crate::reports::{Peer, SentReports};
 use crate::session::handshake::claim;
 use crate::{SessionError, Store, recovery};
 
@@ -95,7 +95,8 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
             Recipient::Known(key) if self.accept == Accept::Any && is_hello && !is_withholding => {
                 // The peer's hello is not at hand, so it gets all, and drops what it does not accept.
                 let peer = Peer { site: SiteId(Uuid::nil()), accept: Accept::Any };
-                let reports = Told::default().news(self.store, self.accept, peer).map_err(SessionError::Store)?;
+                let reports =
+                    SentReports::default().news(self.store, self.accept, peer).map_err(SessionError::Store)?;
                 parcel::seal(&own, &key, &with_reports(message, reports, &self.limits)?)?
             }
             Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(&own, &key, message)?,
@@ -112,16 +113,16 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
     pub fn open(&self, parcel: &[u8]) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
         let Some(own) = self.store.own_keys().map_err(SessionError::Store)? else { return Ok(Some(parcel.to_vec())) };
         let opened = parcel::receive(&own, parcel, &self.limits)?;
-        let way = Way::Courier(self.peer.to_owned());
+        let way = AuthMethod::Courier(self.peer.to_owned());
         let visitor = visitor(self.store, &opened, way, self.accept, self.expected, &self.limits)?;
         let admitted = self.store.admit(&visitor).map_err(SessionError::Store)??;
         let is_hello = visitor.name.is_some() && opened.receiver.is_some();
         if let Some(reporter) = self.store.reporter().filter(|_| is_hello && !admitted.only_receives) {
             let (reports, written_ms) = reports_of(&opened.message, &self.limits)?;
-            // A clock that is ahead would hide the time of the way.
+            // If the sender's clock is ahead, the transit time is unknown; use the capped difference.
             let way_ms = reporter.now_ms().abs_diff(written_ms);
             let way_ms = Some(if written_ms > reporter.now_ms() { way_ms.min(CURRENT_MS) } else { way_ms });
-            Told::default()
+            SentReports::default()
                 .take(self.store, (visitor.site, self.accept), reports, way_ms)
                 .map_err(SessionError::Store)?;
         }
@@ -157,11 +158,11 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
 fn visitor<S: Store + ?Sized>(
     store: &S,
     opened: &Opened,
-    way: Way,
+    way: AuthMethod,
     accept: Accept,
     expected: Option<Expected>,
     limits: &WireLimits,
-) -> Result<Visitor, SessionError<S::Error>> {
+) -> Result<PeerIdentity, SessionError<S::Error>> {
     let (site, holds, name) = match Frame::read(&opened.message)?.kind {
         Kind::Hello => {
             let hello = decode_hello(&opened.message, limits)?;
@@ -170,7 +171,7 @@ fn visitor<S: Store + ?Sized>(
         _ => (decode_bundle(&opened.message, limits)?.site, Clock::new(), None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
-    Ok(Visitor { site, name, claim, way, accepts_any: accept == Accept::Any, expected, role: None, holds })
+    Ok(PeerIdentity { site, name, claim, way, accepts_any: accept == Accept::Any, expected, role: None, holds })
 }
 
 /// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.
@@ -182,7 +183,7 @@ pub fn open_imported<S: Store + ?Sized>(
 ) -> Result<Vec<u8>, SessionError<S::Error>> {
     let own = store.own_keys().map_err(SessionError::Store)?;
     let opened = parcel::receive(&own.ok_or_else(|| Denial::denied("this site has no key"))?, bytes, limits)?;
-    let visitor = visitor(store, &opened, Way::Import, Accept::Own, expected, limits)?;
+    let visitor = visitor(store, &opened, AuthMethod::Import, Accept::Own, expected, limits)?;
     if opened.receiver.is_none() || !matches!(visitor.claim, Claim::Proven(_)) {
         return Err(Denial::denied("the bundle is not sealed").into());
     }

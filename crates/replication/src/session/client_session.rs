@@ -4,7 +4,7 @@
 //! [`Next::Wait`]. Then wait for an answer, for news of the store ([`Store::listen`]) or of the server end, or for the
 //! time in [`Next::Wait`]. Calls must be made, and answered, in order.
 
-use crate::reports::{self, Peer, Told};
+use crate::reports::{self, Peer, SentReports};
 use crate::scope::Page;
 use crate::session::client::{Action, Call, CallId, Client, Reply};
 use crate::session::handshake::{Dialled, Guard};
@@ -40,7 +40,7 @@ pub struct ClientSession {
 /// The exchange of reports in one session.
 #[derive(Debug, Default)]
 struct Reporting {
-    told: Told,
+    told: SentReports,
     /// Time of the next exchange; None if the session has none.
     due_ms: Option<u64>,
     /// The call that has not been answered.

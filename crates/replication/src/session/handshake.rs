@@ -9,8 +9,10 @@ use gundb_core::Clock;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, WireError, WireLimits, decode_hello, encode_receipt};
 use gundb_core::sync::message::{Accept, Hello, Outcome, Receipt};
-use gundb_trust::line::{self, Line, Offer};
-use gundb_trust::{Admitted, Claim, Denial, Expected, Key, OwnKeys, Recovery, Secret, Signer, Terms, Visitor, Way};
+use gundb_trust::line::{self, Offer, SecureChannel};
+use gundb_trust::{
+    Admitted, AuthMethod, Claim, Denial, Expected, Key, OwnKeys, PeerIdentity, Recovery, Secret, Signer, Terms,
+};
 
 use crate::session::receiver::{Delivery, Stage};
 use crate::{Origin, SessionError, Store, recovery};
@@ -18,9 +20,9 @@ use crate::{Origin, SessionError, Store, recovery};
 /// The state that protects one session. The default lets everything through in clear.
 #[derive(Debug, Default)]
 pub struct Guard {
-    line: Option<Line>,
+    line: Option<SecureChannel>,
     /// The peer, and the store's generation when it was last let in.
-    visitor: Option<(Visitor, u64)>,
+    visitor: Option<(PeerIdentity, u64)>,
     admitted: Admitted,
     /// True if this site has lost its key, and the peer knows of keys.
     has_lost_key: bool,
@@ -89,7 +91,7 @@ impl Dialled {
         let hello = decode_hello(answer, limits)?;
         let (offer, own) = self.keys.unzip();
         let (signer, line) = offer.map(|offer| offer.answered(answer, limits)).transpose()?.flatten().unzip();
-        let way = (Way::Dialled(peer.to_owned()), None);
+        let way = (AuthMethod::Dialled(peer.to_owned()), None);
         let guard = Guard::admit(store, &hello, signer.as_ref(), way, accept, expected)?;
         let guard = Guard { announced: self.announced, owes_confirmation: line.is_some(), ..guard };
         Ok((hello, guard.secured(own.zip(line))))
@@ -102,14 +104,14 @@ impl<'a> Arrival<'a> {
     pub fn new<S: Store + ?Sized>(
         store: &S,
         bytes: &'a [u8],
-        (way, role): (Way, Option<&str>),
+        (way, role): (AuthMethod, Option<&str>),
         accept: Accept,
         limits: &WireLimits,
     ) -> Result<Arrival<'a>, SessionError<S::Error>> {
         let (hello, signer) = (decode_hello(bytes, limits)?, line::verify_offer(bytes, limits)?);
         let own = if signer.is_some() { store.own_keys().map_err(SessionError::Store)? } else { None };
         let guard = Guard::admit(store, &hello, signer.as_ref(), (way.clone(), role), accept, None)?;
-        if way == Way::Key && guard.admitted.terms.is_none() {
+        if way == AuthMethod::Key && guard.admitted.terms.is_none() {
             return Err(Denial::denied("this site has invited nobody").into());
         }
         let guard = Guard { announced: guard.admitted.recovery, ..guard };
@@ -139,21 +141,21 @@ impl Guard {
         store: &S,
         hello: &Hello,
         signer: Option<&Signer>,
-        (way, role): (Way, Option<&str>),
+        (way, role): (AuthMethod, Option<&str>),
         accept: Accept,
         expected: Option<Expected>,
     ) -> Result<Guard, SessionError<S::Error>> {
         let (site, name, accepts_any) = (hello.site, Some(hello.name.clone()), accept == Accept::Any);
         let holds = recovery::own_events(store, hello).map_err(SessionError::Store)?;
         let (claim, role) = (claim(signer, site)?, role.map(str::to_owned));
-        let visitor = Visitor { site, name, claim, way, accepts_any, expected, role, holds };
+        let visitor = PeerIdentity { site, name, claim, way, accepts_any, expected, role, holds };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
         let admitted = store.admit(&visitor).map_err(SessionError::Store)??;
         let peer_withholds = recovery::announced(hello);
         Ok(Guard { visitor: Some((visitor, generation)), admitted, peer_withholds, ..Guard::default() })
     }
 
-    fn secured(self, keys: Option<(OwnKeys, Line)>) -> Guard {
+    fn secured(self, keys: Option<(OwnKeys, SecureChannel)>) -> Guard {
         let Some((own, line)) = keys else { return self };
         Guard { line: Some(line), has_lost_key: own.key().is_none(), shown: Some(own.shown()), ..self }
     }
@@ -238,9 +240,9 @@ impl Guard {
         self.owes_confirmation.then(confirmation)
     }
 
-    /// Leaves the encryption to the process that carries the messages. Returns the secret for [`Line::new`].
+    /// Leaves the encryption to the process that carries the messages. Returns the secret for [`SecureChannel::new`].
     pub fn hand_over(&mut self) -> Option<Secret> {
-        self.line.take().map(Line::into_secret)
+        self.line.take().map(SecureChannel::into_secret)
     }
 
     /// Encrypts the next message to the peer.

@@ -4,7 +4,7 @@
 
 use std::cell::{OnceCell, RefCell};
 
-use crate::reports::Told;
+use crate::reports::SentReports;
 use crate::scope::{Page, Query};
 use crate::session::handshake::{Arrival, Guard};
 use crate::session::receiver::{Check, LocalState};
@@ -18,7 +18,7 @@ use gundb_core::bundle::{
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
 use gundb_core::{Clock, StreamId};
-use gundb_trust::Way;
+use gundb_trust::AuthMethod;
 
 /// The server end of one connection.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub struct ServerSession {
     configuration: LinkConfiguration,
     limits: WireLimits,
     origin: Origin,
-    way: Way,
+    way: AuthMethod,
     session: Option<OpenSession>,
     guard: Guard,
     exchanged: Exchanged,
@@ -60,7 +60,7 @@ struct OpenSession {
     server: Server,
     origin: Origin,
     theirs: Hello,
-    told: Told,
+    told: SentReports,
 }
 
 /// The store as the receiving end of a session reads it. Nothing is read unless it is asked for, and the clock is read
@@ -103,13 +103,13 @@ impl ServerSession {
     /// Returns an end without a session, for a connection that `peer` has opened.
     pub fn new(peer: &str, configuration: LinkConfiguration, limits: WireLimits) -> ServerSession {
         let origin = Origin { peer: peer.to_owned(), accept: configuration.accept };
-        let (way, guard) = (Way::Grant(peer.to_owned()), Guard::default());
+        let (way, guard) = (AuthMethod::Grant(peer.to_owned()), Guard::default());
         ServerSession { configuration, limits, origin, way, session: None, guard, exchanged: Exchanged::default() }
     }
 
     /// Returns an end for a connection without a grant. It lets in only invited sites, on the terms of their codes.
     pub fn for_invited(limits: WireLimits) -> ServerSession {
-        ServerSession { way: Way::Key, ..ServerSession::new("", LinkConfiguration::all(), limits) }
+        ServerSession { way: AuthMethod::Key, ..ServerSession::new("", LinkConfiguration::all(), limits) }
     }
 
     /// Returns the name of the grant or of the invited site.
@@ -169,7 +169,7 @@ impl ServerSession {
         self.session = None;
         let server = Server::hello(mine, &theirs)?;
         let theirs = Hello { clock: Clock::new(), ..theirs };
-        self.session = Some(OpenSession { server, origin, theirs, told: Told::default() });
+        self.session = Some(OpenSession { server, origin, theirs, told: SentReports::default() });
         Ok(())
     }
 

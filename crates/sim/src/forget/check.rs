@@ -6,7 +6,7 @@ use std::rc::Rc;
 use gundb_core::forget::{
     Content, DAY_MS, FORGET_AFTER_MS, Order, RECALLED, Request, is_order, is_shortened, unexplained,
 };
-use gundb_core::members::{ACKNOWLEDGED, Members, Standing};
+use gundb_core::members::{ACKNOWLEDGED, ErasureState, Members};
 use gundb_core::{Chain, Dot, Event, Hlc, SiteId, digest, verify_chain};
 use uuid::Uuid;
 
@@ -110,13 +110,13 @@ impl World {
         for request in requests {
             for (member, standing, stamp) in members.standings(request) {
                 // The site that vouches was checked when it did.
-                let Some(stamp) = stamp.filter(|_| standing.is_destroyed() && standing != Standing::Vouched) else {
+                let Some(stamp) = stamp.filter(|_| standing.is_destroyed() && standing != ErasureState::Vouched) else {
                     continue;
                 };
                 self.counts.hit("reported destroyed");
                 self.oracle
                     .absent
-                    .extend(matches!(standing, Standing::Absent | Standing::Unconcerned).then_some(member));
+                    .extend(matches!(standing, ErasureState::Absent | ErasureState::Unconcerned).then_some(member));
                 let (then, what) = (&self.oracle.acknowledgements[&(member, stamp)], (member, request.first.id));
                 ensure(!self.knows_of_restore(site, then), "no acknowledgement counts after a restore", site, what)?;
                 ensure(!request.records.iter().any(|record| then.undone.contains(&record.dot)), TRUE, site, what)?;
@@ -209,7 +209,7 @@ impl World {
         ensure(site.originals.is_empty(), NOTHING_LEFT, site, &site.originals)?;
         for request in site.requests() {
             for (member, standing, _) in members.standings(&request) {
-                let is_done = standing.is_destroyed() || standing == Standing::Retired;
+                let is_done = standing.is_destroyed() || standing == ErasureState::Retired;
                 ensure(is_done, NOTHING_LEFT, site, (member, standing, request.first.id))?;
             }
         }

@@ -20,7 +20,7 @@ mod store;
 mod users;
 
 use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS, Request};
-use gundb_core::members::{Members, Roll, Standing};
+use gundb_core::members::{ErasureState, KnownSites, Members};
 use gundb_core::sync::message::Accept;
 
 use crate::random::Random;
@@ -74,7 +74,7 @@ struct World {
     stolen: Option<usize>,
     /// Index of the site that takes the stream from nobody, if there is one.
     narrowed: Option<usize>,
-    roll: Roll,
+    roll: KnownSites,
     oracle: Oracle,
     counts: Counts,
     trace: bool,
@@ -103,7 +103,10 @@ impl World {
             own_only: pairs.filter(|_| random.percent(own_percent)).collect(),
             stolen: random.percent(40).then_some(2),
             narrowed: None,
-            roll: Roll { peers: sites.iter().map(|site| (site.id, String::new())).collect(), ..Roll::default() },
+            roll: KnownSites {
+                peers: sites.iter().map(|site| (site.id, String::new())).collect(),
+                ..KnownSites::default()
+            },
             counts: Counts { nodes: count as u64, ..Counts::default() },
             backups: sites.clone(),
             sticks: Vec::new(),
@@ -178,9 +181,9 @@ impl World {
     }
 
     /// Returns the roll with the authorities of a site.
-    fn roll_of(&self, at: usize) -> Roll {
+    fn roll_of(&self, at: usize) -> KnownSites {
         let trusted = (0..self.sites.len()).filter(|from| self.accept(at, *from) == Accept::Any);
-        Roll { authorities: trusted.map(|from| self.sites[from].id).collect(), ..self.roll.clone() }
+        KnownSites { authorities: trusted.map(|from| self.sites[from].id).collect(), ..self.roll.clone() }
     }
 
     fn come_to_rest(&mut self) -> Result<(), Failure> {
@@ -216,7 +219,7 @@ impl World {
     fn lost_requests(&mut self, at: usize) -> Result<Vec<Request>, Failure> {
         let members = Members::read(&self.sites[at], self.roll_of(at))?;
         let mut lost = self.sites[at].requests();
-        lost.retain(|request| members.standings(request).any(|(_, standing, _)| standing == Standing::Lost));
+        lost.retain(|request| members.standings(request).any(|(_, standing, _)| standing == ErasureState::Lost));
         for request in &lost {
             self.hit(at, "order lost");
             let id = request.first.request;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use gundb_core::forget::{
-    self, DAY_MS, FORGET_AFTER_MS, LogMut, NewEvent, Progress, Record, Request, Situation, is_order,
+    self, DAY_MS, FORGET_AFTER_MS, LogMut, NewEvent, Progress, Record, Request, UpkeepInput, is_order,
 };
-use gundb_core::members::{Members, Readers, Roll};
+use gundb_core::members::{KnownSites, Members, Readers};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Event, Lane, Limits, Run, SiteId, StreamId, canonical_text};
 use gundb_replication::memory::MemoryStore;
@@ -187,11 +187,12 @@ impl Site {
     }
 
     /// Does all that is due. `id` is for an acknowledgement.
-    pub fn upkeep(&mut self, roll: &Roll, id: Uuid) -> Result<(Members, Vec<Request>), Failure> {
+    pub fn upkeep(&mut self, roll: &KnownSites, id: Uuid) -> Result<(Members, Vec<Request>), Failure> {
         let now_ms = self.now_ms;
         let open_since_ms =
             self.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
-        let situation = Situation { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..Situation::default() };
+        let situation =
+            UpkeepInput { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..UpkeepInput::default() };
         self.is_in_upkeep = true;
         let members = loop {
             if self.attends_ms.is_some_and(|at_ms| at_ms <= now_ms) {
@@ -222,7 +223,7 @@ impl Site {
         Ok((members, requests))
     }
 
-    fn attend(&mut self, situation: &Situation) -> Result<Option<u64>, Failure> {
+    fn attend(&mut self, situation: &UpkeepInput) -> Result<Option<u64>, Failure> {
         for _ in 0..CALLS_MAX {
             let next_ms = forget::attend(self, *STREAM, situation)?;
             if next_ms.is_none_or(|next_ms| next_ms > situation.now_ms) {

@@ -14,7 +14,7 @@
 use crate::fault::Fault;
 use crate::postgres::link::Session;
 use crate::postgres::url::Target;
-use crate::session::{Call, Function, Session as _, Told, converse};
+use crate::session::{Call, Function, PeerMessage, Session as _, converse};
 use futures_util::FutureExt;
 use std::collections::HashMap;
 use std::fs::File;
@@ -294,8 +294,8 @@ async fn serve(order: Order, sender: &EventSender) -> Result<(), Fault> {
     sender.put(Event::Connected(link)).await;
     let tell = |told| {
         sender.put(match told {
-            Told::Reply { function, bytes, took } => Event::Reply { link, function, bytes, took },
-            Told::News => Event::News(link),
+            PeerMessage::Reply { function, bytes, took } => Event::Reply { link, function, bytes, took },
+            PeerMessage::News => Event::News(link),
         })
     };
     converse(&mut session, &mut calls, keep_alive, tell).await?;

@@ -7,7 +7,7 @@ use gundb_transport::fault::Fault;
 use gundb_transport::grpc::wire::peer_client::PeerClient;
 use gundb_transport::grpc::wire::{Pull, SessionCall, session_call};
 use gundb_transport::grpc::{ServerTls, client, dial};
-use gundb_transport::session::{Call, Caller, Function, Session, Told, converse};
+use gundb_transport::session::{Call, Caller, Function, PeerMessage, Session, converse};
 use gundb_transport::url::{GrpcTarget, PeerUrl};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use std::net::SocketAddr;
@@ -78,12 +78,12 @@ async fn calls_are_answered_in_order_and_interleaved_with_notifications() {
     calls.send(call(Function::Pull, None)).await.unwrap();
     calls.send(call(Function::Pull, Some("20000000"))).await.unwrap();
     let until = Instant::now() + Duration::from_secs(10);
-    while told.lock().unwrap().iter().filter(|told| matches!(told, Told::Reply { .. })).count() < 11 {
+    while told.lock().unwrap().iter().filter(|told| matches!(told, PeerMessage::Reply { .. })).count() < 11 {
         assert!(Instant::now() < until);
         let _ = tokio::time::timeout(Duration::from_millis(100), notify.notified()).await;
     }
     site.news.send_modify(|count| *count += 1);
-    while !told.lock().unwrap().iter().any(|told| matches!(told, Told::News)) {
+    while !told.lock().unwrap().iter().any(|told| matches!(told, PeerMessage::News)) {
         assert!(Instant::now() < until);
         let _ = tokio::time::timeout(Duration::from_millis(100), notify.notified()).await;
     }
@@ -92,8 +92,8 @@ async fn calls_are_answered_in_order_and_interleaved_with_notifications() {
         .unwrap()
         .iter()
         .filter_map(|told| match told {
-            Told::Reply { function, bytes, .. } => Some((*function, bytes.as_ref().map(Vec::len))),
-            Told::News => None,
+            PeerMessage::Reply { function, bytes, .. } => Some((*function, bytes.as_ref().map(Vec::len))),
+            PeerMessage::News => None,
         })
         .collect();
     assert_eq!(replies[0], (Function::Hello, Some(5)));

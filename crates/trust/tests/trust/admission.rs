@@ -1,12 +1,12 @@
 //! Pinned keys, lost and changed ones, and codes.
 
 use gundb_core::forget::DAY_MS;
-use gundb_trust::{Claim, Code, Expected, Recipient, Visitor, Way, recipient, usual_terms};
+use gundb_trust::{AuthMethod, Claim, Code, Expected, PeerIdentity, Recipient, recipient, usual_terms};
 
 use crate::site::{Site, grant, says, terms};
 
-fn stick(peer: &str) -> Way {
-    Way::Courier(peer.to_owned())
+fn stick(peer: &str) -> AuthMethod {
+    AuthMethod::Courier(peer.to_owned())
 }
 
 /// Returns a site that has the UUID and the name of another, and a key of its own.
@@ -24,7 +24,7 @@ fn site_is_known_by_its_first_key() {
     let mut thief = impostor(&clinic);
     for claim in [Claim::Absent, Claim::Lost] {
         says(
-            hub.admit(&Visitor { claim, ..thief.visitor(grant("shared")) }).unwrap_err().message,
+            hub.admit(&PeerIdentity { claim, ..thief.visitor(grant("shared")) }).unwrap_err().message,
             "not proven its key",
         );
     }
@@ -40,11 +40,14 @@ fn site_is_known_by_its_first_key() {
 #[test]
 fn only_the_pinned_key_is_answered_at_a_peers_address() {
     let (mut paris, mut tokyo, mut other) = (Site::new("paris"), Site::new("tokyo"), Site::numbered("tokyo", 1));
-    let address = || Way::Dialled("tokyo".to_owned());
+    let address = || AuthMethod::Dialled("tokyo".to_owned());
     assert_eq!(paris.refusal(&mut tokyo, address()), "");
     for site in [&mut tokyo, &mut other] {
         for claim in [Claim::Absent, Claim::Lost] {
-            says(paris.admit(&Visitor { claim, ..site.visitor(address()) }).unwrap_err().message, "not proven its key");
+            says(
+                paris.admit(&PeerIdentity { claim, ..site.visitor(address()) }).unwrap_err().message,
+                "not proven its key",
+            );
         }
     }
     says(paris.refusal(&mut other, address()), "but the answer is from");
@@ -58,10 +61,10 @@ fn invited_site_without_its_key_receives_only_as_its_own_role() {
     let (mut hub, mut north) = (Site::new("hub"), Site::new("north"));
     let invite = |site: &Site| gundb_trust::invite(site, "hub", &terms("north"), None, Some("gundb_north"), DAY_MS);
     north.join(&Code::Invite(hub.decide(invite).unwrap())).unwrap();
-    assert_eq!(hub.refusal(&mut north, Way::Key), "");
+    assert_eq!(hub.refusal(&mut north, AuthMethod::Key), "");
     north.secrets = None;
     let mut login = |hub: &mut Site, role: Option<&str>| {
-        hub.admit(&Visitor { role: role.map(Into::into), ..north.visitor(Way::Key) })
+        hub.admit(&PeerIdentity { role: role.map(Into::into), ..north.visitor(AuthMethod::Key) })
     };
     assert!(login(&mut hub, None).is_err() && login(&mut hub, Some("gundb_south")).is_err());
     assert!(login(&mut hub, Some("gundb_north")).unwrap().only_receives);
@@ -78,12 +81,12 @@ fn device_whose_name_was_given_to_another_is_named_until_it_is_revoked() {
     let code = hub.invite(&terms("tablet"));
     assert_eq!(gundb_trust::namesakes(&hub, "tablet").unwrap()[0].site, old.id);
     new.join(&code).unwrap();
-    assert_eq!(hub.refusal(&mut new, Way::Key), "");
+    assert_eq!(hub.refusal(&mut new, AuthMethod::Key), "");
     says(hub.health(&[]), "WARNING Another device has joined as tablet");
     says(hub.health(&[]), &format!("revoke_site('{}')", old.id));
     hub.revoke(&old.id.to_string());
-    says(hub.refusal(&mut old, Way::Key), "is revoked");
-    assert!(hub.refusal(&mut new, Way::Key).is_empty() && !hub.health(&[]).contains("Another device"));
+    says(hub.refusal(&mut old, AuthMethod::Key), "is revoked");
+    assert!(hub.refusal(&mut new, AuthMethod::Key).is_empty() && !hub.health(&[]).contains("Another device"));
 }
 
 /// Case 46.
@@ -95,12 +98,12 @@ fn revoking_a_name_withdraws_its_open_code() {
         let (code, mut finder) = (hub.invite(&terms(name)), Site::numbered(name, 1));
         hub.revoke(name);
         finder.join(&code).unwrap();
-        says(hub.refusal(&mut finder, Way::Key), "the code was withdrawn");
+        says(hub.refusal(&mut finder, AuthMethod::Key), "the code was withdrawn");
         let Code::Invite(invite) = code else { panic!() };
         let parcels = recipient(&hub, name, Some(Expected::Key(invite.one_time().key()))).unwrap();
         says(parcels.unwrap_err().message, "the code was withdrawn");
     }
-    says(hub.refusal(&mut admitted, Way::Key), "is revoked");
+    says(hub.refusal(&mut admitted, AuthMethod::Key), "is revoked");
     hub.enrol("ship");
 }
 
@@ -111,8 +114,8 @@ fn failed_code_does_not_bind_a_site_to_its_name() {
     tablet.join(&other.invite(&terms("wrong"))).unwrap();
     let code = hub.invite(&terms("tablet"));
     assert_eq!(tablet.decide(|site| gundb_trust::join(site, &code)).unwrap().unwrap().obsolete_peers, ["other"]);
-    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
-    assert!(tablet.admit(&hub.visitor(Way::Dialled("hub".to_owned()))).is_ok());
+    assert_eq!(hub.refusal(&mut tablet, AuthMethod::Key), "");
+    assert!(tablet.admit(&hub.visitor(AuthMethod::Dialled("hub".to_owned()))).is_ok());
     says(tablet.join(&other.invite(&terms("wrong"))).unwrap_err().message, "but this is site \"tablet\"");
 }
 
@@ -120,7 +123,7 @@ fn failed_code_does_not_bind_a_site_to_its_name() {
 #[test]
 fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {
     let (mut paris, mut tokyo) = (Site::new("paris"), Site::new("tokyo"));
-    let unsigned = |site: &mut Site| Visitor { claim: Claim::Absent, ..site.visitor(stick("tokyo")) };
+    let unsigned = |site: &mut Site| PeerIdentity { claim: Claim::Absent, ..site.visitor(stick("tokyo")) };
     assert!(paris.admit(&unsigned(&mut tokyo)).is_ok());
     assert_eq!(recipient(&paris, "tokyo", None), Ok(Ok(Recipient::Unknown)));
     says(
@@ -138,7 +141,7 @@ fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {
     assert_eq!(recipient(&paris, "tokyo", None), Ok(Ok(Recipient::Known(tokyo.key()))));
     // A person can say that the other one is the peer now.
     let expected = Some(Expected::Key(other.key()));
-    assert!(paris.admit(&Visitor { expected, ..other.visitor(stick("tokyo")) }).is_ok());
+    assert!(paris.admit(&PeerIdentity { expected, ..other.visitor(stick("tokyo")) }).is_ok());
     assert_eq!(recipient(&paris, "tokyo", expected), Ok(Ok(Recipient::Known(other.key()))));
 }
 
@@ -179,10 +182,10 @@ fn old_key_vouches_for_the_new_one_and_is_then_refused() {
         says(paris.join(&code).unwrap_err().message, "has made the code itself");
     }
     assert_ne!(paris.key(), backup.key());
-    assert!(hub.admit(&Visitor { expected, ..paris.visitor(stick("paris")) }).is_ok());
-    assert_eq!(hub.refusal(&mut paris, Way::Key), "");
+    assert!(hub.admit(&PeerIdentity { expected, ..paris.visitor(stick("paris")) }).is_ok());
+    assert_eq!(hub.refusal(&mut paris, AuthMethod::Key), "");
     assert_eq!(recipient(&hub, "paris", expected), Ok(Ok(Recipient::Known(paris.key()))));
-    says(hub.refusal(&mut backup, Way::Key), "a key that it has replaced");
+    says(hub.refusal(&mut backup, AuthMethod::Key), "a key that it has replaced");
 }
 
 /// Cases 29, 30 and 32.
@@ -192,21 +195,21 @@ fn code_admits_one_key_and_that_one_again() {
     let (earlier, code) = (hub.invite(&terms("tablet")), hub.invite(&terms("tablet")));
     stranger.now_ms = 0;
     stranger.join(&earlier).unwrap();
-    says(hub.refusal(&mut stranger, Way::Key), "does not know the code");
+    says(hub.refusal(&mut stranger, AuthMethod::Key), "does not know the code");
     stranger.join(&code).unwrap();
     for _ in 0..2 {
-        assert_eq!(hub.admit(&stranger.visitor(Way::Key)).unwrap().terms, Some(terms("tablet")));
+        assert_eq!(hub.admit(&stranger.visitor(AuthMethod::Key)).unwrap().terms, Some(terms("tablet")));
     }
     assert_eq!(hub.events.len(), 1);
     tablet.join(&code).unwrap();
     says(
-        hub.refusal(&mut tablet, Way::Key),
+        hub.refusal(&mut tablet, AuthMethod::Key),
         &format!("used at 2027-01-15T08:00:00Z by {}", stranger.key().fingerprint()),
     );
     hub.revoke("tablet");
     tablet.join(&hub.invite(&terms("tablet"))).unwrap();
-    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
-    says(hub.refusal(&mut stranger, Way::Key), "is revoked");
+    assert_eq!(hub.refusal(&mut tablet, AuthMethod::Key), "");
+    says(hub.refusal(&mut stranger, AuthMethod::Key), "is revoked");
 }
 
 /// Case 31.
@@ -215,17 +218,17 @@ fn code_is_refused_after_its_date_at_another_site_and_for_another_site() {
     let (mut hub, mut other, mut tablet) = (Site::new("hub"), Site::new("other"), Site::new("tablet"));
     let (clinic, code) = (hub.enrol("clinic"), hub.invite(&terms("tablet")));
     tablet.join(&code).unwrap();
-    says(other.refusal(&mut tablet, Way::Key), "this is not the site that made the code");
+    says(other.refusal(&mut tablet, AuthMethod::Key), "this is not the site that made the code");
     let expected = Some(Expected::Fingerprint(hub.key().fingerprint()));
-    let answer = Visitor { expected, ..other.visitor(Way::Dialled("hub".to_owned())) };
+    let answer = PeerIdentity { expected, ..other.visitor(AuthMethod::Dialled("hub".to_owned())) };
     says(tablet.admit(&answer).unwrap_err().message, "this is not the site that made the code");
     says(other.join(&code).unwrap_err().message, "the code is for site \"tablet\"");
     let mut thief = Site::numbered("tablet", 1);
     thief.id = clinic.id;
     thief.join(&code).unwrap();
-    says(hub.refusal(&mut thief, Way::Key), "not for site \"clinic\"");
+    says(hub.refusal(&mut thief, AuthMethod::Key), "not for site \"clinic\"");
     hub.now_ms += 2 * DAY_MS;
-    says(hub.refusal(&mut tablet, Way::Key), "expired at 2027-01-16T08:00:00Z");
+    says(hub.refusal(&mut tablet, AuthMethod::Key), "expired at 2027-01-16T08:00:00Z");
 }
 
 #[test]
@@ -236,14 +239,17 @@ fn parcels_are_sealed_for_a_code_until_it_is_used() {
     let (one_time, awaited) = (invite.one_time().key(), Some(Expected::Fingerprint(invite.inviter)));
     let expected = Some(Expected::Key(one_time));
     assert_eq!(recipient(&office, "ship", expected), Ok(Ok(Recipient::Invited(one_time))));
-    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_err(), "it has no code yet");
+    assert!(office.admit(&PeerIdentity { expected, ..ship.visitor(stick("ship")) }).is_err(), "it has no code yet");
     ship.join(&code).unwrap();
     assert_eq!(recipient(&ship, "office", awaited), Ok(Ok(Recipient::Awaited)));
-    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_ok());
+    assert!(office.admit(&PeerIdentity { expected, ..ship.visitor(stick("ship")) }).is_ok());
     assert_eq!(recipient(&office, "ship", expected), Ok(Ok(Recipient::Known(ship.key()))));
     let mut finder = Site::numbered("ship", 1);
     finder.join(&Code::Recovery(finder.id, invite.one_time())).unwrap();
-    says(office.admit(&Visitor { expected, ..finder.visitor(stick("ship")) }).unwrap_err().message, "one-time key");
+    says(
+        office.admit(&PeerIdentity { expected, ..finder.visitor(stick("ship")) }).unwrap_err().message,
+        "one-time key",
+    );
 }
 
 /// Returns the site that whoever has a secret can make: a new UUID, and a new key for which the secret vouches.
@@ -261,14 +267,17 @@ fn old_secret_vouches_for_no_other_site() {
     let Code::Invite(invite) = office.invite(&terms("camp")) else { panic!() };
     let mut finder = heir("camp", |site| Code::Recovery(site.id, invite.one_time()));
     let expected = Some(Expected::Key(invite.one_time().key()));
-    says(office.admit(&Visitor { expected, ..finder.visitor(stick("camp")) }).unwrap_err().message, "one-time key");
+    says(
+        office.admit(&PeerIdentity { expected, ..finder.visitor(stick("camp")) }).unwrap_err().message,
+        "one-time key",
+    );
 
     let expected = Some(Expected::Key(ship.key()));
-    assert!(office.admit(&Visitor { expected, ..ship.visitor(stick("ship")) }).is_ok());
+    assert!(office.admit(&PeerIdentity { expected, ..ship.visitor(stick("ship")) }).is_ok());
     let Ok(Code::Recovery(_, secret)) = ship.decide(gundb_trust::recovery_code) else { panic!() };
     let mut thief = heir("ship", |site| Code::Recovery(site.id, secret));
     for _ in 0..2 {
-        let visitor = Visitor { expected, ..thief.visitor(stick("ship")) };
+        let visitor = PeerIdentity { expected, ..thief.visitor(stick("ship")) };
         says(office.admit(&visitor).unwrap_err().message, "has the key of another site");
         office.revoke("ship");
     }
@@ -278,18 +287,18 @@ fn old_secret_vouches_for_no_other_site() {
 fn stranger_raises_no_alarm_and_a_bad_code_locks_nobody_out() {
     let mut hub = Site::new("hub");
     let mut tablet = hub.enrol("tablet");
-    says(hub.refusal(&mut impostor(&tablet), Way::Key), "shows the key");
+    says(hub.refusal(&mut impostor(&tablet), AuthMethod::Key), "shows the key");
     says(hub.health(&[]), "OK");
     tablet.join(&hub.invite(&terms("tablet"))).unwrap();
     hub.now_ms += 2 * DAY_MS;
-    assert_eq!(hub.refusal(&mut tablet, Way::Key), "");
+    assert_eq!(hub.refusal(&mut tablet, AuthMethod::Key), "");
 }
 
 #[test]
 fn configured_key_follows_an_admission_elsewhere() {
     let (mut hub, mut head) = (Site::new("hub"), Site::new("head"));
     let (mut tablet, expected) = (hub.enrol("tablet"), Some(Expected::Fingerprint(hub.key().fingerprint())));
-    let answer = |hub: &mut Site| Visitor { expected, ..hub.visitor(Way::Dialled("hub".to_owned())) };
+    let answer = |hub: &mut Site| PeerIdentity { expected, ..hub.visitor(AuthMethod::Dialled("hub".to_owned())) };
     assert!(tablet.admit(&answer(&mut hub)).is_ok());
     hub.secrets = None;
     hub.join(&head.invite(&terms("hub"))).unwrap();
@@ -303,7 +312,7 @@ fn site_that_is_invited_again_gets_no_more_rights() {
     let (mut hub, mut till, mut clinic) = (Site::new("hub"), Site::new("till"), Site::new("clinic"));
     let narrow = terms("till").with(None, Some(vec!["prices".to_owned()]), None);
     till.join(&hub.invite(&narrow)).unwrap();
-    assert!(hub.refusal(&mut till, Way::Key).is_empty() && hub.take(&mut clinic, false));
+    assert!(hub.refusal(&mut till, AuthMethod::Key).is_empty() && hub.take(&mut clinic, false));
     assert_eq!(usual_terms(&hub, "till", true), Ok((narrow, false)));
     let nothing = terms("clinic").with(Some(Vec::new()), Some(Vec::new()), None);
     assert_eq!(usual_terms(&hub, "clinic", false), Ok((nothing, true)));

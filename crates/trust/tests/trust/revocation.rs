@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::forget::NewEvent;
-use gundb_trust::{Keyring, Way, late, revocation};
+use gundb_trust::{AuthMethod, Keyring, late, revocation};
 use uuid::Uuid;
 
 use crate::site::{Site, grant, says, stream, terms};
@@ -40,7 +40,7 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     assert!(hub.take(&mut tablet, false));
     let honest = tablet.write();
     hub.revoke("tablet");
-    says(hub.refusal(&mut tablet, Way::Key), "site \"tablet\" is revoked");
+    says(hub.refusal(&mut tablet, AuthMethod::Key), "site \"tablet\" is revoked");
     assert_eq!(not_heard(&hub), ["clinic"]);
     tablet.now_ms = 0;
     let stolen: Vec<Uuid> = (0..3).map(|_| tablet.write()).collect();
@@ -116,7 +116,7 @@ fn word_of_a_device_counts_nowhere_even_if_a_hub_forwards_it() {
     let mut impostor = Site::numbered("clinic", 1);
     impostor.id = clinic.id;
     impostor.join(&tablet.invite(&terms("clinic"))).unwrap();
-    assert_eq!(tablet.refusal(&mut impostor, Way::Key), "");
+    assert_eq!(tablet.refusal(&mut impostor, AuthMethod::Key), "");
     tablet.revoke("clinic");
     let mut depot = Site::new("depot");
     assert!(hub.take(&mut tablet, false) && depot.take(&mut hub, true));

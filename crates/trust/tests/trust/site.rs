@@ -10,8 +10,8 @@ use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, Lane, Run, SiteId, StreamId};
 use gundb_trust::{
-    Admitted, Change, Claim, Code, DEFINITIONS_KEY, Decided, Denial, DenialKind, Expected, Fingerprint, Invitation,
-    Key, Keyring, Terms, Tool, Visitor, Way, late, line, revocation,
+    Admitted, AuthMethod, Change, Claim, Code, DEFINITIONS_KEY, Decided, Denial, DenialKind, Expected, Fingerprint,
+    Invitation, Key, Keyring, PeerIdentity, Terms, Tool, late, line, revocation,
 };
 use uuid::Uuid;
 
@@ -32,8 +32,8 @@ pub fn stream() -> StreamId {
     StreamId::of_name("moves")
 }
 
-pub fn grant(role: &str) -> Way {
-    Way::Grant(role.to_owned())
+pub fn grant(role: &str) -> AuthMethod {
+    AuthMethod::Grant(role.to_owned())
 }
 
 pub fn terms(name: &str) -> Terms {
@@ -138,15 +138,15 @@ impl Site {
     }
 
     /// Returns this site as it arrives by a way with accept = own, through a signed hello.
-    pub fn visitor(&mut self, way: Way) -> Visitor {
+    pub fn visitor(&mut self, way: AuthMethod) -> PeerIdentity {
         let (hello, _) = line::offer(&self.decide(gundb_trust::own_keys).unwrap(), &self.hello()).unwrap();
         let signer = line::verify_offer(&hello, &WireLimits::default()).unwrap().unwrap();
         let claim = signer.proof(self.id).unwrap().map_or(Claim::Lost, Claim::Proven);
         let (site, name, holds) = (self.id, Some(self.name.clone()), Clock::new());
-        Visitor { site, name, claim, way, accepts_any: false, expected: None, role: None, holds }
+        PeerIdentity { site, name, claim, way, accepts_any: false, expected: None, role: None, holds }
     }
 
-    pub fn admit(&mut self, visitor: &Visitor) -> Result<Admitted, Denial> {
+    pub fn admit(&mut self, visitor: &PeerIdentity) -> Result<Admitted, Denial> {
         let admitted = self.decide(|site| gundb_trust::admit(site, visitor))?;
         if let Err(Denial { kind: DenialKind::OtherKey(other, key), .. }) = admitted {
             self.decide(|site| gundb_trust::refused_key(site, other, key))?;
@@ -155,14 +155,14 @@ impl Site {
     }
 
     /// Returns the reason why another site is refused; empty if it is let in.
-    pub fn refusal(&mut self, other: &mut Site, way: Way) -> String {
+    pub fn refusal(&mut self, other: &mut Site, way: AuthMethod) -> String {
         self.admit(&other.visitor(way)).err().map(|denial| denial.message).unwrap_or_default()
     }
 
     /// Lets another site in with accept = any, or own, and takes all its events. Returns false if it is refused.
     pub fn take(&mut self, other: &mut Site, accepts_any: bool) -> bool {
         let way = grant(&other.name);
-        if self.admit(&Visitor { accepts_any, ..other.visitor(way) }).is_err() {
+        if self.admit(&PeerIdentity { accepts_any, ..other.visitor(way) }).is_err() {
             return false;
         }
         let events = other.events.iter().filter(|(dot, _)| accepts_any || dot.site == other.id);
@@ -194,7 +194,7 @@ impl Site {
     pub fn enrol(&mut self, name: &str) -> Site {
         let mut device = Site::new(name);
         device.join(&self.invite(&terms(name))).unwrap();
-        assert_eq!(self.refusal(&mut device, Way::Key), "");
+        assert_eq!(self.refusal(&mut device, AuthMethod::Key), "");
         device
     }
 

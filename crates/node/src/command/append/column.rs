@@ -62,7 +62,7 @@ impl Column {
     }
 
     /// Returns the JSON of a cell, or None if the cell is empty and the column has no texts.
-    pub fn value(&mut self, cell: &str, line: u64, told: &Columns) -> Result<Option<String>> {
+    pub fn value(&mut self, cell: &str, line: u64, layout: &Columns) -> Result<Option<String>> {
         if self.as_type == ColumnType::Text {
             return Ok(Some(json_text(cell)));
         }
@@ -73,7 +73,7 @@ impl Column {
         let doubtful = |doubt| doubtful(&self.name, text, doubt);
         Ok(Some(match self.as_type {
             ColumnType::Text | ColumnType::Seen => {
-                let seen = told.numbers.see(text).map_err(doubtful)?;
+                let seen = layout.numbers.see(text).map_err(doubtful)?;
                 let noted = if seen == Seen::Text { &mut self.text } else { &mut self.other };
                 if noted.is_none() {
                     *noted = Some((line, text.to_owned()));
@@ -84,9 +84,9 @@ impl Column {
                     Seen::Text => json_text(cell),
                 }
             }
-            ColumnType::Number => match told.numbers.declared(text).map_err(doubtful)? {
+            ColumnType::Number => match layout.numbers.declared(text).map_err(doubtful)? {
                 Some(number) => number.into_owned(),
-                None => return Err(self.invalid("number", text, "", number_hint(text, told.numbers))),
+                None => return Err(self.invalid("number", text, "", number_hint(text, layout.numbers))),
             },
             ColumnType::Boolean => match boolean(text) {
                 Some(value) => value.to_string(),
@@ -97,11 +97,11 @@ impl Column {
                 Err(why) => return Err(self.invalid("JSON", text, &why.to_string(), "Expected for example [1, 2].")),
             },
             ColumnType::Date => {
-                let day = dates::date(text, told.date_order);
+                let day = dates::date(text, layout.date_order);
                 json_text(&day.map_err(|why| self.invalid("date", text, &why.cause, why.hint))?.to_string())
             }
             ColumnType::Time => {
-                let time = dates::time(text, told.date_order);
+                let time = dates::time(text, layout.date_order);
                 let (at, is_local) = time.map_err(|why| self.invalid("time", text, &why.cause, why.hint))?;
                 let at = at.to_string();
                 if is_local && self.local_time.is_none() {

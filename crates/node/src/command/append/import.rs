@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use gundb_core::{Clock, Hlc, quantity};
 
-use crate::command::{Context, append::told, warn, warn_if_ahead};
+use crate::command::{Context, append::layout, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Reason, Result};
 use crate::site::Site;
 use crate::store::{Appended, New};
@@ -220,7 +220,7 @@ impl<'a> Appending<'a> {
             }
             self.last = appended.iter().map(|one| one.hlc).max().unwrap_or(Hlc::MIN).max(self.last);
             if context.out.is_json() {
-                appended.iter().try_for_each(|one| context.out.line(told(one)))?;
+                appended.iter().try_for_each(|one| context.out.line(layout(one)))?;
             }
         }
         (self.last_line, self.have_ids) = (lines.last().copied().unwrap_or_default(), have_ids);

@@ -46,7 +46,7 @@ pub struct Mapping {
     header: Record,
     /// Positions of columns without a name, if all columns become data.
     unnamed: Vec<usize>,
-    told: Columns,
+    layout: Columns,
     /// Number of equal rows so far, for `--id-by-content`.
     repeats: HashMap<Uuid, u64>,
     totals: Totals,
@@ -74,16 +74,16 @@ fn parse(text: &str) -> (Option<&str>, &str, Option<&str>) {
 }
 
 impl Mapping {
-    pub fn new(header: Record, told: Columns) -> Result<Mapping> {
+    pub fn new(header: Record, layout: Columns) -> Result<Mapping> {
         let place = |column: &String| Ok(Part { name: column.clone(), at: place(&header, column)? });
         let places = |columns: &[String]| columns.iter().map(place).collect::<Result<Vec<_>>>();
-        let texts: Vec<usize> = places(&told.texts)?.iter().map(|part| part.at).collect();
+        let texts: Vec<usize> = places(&layout.texts)?.iter().map(|part| part.at).collect();
         let mapped = |name: &str, at: usize, as_type: ColumnType| {
             let as_type = if as_type == ColumnType::Seen && texts.contains(&at) { ColumnType::Text } else { as_type };
             Column::new(name, at, as_type)
         };
         let mut columns = Vec::new();
-        match &told.data {
+        match &layout.data {
             None => {
                 let mut places = HashMap::new();
                 for (at, name) in header.iter().map(trimmed).enumerate().filter(|(_, name)| !name.is_empty()) {
@@ -106,12 +106,12 @@ impl Mapping {
             return Err(Error::new(Kind::Usage, format!("two columns become the property \"{}\"", twice.name))
                 .hint("Give one of them another name: --columns 'qty, ordered=qty2'"));
         }
-        let (key, id) = (places(&told.key)?, places(&told.id)?);
-        let kind = told.type_column.as_ref().map(place).transpose()?;
-        let is_unnamed = |at: &usize| told.data.is_none() && trimmed(header.cell(*at)).is_empty();
+        let (key, id) = (places(&layout.key)?, places(&layout.id)?);
+        let kind = layout.type_column.as_ref().map(place).transpose()?;
+        let is_unnamed = |at: &usize| layout.data.is_none() && trimmed(header.cell(*at)).is_empty();
         let unnamed = (0..header.len()).filter(is_unnamed).collect();
         let (repeats, totals, values) = Default::default();
-        Ok(Mapping { columns, key, id, kind, header, unnamed, told, repeats, totals, values })
+        Ok(Mapping { columns, key, id, kind, header, unnamed, layout, repeats, totals, values })
     }
 
     /// Returns true if a row repeats the header.
@@ -123,7 +123,7 @@ impl Mapping {
     pub fn event(&mut self, row: &Record) -> Result<New> {
         self.check_width(row)?;
         let kind = self.kind.as_ref().map(|part| trimmed(row.cell(part.at))).filter(|kind| !kind.is_empty());
-        let kind = match (kind.or(self.told.kind.as_deref()), &self.kind) {
+        let kind = match (kind.or(self.layout.kind.as_deref()), &self.kind) {
             (Some(kind), _) => kind.to_owned(),
             (None, Some(part)) => return Err(empty(&part.name, "type")),
             (None, None) => return Err(super::no_type()),
@@ -133,7 +133,7 @@ impl Mapping {
             parts => Some(self.parts(row, parts, "key")?.join("/")),
         };
         let id = match self.id.as_slice() {
-            [] if self.told.id_by_content => Some(self.id_of_content(row, &kind)),
+            [] if self.layout.id_by_content => Some(self.id_of_content(row, &kind)),
             [] => None,
             parts => Some(self.id_of(&kind, &self.parts(row, parts, "id")?, 0)),
         };
@@ -142,9 +142,9 @@ impl Mapping {
         for column in &mut self.columns {
             let text = row.cell(column.at);
             let value = match row.formula(column.at) {
-                _ if self.told.null.as_deref() == Some(text) => None,
+                _ if self.layout.null.as_deref() == Some(text) => None,
                 Some(text) if column.as_type == ColumnType::Seen => Some(json_text(text)),
-                _ => column.value(text, row.line, &self.told)?,
+                _ => column.value(text, row.line, &self.layout)?,
             };
             self.values.push(value.as_ref().and_then(|value| value.parse().ok()));
             if let Some(value) = value {
@@ -157,11 +157,11 @@ impl Mapping {
             }
         }
         data.push('}');
-        if self.totals.take(row, &self.values, &self.told.numbers) {
+        if self.totals.take(row, &self.values, &self.layout.numbers) {
             return Err(Error::new(Kind::Invalid, "the row looks like a total of the rows above it")
                 .hint("Delete the row. If it is not a total, fill its empty cells."));
         }
-        Ok(New { stream: self.told.stream.clone(), kind, key, data, id, ..New::default() })
+        Ok(New { stream: self.layout.stream.clone(), kind, key, data, id, ..New::default() })
     }
 
     /// Returns facts about how cells were read that a user may not expect.
@@ -206,7 +206,7 @@ impl Mapping {
     fn parts<'r>(&self, row: &'r Record, parts: &[Part], what: &str) -> Result<Vec<&'r str>> {
         let text = |part: &Part| {
             let text = trimmed(row.cell(part.at));
-            if text.is_empty() || self.told.null.as_deref() == Some(text) {
+            if text.is_empty() || self.layout.null.as_deref() == Some(text) {
                 return Err(empty(&part.name, what));
             }
             if has_lost_digits(text) || is_sheet_error(text) {
@@ -224,7 +224,7 @@ impl Mapping {
         if repeat > 0 {
             name.push(Value::from(repeat));
         }
-        Uuid::new_v5(&StreamId::of_name(&self.told.stream).0, Value::from(name).to_string().as_bytes())
+        Uuid::new_v5(&StreamId::of_name(&self.layout.stream).0, Value::from(name).to_string().as_bytes())
     }
 
     /// Makes an id of all cells. Equal rows get different ids by their order.

@@ -38,7 +38,7 @@ use crate::command::append::import::{Import, Source};
 use crate::command::append::lines::JsonLines;
 use crate::command::append::mapping::{Columns, Mapping};
 use crate::command::append::records::Record;
-use crate::command::append::table::{Table, Told, parse_separator};
+use crate::command::append::table::{LayoutOptions, Table, parse_separator};
 use crate::command::progress::{Counted, Counting};
 use crate::command::text::{self, Encoding, Lines};
 use crate::command::{Context, parse_clock, warn_if_ahead};
@@ -161,7 +161,7 @@ impl Append {
         };
         let appended = site.append(vec![event], self.depends_on)?;
         site.warnings(&appended)?.iter().for_each(|warning| context.warn(warning));
-        appended.iter().try_for_each(|one| context.out.tell(told(one), one.dot))?;
+        appended.iter().try_for_each(|one| context.out.tell(layout(one), one.dot))?;
         context.out.flush()?;
         warn_if_ahead(context, appended.iter().map(|one| one.hlc).max().unwrap_or(Hlc::MIN));
         site.close()
@@ -231,14 +231,15 @@ impl Append {
             date_order: self.date_order,
             numbers: Numbers { decimal: self.decimal, is_comma_separated: true },
         };
-        let told = Told { separator: self.separator, header_line: self.header_line, columns: columns.named() };
-        let Table { header, rows, separator, notes } = Table::open(input, &told)?;
+        let layout =
+            LayoutOptions { separator: self.separator, header_line: self.header_line, columns: columns.named() };
+        let Table { header, rows, separator, notes } = Table::open(input, &layout)?;
         columns.numbers.is_comma_separated = separator == b',';
         Ok(Box::new(Rows { rows, mapping: Mapping::new(header, columns)?, notes, row: Record::default() }))
     }
 }
 
-fn told(appended: &Appended) -> Value {
+fn layout(appended: &Appended) -> Value {
     json!({
         "dot": appended.dot.to_string(), "id": appended.id.to_string(), "hlc": appended.hlc.to_string(),
         "version": appended.version, "duplicate": appended.duplicate,

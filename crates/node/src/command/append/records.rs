@@ -107,7 +107,7 @@ pub fn quoted(text: &str) -> String {
 
 /// Position of the parser in a cell.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum CellState {
     /// Before the text of the cell.
     Start,
     Bare,
@@ -138,13 +138,13 @@ impl<R: BufRead> Records<R> {
         text.clear();
         record.cells.clear();
         record.is_last = false;
-        let mut place = Place::Start;
+        let mut state = CellState::Start;
         let mut quoted_line = self.line;
         let mut is_begun = false;
         loop {
             let bytes = self.input.fill_buf().map_err(|why| at_line(self.line, &why))?;
             if bytes.is_empty() {
-                if place == Place::Quoted {
+                if state == CellState::Quoted {
                     return Err(Error::new(
                         Kind::Invalid,
                         format!("line {quoted_line}: a quote opens a cell and is never closed"),
@@ -155,7 +155,7 @@ impl<R: BufRead> Records<R> {
                     return Ok(false);
                 }
                 record.is_last = true;
-                record.end_cell(&text, place == Place::Closed);
+                record.end_cell(&text, state == CellState::Closed);
                 break;
             }
             let mut used = 0;
@@ -168,9 +168,9 @@ impl<R: BufRead> Records<R> {
                     self.line += 1;
                 }
                 used += 1;
-                match place {
-                    Place::Quoted if byte == b'"' => place = Place::Closed,
-                    Place::Quoted => {
+                match state {
+                    CellState::Quoted if byte == b'"' => state = CellState::Closed,
+                    CellState::Quoted => {
                         text.push(byte);
                         let rest = &bytes[used..];
                         let plain = rest.iter().position(|byte| matches!(byte, b'"' | b'\n' | b'\r'));
@@ -180,23 +180,23 @@ impl<R: BufRead> Records<R> {
                         self.is_after_return &= plain == 0;
                     }
                     // Skip empty lines between rows.
-                    Place::Start if !is_begun && is_line_end => {}
+                    CellState::Start if !is_begun && is_line_end => {}
                     _ if is_line_end => {
-                        record.end_cell(&text, place == Place::Closed);
+                        record.end_cell(&text, state == CellState::Closed);
                         is_done = true;
                         break;
                     }
                     _ if byte == self.separator => {
                         is_begun = begin(is_begun, record, self.line);
-                        record.end_cell(&text, place == Place::Closed);
-                        place = Place::Start;
+                        record.end_cell(&text, state == CellState::Closed);
+                        state = CellState::Start;
                     }
-                    Place::Closed if byte == b'"' => {
+                    CellState::Closed if byte == b'"' => {
                         text.push(byte);
-                        place = Place::Quoted;
+                        state = CellState::Quoted;
                     }
-                    Place::Closed if byte == b' ' => {}
-                    Place::Closed => {
+                    CellState::Closed if byte == b' ' => {}
+                    CellState::Closed => {
                         let opened = if quoted_line == self.line {
                             String::new()
                         } else {
@@ -208,15 +208,15 @@ impl<R: BufRead> Records<R> {
                         )
                         .hint("Put the cell in quotes, and write a quote within it twice: \"3\"\" pipe\""));
                     }
-                    Place::Start if byte == b'"' => {
+                    CellState::Start if byte == b'"' => {
                         is_begun = begin(is_begun, record, self.line);
                         quoted_line = self.line;
-                        place = Place::Quoted;
+                        state = CellState::Quoted;
                     }
-                    Place::Start if byte == b' ' => is_begun = begin(is_begun, record, self.line),
-                    Place::Start | Place::Bare => {
+                    CellState::Start if byte == b' ' => is_begun = begin(is_begun, record, self.line),
+                    CellState::Start | CellState::Bare => {
                         is_begun = begin(is_begun, record, self.line);
-                        place = Place::Bare;
+                        state = CellState::Bare;
                         text.push(byte);
                         let rest = &bytes[used..];
                         let end = |byte: &u8| *byte == self.separator || matches!(byte, b'\n' | b'\r');

@@ -15,7 +15,7 @@ const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'
 
 /// Options about the layout of a table.
 #[derive(Debug, Clone, Default)]
-pub struct Told {
+pub struct LayoutOptions {
     pub separator: Option<u8>,
     pub header_line: Option<u64>,
     /// Columns named by other options.
@@ -43,17 +43,17 @@ pub fn parse_separator(text: &str) -> Result<u8, String> {
 
 impl Table {
     /// Finds the layout of a text, and reads up to its header.
-    pub fn open(mut input: Box<dyn BufRead + Send>, told: &Told) -> Result<Table> {
+    pub fn open(mut input: Box<dyn BufRead + Send>, layout: &LayoutOptions) -> Result<Table> {
         let mut sample = Vec::new();
         input.by_ref().take(SAMPLE_BYTES as u64).read_to_end(&mut sample).map_err(|why| at_line(1, &why))?;
         refuse_other_formats(&sample)?;
         let directive = directive(&sample);
         let first_line = directive.map_or(1, |_| 2);
         let mut notes = Vec::new();
-        let separator = match told.separator.or(directive) {
+        let separator = match layout.separator.or(directive) {
             Some(separator) => separator,
             None => {
-                let (separator, name) = separator(&sample, told)?;
+                let (separator, name) = separator(&sample, layout)?;
                 if separator != b',' {
                     notes.push(format!("the cells are separated by {name}"));
                 }
@@ -61,11 +61,11 @@ impl Table {
             }
         };
         let rows = sampled(&sample, separator, first_line);
-        let line = match told.header_line {
+        let line = match layout.header_line {
             Some(line) => line,
-            None => header_line(&rows, told, separator)?.unwrap_or(first_line),
+            None => header_line(&rows, layout, separator)?.unwrap_or(first_line),
         };
-        if told.header_line.is_none() && rows.first().is_some_and(|first| first.line < line) {
+        if layout.header_line.is_none() && rows.first().is_some_and(|first| first.line < line) {
             notes.push(format!("the column names are in line {line}; the lines above are ignored"));
         }
         let is_blank = rows.is_empty();
@@ -120,10 +120,10 @@ fn sampled(sample: &[u8], separator: u8, first_line: u64) -> Vec<Record> {
 }
 
 /// Returns the separator that splits most rows of a sample into the same number of cells, and its name.
-fn separator(sample: &[u8], told: &Told) -> Result<(u8, &'static str)> {
+fn separator(sample: &[u8], layout: &LayoutOptions) -> Result<(u8, &'static str)> {
     let fitting = SEPARATORS.map(|(separator, name)| {
         let rows = sampled(sample, separator, 1);
-        let has_columns = !told.columns.is_empty() && rows.iter().any(|row| has_columns(row, told));
+        let has_columns = !layout.columns.is_empty() && rows.iter().any(|row| has_columns(row, layout));
         let widths = rows.iter().map(Record::len).filter(|cells| *cells > 1);
         let mut counts = std::collections::BTreeMap::new();
         widths.for_each(|cells| *counts.entry(cells).or_insert(0usize) += 1);
@@ -144,8 +144,8 @@ fn separator(sample: &[u8], told: &Told) -> Result<(u8, &'static str)> {
     }
 }
 
-fn has_columns(row: &Record, told: &Told) -> bool {
-    told.columns.iter().all(|column| position(row, column).is_some())
+fn has_columns(row: &Record, layout: &LayoutOptions) -> bool {
+    layout.columns.iter().all(|column| position(row, column).is_some())
 }
 
 /// Returns the position of a column in a header, by its exact name or else ignoring case.
@@ -157,10 +157,10 @@ pub fn position(header: &Record, column: &str) -> Option<usize> {
 
 /// Returns the line of the first row that has all columns named by options, or else of the first row if it can be a
 /// header.
-fn header_line(rows: &[Record], told: &Told, separator: u8) -> Result<Option<u64>> {
+fn header_line(rows: &[Record], layout: &LayoutOptions, separator: u8) -> Result<Option<u64>> {
     let Some(first) = rows.first() else { return Ok(None) };
-    if !told.columns.is_empty() {
-        return Ok(Some(rows.iter().find(|row| has_columns(row, told)).unwrap_or(first).line));
+    if !layout.columns.is_empty() {
+        return Ok(Some(rows.iter().find(|row| has_columns(row, layout)).unwrap_or(first).line));
     }
     let numbers = Numbers { decimal: None, is_comma_separated: separator == b',' };
     let is_number = |name: &str| matches!(numbers.see(name), Ok(Seen::Number(_)) | Err(_));
@@ -210,8 +210,11 @@ mod tests {
     use super::*;
 
     fn open(text: &str, columns: &[&str]) -> Result<(char, u64, Vec<String>)> {
-        let told = Told { columns: columns.iter().map(|name| (*name).to_owned()).collect(), ..Told::default() };
-        let table = Table::open(Box::new(Cursor::new(text.to_owned().into_bytes())), &told)?;
+        let layout = LayoutOptions {
+            columns: columns.iter().map(|name| (*name).to_owned()).collect(),
+            ..LayoutOptions::default()
+        };
+        let table = Table::open(Box::new(Cursor::new(text.to_owned().into_bytes())), &layout)?;
         Ok((char::from(table.separator), table.header.line, table.notes))
     }
 

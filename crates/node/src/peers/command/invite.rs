@@ -14,7 +14,7 @@ use crate::store::Edge;
 
 /// The arguments of `gundb invite`. None means the default.
 #[derive(Debug, Clone, Default)]
-pub struct Wish {
+pub struct InviteOptions {
     pub name: String,
     pub address: Option<String>,
     pub push: Option<Vec<String>>,
@@ -24,34 +24,38 @@ pub struct Wish {
 }
 
 /// Returns a code, and adds the device as a peer if a courier reaches it. The store may be open for reading only.
-pub fn invite(edge: &Edge, configuration: &Path, wish: &Wish) -> Result<String> {
+pub fn invite(edge: &Edge, configuration: &Path, options: &InviteOptions) -> Result<String> {
     let own = edge.shown().definitions.site_name(edge.site());
     let peers = Config::read(configuration).map_err(CommandError::from)?.peers;
-    let present = peers.iter().find(|peer| peer.name == wish.name && peer.is_courier());
-    let address = wish.address.as_deref().or(present.map(|peer| peer.url.as_str())).filter(|_| wish.name != own);
+    let present = peers.iter().find(|peer| peer.name == options.name && peer.is_courier());
+    let address = options.address.as_deref().or(present.map(|peer| peer.url.as_str())).filter(|_| options.name != own);
     let url = address.map(PeerUrl::parse).transpose();
-    let url = url.map_err(|error| CommandError::from(ConfigError::Url { name: wish.name.clone(), error }))?;
+    let url = url.map_err(|error| CommandError::from(ConfigError::Url { name: options.name.clone(), error }))?;
     if matches!(url, Some(PeerUrl::Postgres(_))) {
         let hint = "Give the address at which gundb run listens, such as grpc://host:4862.";
         return Err(Error::new(Kind::Invalid, "an edge node cannot be reached by a postgres: URL").hint(hint));
     }
     let is_courier = url.is_some_and(|url| !url.is_session());
     let usual_ms = if is_courier { Invitation::VALID_BY_COURIER_MS } else { Invitation::VALID_MS };
-    let valid_ms = wish.valid.map_or(usual_ms, |valid| valid.as_secs() * 1_000);
+    let valid_ms = options.valid.map_or(usual_ms, |valid| valid.as_secs() * 1_000);
     let usual = match present.cloned() {
         Some(Peer { name, push, pull, accept, .. }) => {
             Terms { name, push: pull, pull: push, accepts_any: accept == Accepts::Any }
         }
-        None => edge.read_keys(|keys| gundb_trust::usual_terms(keys, &wish.name, address.is_some()))?.0,
+        None => edge.read_keys(|keys| gundb_trust::usual_terms(keys, &options.name, address.is_some()))?.0,
     };
-    let terms = usual.with(wish.push.clone(), wish.pull.clone(), wish.accepts_any);
+    let terms = usual.with(options.push.clone(), options.pull.clone(), options.accepts_any);
     let line = address.filter(|_| !is_courier);
     let invite = edge.decide(|keys| gundb_trust::invite(keys, &own, &terms, line, None, valid_ms))?;
     if let Some(url) = address.filter(|_| is_courier) {
         let accept = Some(if terms.accepts_any { "any" } else { "own" });
         let key = Some(Expected::Key(invite.one_time().key()));
-        let peer = NewPeer { name: &wish.name, url, push: &terms.pull, pull: &terms.push, accept, key };
+        let peer = NewPeer { name: &options.name, url, push: &terms.pull, pull: &terms.push, accept, key };
         peer::put(configuration, &peer, Existing::Replace)?;
     }
     Ok(Code::Invite(invite).reveal())
 }
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use InviteOptions as Wish;

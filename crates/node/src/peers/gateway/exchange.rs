@@ -14,10 +14,10 @@ use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link;
 use gundb_transport::postgres::local_database::PeerStatusUpdate;
-use gundb_transport::session::{Call, Caller, Function, Session, Told, converse};
+use gundb_transport::session::{Call, Caller, Function, PeerMessage, Session, converse};
 use gundb_transport::supervisor::{ANSWER_MAX, Settle};
 use gundb_trust::Secret;
-use gundb_trust::line::Line;
+use gundb_trust::line::SecureChannel;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -52,7 +52,7 @@ pub(super) struct Exchange<'a> {
 /// The result of the hellos.
 pub(super) struct Begun {
     /// The encryption of the session with the peer, unless one of the two has no keys.
-    line: Option<Line>,
+    line: Option<SecureChannel>,
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
@@ -85,7 +85,7 @@ impl Exchange<'_> {
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
             let say = say.clone();
-            move |what: Told| {
+            move |what: PeerMessage| {
                 // Ignore errors: the receiver lives as long as both conversations.
                 let _ = say.send((end, what));
                 std::future::ready(())
@@ -156,11 +156,11 @@ impl Exchange<'_> {
             let until = due.into_iter().chain(progress.moments()).chain(probe_at).min();
             tokio::select! {
                 Some((end, what)) = told.recv() => match what {
-                    Told::News => {
+                    PeerMessage::News => {
                         bridge.news(end);
                         progress.settle.busy();
                     }
-                    Told::Reply { function, bytes, .. } => {
+                    PeerMessage::Reply { function, bytes, .. } => {
                         progress.asked = progress.asked.saturating_sub(1);
                         progress.heard = Instant::now();
                         let bytes = match (bytes, line.as_mut().filter(|_| end == End::There)) {
@@ -308,6 +308,6 @@ pub(super) async fn begin(
     };
     let secret = secret.map_err(at(End::Here))?.map(<[u8; 32]>::try_from).transpose();
     let secret = secret.map_err(|_| Ended::Failed(End::Here, rubbish("a secret of another length")))?;
-    let line = secret.map(|secret| Line::new(Secret::new(secret), true));
+    let line = secret.map(|secret| SecureChannel::new(Secret::new(secret), true));
     Ok(Begun { line, round_trip_ms, has_reports, withheld })
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::bundle::decode_hello;
 use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
-use gundb_core::members::{self, Members, Readers, Roll};
+use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::{decode_event, encode_event};
 use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, SiteId, StreamId};
 use gundb_trust::{Expected, Key};
@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::store::keys::{Keys, distrust};
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::{Place, hash, keyed_bytes};
+use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Definitions, Shown, append, apply, consume, meta_keys};
 use crate::view;
@@ -178,7 +178,7 @@ pub fn members(log: &(impl Log<Error = Error> + Parts)) -> Result<Members> {
     let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &apply::limits()).ok());
     let peers = hellos.map(|hello| (hello.site, hello.software)).collect();
     let retired = members::retired(log, |site| reader.is_definer(&site.0))?;
-    Members::read(log, Roll { retired, peers, ..gundb_trust::roll(&Keys::of(log))? })
+    Members::read(log, KnownSites { retired, peers, ..gundb_trust::roll(&Keys::of(log))? })
 }
 
 /// Returns the requests as they stand now, with all that may still have their content.
@@ -208,7 +208,7 @@ fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {
 }
 
 fn last_of_key(reader: &dyn Reader, group: u32, key: &str, count_max: usize) -> Result<Vec<Event>> {
-    let mut lanes = BTreeMap::<u32, Vec<Place>>::new();
+    let mut lanes = BTreeMap::<u32, Vec<EventAddress>>::new();
     reader.each_keyed(group, Some(hash(key.as_bytes())), &mut |_, place| {
         lanes.entry(place.lane()).or_default().push(place);
         Ok(true)
@@ -220,8 +220,8 @@ fn last_of_key(reader: &dyn Reader, group: u32, key: &str, count_max: usize) -> 
     Ok(events.split_off(events.len().saturating_sub(count_max)))
 }
 
-fn place_of(reader: &dyn Reader, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Place>> {
-    Ok(reader.lane(&LaneKey { site, stream, lane })?.and_then(|(number, _)| Place::new(number, seq)))
+fn place_of(reader: &dyn Reader, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<EventAddress>> {
+    Ok(reader.lane(&LaneKey { site, stream, lane })?.and_then(|(number, _)| EventAddress::new(number, seq)))
 }
 
 /// Returns everything that is found for each of some things.

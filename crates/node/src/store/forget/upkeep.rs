@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::{
-    self, DAY_MS, FORGET_AFTER_MS, Log, LogMut, Situation, fill_in, is_order, is_shortened, learn,
+    self, DAY_MS, FORGET_AFTER_MS, Log, LogMut, UpkeepInput, fill_in, is_order, is_shortened, learn,
 };
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Event, StreamId, Transaction};
@@ -62,7 +62,7 @@ pub fn attend(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
     let number = |key| writing.tables.meta(key)?.map(|bytes| number_of(&bytes)).transpose();
     let forget_after_ms = number(meta_keys::FORGET_AFTER)?.unwrap_or(FORGET_AFTER_MS);
     let since_ms = number(meta_keys::FORGETS_SINCE)?.map_or_else(|| search(writing), Ok)?;
-    let situation = Situation { now_ms: now_ms(), forget_after_ms, ..Situation::default() };
+    let situation = UpkeepInput { now_ms: now_ms(), forget_after_ms, ..UpkeepInput::default() };
     let mut next = Vec::new();
     for stream in writing.state.forgetting.clone() {
         next.extend(forget::attend(writing, stream, &situation)?);

@@ -37,7 +37,7 @@ fn damage(edge: &Edge) {
     let group = edge.view("v").unwrap().group;
     let plant = move |writing: &mut StoreTransaction<'_, '_>| {
         writing.change();
-        let (state, mut hidden) = (writing.tables.row(group, &key("1"))?.unwrap(), Place(0));
+        let (state, mut hidden) = (writing.tables.row(group, &key("1"))?.unwrap(), EventAddress(0));
         writing.tables.each_keyed(group, Some(hash(&key("5"))), &mut |_, place| {
             hidden = place;
             Ok(false)

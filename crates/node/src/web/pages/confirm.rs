@@ -8,12 +8,12 @@ use qrcodegen::{QrCode, QrCodeEcc};
 
 use crate::error::{Error, Kind, Result};
 use crate::web::action::Action;
-use crate::web::deed::Outcome;
 use crate::web::form::field;
 use crate::web::layout::{self, Viewer};
 use crate::web::login::Person;
 use crate::web::plan::Plan;
 use crate::web::source::Source;
+use crate::web::statement::Outcome;
 use crate::web::text::{plain, sentence, statement};
 
 /// Modules of white around a QR code, which readers need.
@@ -49,7 +49,7 @@ async fn respond(person: Person, query: &str, seen: Option<String>) -> Response 
 
 fn step(person: &Person, source: &Source, action: &Action, seen: Option<&str>) -> Result<Markup> {
     let plan = Plan::of(action, source, &person.actor())?;
-    let text = plan.deed.statement(source);
+    let text = plan.statement.text(source);
     if seen != Some(&plan.fingerprint()) {
         return Ok(html! {
             h1 { bdi { (plan.title) } }
@@ -64,7 +64,7 @@ fn step(person: &Person, source: &Source, action: &Action, seen: Option<&str>) -
     }
     // The log names no data, which may have to be forgotten.
     eprintln!("gundb: console: {} runs {}", plain(&person.actor()), action.name());
-    let outcome = plan.deed.run(source);
+    let outcome = plan.statement.run(source);
     person.site.outdate();
     let Outcome { notes, code } = outcome?;
     Ok(html! {

@@ -3,8 +3,8 @@
 
 use maud::{Markup, html};
 
+use crate::web::problem::Severity;
 use crate::web::text::{number, plain};
-use crate::web::trouble::Mark;
 
 /// Maximum peers, and sites behind each, that are drawn with their names. The others are a number for each state.
 const PEERS_MAX: usize = 9;
@@ -19,7 +19,7 @@ const BEHIND_X: usize = 460;
 /// A site in the picture.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Node {
-    pub mark: Mark,
+    pub mark: Severity,
     pub name: String,
     /// The sites that are reached through it, however many steps away.
     pub behind: Vec<Node>,
@@ -35,7 +35,7 @@ pub fn picture(own: &str, peers: Vec<Node>) -> Markup {
     };
     let peers: Vec<_> = named(peers, PEERS_MAX).into_iter().map(placed).collect();
     let middle = lines * LINE / 2;
-    let branch = |from: (usize, usize), x: usize, y: usize, mark: Mark, name: &str| {
+    let branch = |from: (usize, usize), x: usize, y: usize, mark: Severity, name: &str| {
         html! {
             line class=(mark.class()) x1=(from.0) y1=(from.1) x2=(x - 6) y2=(y) {}
             text class=(mark.class()) x=(x) y=(y) { (mark.shown().0) " " (label(name)) }
@@ -56,17 +56,17 @@ pub fn picture(own: &str, peers: Vec<Node>) -> Markup {
 
 /// Returns the nodes worst first. Of too many, only hubs and sites in trouble keep their names.
 fn named(mut nodes: Vec<Node>, max: usize) -> Vec<Node> {
-    let worst = |node: &Node| node.behind.iter().map(|site| site.mark).fold(node.mark, Mark::min);
+    let worst = |node: &Node| node.behind.iter().map(|site| site.mark).fold(node.mark, Severity::min);
     nodes.sort_by(|a, b| (worst(a), a.behind.is_empty(), &a.name).cmp(&(worst(b), b.behind.is_empty(), &b.name)));
     if nodes.len() <= max {
         return nodes;
     }
-    let is_named = |node: &mut Node| node.mark <= Mark::Warning || !node.behind.is_empty();
+    let is_named = |node: &mut Node| node.mark <= Severity::Warning || !node.behind.is_empty();
     let mut named: Vec<Node> = nodes.extract_if(.., is_named).take(max).collect();
-    let mut rest: Vec<Mark> =
+    let mut rest: Vec<Severity> =
         nodes.iter().flat_map(|node| node.behind.iter().chain([node])).map(|one| one.mark).collect();
     rest.sort();
-    named.extend(rest.chunk_by(Mark::eq).filter_map(|group| {
+    named.extend(rest.chunk_by(Severity::eq).filter_map(|group| {
         Some(Node { mark: *group.first()?, name: format!("{} more", number(group.len() as u64)), behind: Vec::new() })
     }));
     named

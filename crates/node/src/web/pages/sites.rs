@@ -11,11 +11,11 @@ use crate::web::layout::Viewer;
 use crate::web::overview::{Overview, Part};
 use crate::web::pages::picture::{Node, picture};
 use crate::web::paging::Paging;
+use crate::web::problem::{Condition, Problem, Severity, condition, distant_condition, problems};
 use crate::web::text::{age, bytes, count, name, number, sentence};
-use crate::web::trouble::{Condition, Mark, Trouble, condition, distant_condition, troubles};
 
-/// Maximum troubles and sites on one page.
-const TROUBLES_MAX: usize = 25;
+/// Maximum problems and sites on one page.
+const PROBLEMS_MAX: usize = 25;
 const SITES_MAX: usize = 30;
 
 /// A peer, or a site further away.
@@ -45,8 +45,8 @@ fn listed(overview: &Overview, is_old: bool) -> Vec<Listed<'_>> {
         status: Some(status),
     });
     let mut sites: Vec<Listed> = peers.chain(others).collect();
-    for Listed { condition, .. } in sites.iter_mut().filter(|site| is_old && site.condition.mark == Mark::Well) {
-        (condition.mark, condition.what) = (Mark::Unknown, format!("unknown; then: {}", condition.what));
+    for Listed { condition, .. } in sites.iter_mut().filter(|site| is_old && site.condition.mark == Severity::Ok) {
+        (condition.mark, condition.what) = (Severity::Unknown, format!("unknown; then: {}", condition.what));
     }
     sites.sort_by_key(|site| (site.condition.mark, site.name));
     sites
@@ -82,25 +82,27 @@ fn content(viewer: &Viewer, query: &str) -> Markup {
 /// Shows what needs a person, and counts the rest.
 fn summary(viewer: &Viewer, sites: &[Listed]) -> Markup {
     let overview = &viewer.overview;
-    let troubles = troubles(overview);
+    let problems = problems(overview);
     let counted = |mark| sites.iter().filter(|site| site.condition.mark == mark).count() as u64;
-    let (well, unknown) = (counted(Mark::Well), counted(Mark::Unknown));
+    let (well, unknown) = (counted(Severity::Ok), counted(Severity::Unknown));
     let is = |count: u64| if count == 1 { " is " } else { " are " };
-    let has_unknown = sites.iter().any(|site| site.condition.mark == Mark::Unknown && site.status.is_some());
-    let heading = match troubles.len() {
+    let has_unknown = sites.iter().any(|site| site.condition.mark == Severity::Unknown && site.status.is_some());
+    let heading = match problems.len() {
         0 if has_unknown => "No problem is known".to_owned(),
         0 => "Nothing needs a look".to_owned(),
         1 => "1 thing needs a look".to_owned(),
         found => format!("{} things need a look", number(found as u64)),
     };
     html! {
-        (viewer.age.heading(&heading, troubles.is_empty()))
-        @for trouble in troubles.iter().take(TROUBLES_MAX) { (shown(viewer, trouble)) }
-        @if troubles.len() > TROUBLES_MAX {
-            p { "These are the first " (TROUBLES_MAX) " of " (number(troubles.len() as u64)) "." }
+        (viewer.age.heading(&heading, problems.is_empty()))
+        @for problem in problems.iter().take(PROBLEMS_MAX) { (shown(viewer, problem)) }
+        @if problems.len() > PROBLEMS_MAX {
+            p { "These are the first " (PROBLEMS_MAX) " of " (number(problems.len() as u64)) "." }
         }
-        @if well > 0 { p { (mark(Mark::Well)) (count(well, "site")) (is(well)) "well." } }
-        @if unknown > 0 { p { (mark(Mark::Unknown)) "The state of " (count(unknown, "site")) (is(unknown)) "unknown." } }
+        @if well > 0 { p { (mark(Severity::Ok)) (count(well, "site")) (is(well)) "well." } }
+        @if unknown > 0 {
+            p { (mark(Severity::Unknown)) "The state of " (count(unknown, "site")) (is(unknown)) "unknown." }
+        }
         @if !overview.peers.is_empty() { (picture(&overview.name, tree(sites))) }
     }
 }
@@ -124,25 +126,25 @@ fn tree(sites: &[Listed]) -> Vec<Node> {
     peers
 }
 
-fn mark(mark: Mark) -> Markup {
+fn mark(mark: Severity) -> Markup {
     html! { span class={ "mark " (mark.class()) } aria-hidden="true" { (mark.shown().0) } " " }
 }
 
-fn shown(viewer: &Viewer, trouble: &Trouble) -> Markup {
+fn shown(viewer: &Viewer, problem: &Problem) -> Markup {
     html! {
-        section class={ "trouble " (trouble.mark.class()) } {
+        section class={ "trouble " (problem.mark.class()) } {
             h2 {
-                (mark(trouble.mark))
-                @if let Some(site) = &trouble.site { (name(site)) ": " }
-                (sentence(&trouble.what))
+                (mark(problem.mark))
+                @if let Some(site) = &problem.site { (name(site)) ": " }
+                (sentence(&problem.what))
             }
             p.facts {
-                (trouble.mark.shown().1)
-                @if let Some(since_ms) = trouble.since_ms { ", for " (age(viewer.overview.now_ms, since_ms)) }
+                (problem.mark.shown().1)
+                @if let Some(since_ms) = problem.since_ms { ", for " (age(viewer.overview.now_ms, since_ms)) }
             }
-            @if let Some(why) = &trouble.why { p { "Reason: " (sentence(why)) } }
-            @if let Some(what_to_do) = &trouble.what_to_do { p { "What to do: " (sentence(what_to_do)) } }
-            @if let Some(remedy) = &trouble.remedy { p { (viewer.button(remedy)) } }
+            @if let Some(why) = &problem.why { p { "Reason: " (sentence(why)) } }
+            @if let Some(what_to_do) = &problem.what_to_do { p { "What to do: " (sentence(what_to_do)) } }
+            @if let Some(remedy) = &problem.remedy { p { (viewer.button(remedy)) } }
         }
     }
 }

@@ -9,8 +9,8 @@ use crate::web::form::{encoded, filled};
 use crate::web::layout::Viewer;
 use crate::web::overview::{Part, Waiting};
 use crate::web::paging::Paging;
+use crate::web::problem::{Severity, kind_of, remedy};
 use crate::web::text::{age, name, number, plain, sentence};
-use crate::web::trouble::{Mark, kind_of, remedy};
 
 /// Maximum entries on one page.
 const ENTRIES_MAX: usize = 50;
@@ -126,7 +126,7 @@ fn entry(viewer: &Viewer, waiting: &Waiting, behind: Behind) -> Markup {
                 @if let Some(since_ms) = pending.since_ms { ", for " (age(viewer.overview.now_ms, since_ms)) }
             }
             p { "Reason: " (sentence(&pending.reason)) }
-            @if mark != Mark::Unknown {
+            @if mark != Severity::Unknown {
                 p {
                     @match behind {
                         Behind::Exactly(0) => "Nothing else waits for it.",

@@ -15,48 +15,48 @@ use crate::web::text::{age, count};
 
 /// Urgency of a problem, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mark {
+pub enum Severity {
     Critical,
     Warning,
     Unknown,
-    Well,
+    Ok,
 }
 
-impl Mark {
-    pub fn of(status: Status) -> Mark {
+impl Severity {
+    pub fn of(status: Status) -> Severity {
         match status {
-            Status::Critical => Mark::Critical,
-            Status::Warning => Mark::Warning,
-            Status::Unknown => Mark::Unknown,
-            Status::Ok => Mark::Well,
+            Status::Critical => Severity::Critical,
+            Status::Warning => Severity::Warning,
+            Status::Unknown => Severity::Unknown,
+            Status::Ok => Severity::Ok,
         }
     }
 
     /// Returns the shape and the word for the state, which never differs by colour alone.
     pub fn shown(self) -> (&'static str, &'static str) {
         match self {
-            Mark::Critical => ("■", "act now"),
-            Mark::Warning => ("▲", "needs a look"),
-            Mark::Unknown => ("?", "unknown"),
-            Mark::Well => ("✓", "well"),
+            Severity::Critical => ("■", "act now"),
+            Severity::Warning => ("▲", "needs a look"),
+            Severity::Unknown => ("?", "unknown"),
+            Severity::Ok => ("✓", "well"),
         }
     }
 
     /// Returns the name of the style.
     pub fn class(self) -> &'static str {
         match self {
-            Mark::Critical => "critical",
-            Mark::Warning => "warning",
-            Mark::Unknown => "unknown",
-            Mark::Well => "well",
+            Severity::Critical => "critical",
+            Severity::Warning => "warning",
+            Severity::Unknown => "unknown",
+            Severity::Ok => "well",
         }
     }
 }
 
 /// Something that needs a person.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trouble {
-    pub mark: Mark,
+pub struct Problem {
+    pub mark: Severity,
     /// Name of the site, if it concerns one.
     pub site: Option<String>,
     pub what: String,
@@ -71,15 +71,15 @@ pub struct Trouble {
 /// State of a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
-    pub mark: Mark,
+    pub mark: Severity,
     pub what: String,
     pub why: Option<String>,
     pub what_to_do: Option<&'static str>,
 }
 
 /// Returns everything that needs a person, the worst and oldest first.
-pub fn troubles(overview: &Overview) -> Vec<Trouble> {
-    let mut troubles = Vec::new();
+pub fn problems(overview: &Overview) -> Vec<Problem> {
+    let mut problems = Vec::new();
     for unreadable in &overview.unreadable {
         let what = match unreadable.part {
             Part::Peers => "The state of the peers cannot be read",
@@ -88,8 +88,8 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
             Part::Health => "The health of this site cannot be read",
             Part::Pending => "What waits cannot be read",
         };
-        troubles.push(Trouble {
-            mark: Mark::Unknown,
+        problems.push(Problem {
+            mark: Severity::Unknown,
             site: None,
             what: what.to_owned(),
             since_ms: None,
@@ -115,8 +115,8 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
             _ => false,
         };
         if !is_shown_below {
-            troubles.push(Trouble {
-                mark: Mark::of(alert.status),
+            problems.push(Problem {
+                mark: Severity::of(alert.status),
                 site: None,
                 what: alert.message.clone(),
                 since_ms: None,
@@ -126,17 +126,17 @@ pub fn troubles(overview: &Overview) -> Vec<Trouble> {
             });
         }
     }
-    troubles.extend(of_sites(overview));
-    troubles.extend(of_waiting(&overview.waiting));
-    troubles.sort_by_key(|trouble| (trouble.mark, trouble.since_ms.unwrap_or(u64::MAX)));
-    troubles
+    problems.extend(of_sites(overview));
+    problems.extend(of_waiting(&overview.waiting));
+    problems.sort_by_key(|problem| (problem.mark, problem.since_ms.unwrap_or(u64::MAX)));
+    problems
 }
 
 /// Describes a peer. Without a status it is a grant by which nobody has connected yet.
 pub fn condition(peer: &PeerStatus, status: Option<&SiteStatus>) -> Condition {
     let Some(status) = status else {
         let what = "not connected; it connects to this site".to_owned();
-        return Condition { mark: Mark::Unknown, what, why: peer.error.clone(), what_to_do: None };
+        return Condition { mark: Severity::Unknown, what, why: peer.error.clone(), what_to_do: None };
     };
     let (what, what_to_do) = match status.state.as_str() {
         "paused" => ("paused", Some("Resume it.")),
@@ -160,7 +160,7 @@ pub fn condition(peer: &PeerStatus, status: Option<&SiteStatus>) -> Condition {
         _ => ("unknown", None),
     };
     let why = status.reason.clone().or_else(|| peer.error.clone());
-    Condition { mark: Mark::of(status.status), what: what.to_owned(), why, what_to_do }
+    Condition { mark: Severity::of(status.status), what: what.to_owned(), why, what_to_do }
 }
 
 /// Describes a site that is no peer.
@@ -178,13 +178,13 @@ pub fn distant_condition(status: &SiteStatus) -> Condition {
         "paused" => "Resume it there: gundb peer resume NAME",
         _ => "Check that site, its network, and its URL at the hub.",
     });
-    Condition { mark: Mark::of(status.status), what, why: status.reason.clone(), what_to_do }
+    Condition { mark: Severity::of(status.status), what, why: status.reason.clone(), what_to_do }
 }
 
-/// Returns the sites that are cut off, the peers whose state is unknown, and each site's troubles with itself.
-fn of_sites(overview: &Overview) -> Vec<Trouble> {
-    let trouble = |status: &SiteStatus, what: String| Trouble {
-        mark: Mark::of(status.status),
+/// Returns the sites that are cut off, the peers whose state is unknown, and each site's problems with itself.
+fn of_sites(overview: &Overview) -> Vec<Problem> {
+    let problem = |status: &SiteStatus, what: String| Problem {
+        mark: Severity::of(status.status),
         site: Some(status.name.clone()),
         what,
         since_ms: None,
@@ -194,39 +194,39 @@ fn of_sites(overview: &Overview) -> Vec<Trouble> {
     };
     let of_link = |mark, status: &SiteStatus, Condition { what, why, what_to_do, .. }| {
         let since_ms = if status.state == "away" { status.contact_ms.or(status.since_ms) } else { status.since_ms };
-        Trouble { mark, since_ms, why, what_to_do: what_to_do.map(str::to_owned), ..trouble(status, what) }
+        Problem { mark, since_ms, why, what_to_do: what_to_do.map(str::to_owned), ..problem(status, what) }
     };
     let near = overview.peers_with_states().filter_map(|(peer, status)| {
         let status = status?;
         // A missing daemon is said once.
         let is_unknown = status.status == Status::Unknown && overview.access != Access::WithoutDaemon;
-        let mark = if status.is_cut_off() { Mark::Warning } else { is_unknown.then_some(Mark::Unknown)? };
+        let mark = if status.is_cut_off() { Severity::Warning } else { is_unknown.then_some(Severity::Unknown)? };
         let remedy = match peer.is_paused {
             true => Some(Action::Resume { peer: peer.name.clone() }),
             false => peer.is_dialled.then(|| Action::Try { peer: peer.name.clone() }),
         };
-        Some(Trouble { site: Some(peer.name.clone()), remedy, ..of_link(mark, status, condition(peer, Some(status))) })
+        Some(Problem { site: Some(peer.name.clone()), remedy, ..of_link(mark, status, condition(peer, Some(status))) })
     });
     let distant = overview.others().filter(|status| status.is_cut_off());
-    let links = near.chain(distant.map(|status| of_link(Mark::Warning, status, distant_condition(status))));
-    let problems = overview.states.iter().filter_map(|status| {
+    let links = near.chain(distant.map(|status| of_link(Severity::Warning, status, distant_condition(status))));
+    let own = overview.states.iter().filter_map(|status| {
         let reported = status.reported_ms.filter(|_| status.state != "here");
         let as_of = reported.map(|at_ms| format!(" Its last report is {} old.", age(overview.now_ms, at_ms)));
         let what_to_do = format!("Correct it at that site, where gundb health says more.{}", as_of.unwrap_or_default());
-        Some(Trouble { what_to_do: Some(what_to_do), ..trouble(status, status.problems.clone()?) })
+        Some(Problem { what_to_do: Some(what_to_do), ..problem(status, status.problems.clone()?) })
     });
-    links.chain(problems).collect()
+    links.chain(own).collect()
 }
 
-/// Returns a trouble for each site and kind of what waits. What only waits for something else is not counted.
-fn of_waiting(waiting: &[Waiting]) -> Vec<Trouble> {
+/// Returns a problem for each site and kind of what waits. What only waits for something else is not counted.
+fn of_waiting(waiting: &[Waiting]) -> Vec<Problem> {
     let mut groups: BTreeMap<(&str, Option<&str>), Vec<&Waiting>> = BTreeMap::new();
     for one in waiting.iter().filter(|one| one.pending.kind != "behind") {
         groups.entry((&one.pending.kind, one.site.as_deref())).or_default().push(one);
     }
-    let trouble = |((kind, site), all): ((&str, Option<&str>), Vec<&Waiting>)| {
+    let problem = |((kind, site), all): ((&str, Option<&str>), Vec<&Waiting>)| {
         let (mark, noun, state, what_to_do) = kind_of(kind);
-        Trouble {
+        Problem {
             mark,
             site: site.map(str::to_owned),
             what: format!("{} {state}", count(all.len() as u64, noun)),
@@ -236,7 +236,7 @@ fn of_waiting(waiting: &[Waiting]) -> Vec<Trouble> {
             remedy: all.first().and_then(|first| remedy(first)),
         }
     };
-    groups.into_iter().map(trouble).collect()
+    groups.into_iter().map(problem).collect()
 }
 
 /// Returns the action that may end the wait.
@@ -250,74 +250,74 @@ pub fn remedy(waiting: &Waiting) -> Option<Action> {
 }
 
 /// Returns the urgency of a kind of `gundb pending`, with what waits, how, and the next step.
-pub fn kind_of(kind: &str) -> (Mark, &'static str, &'static str, &'static str) {
+pub fn kind_of(kind: &str) -> (Severity, &'static str, &'static str, &'static str) {
     match kind {
         "key" => (
-            Mark::Warning,
+            Severity::Warning,
             "row of a view",
             "not up to date",
             "It is tried again within a minute. If it stays, correct the constraint or trigger of the view's table.",
         ),
         "row" => (
-            Mark::Warning,
+            Severity::Warning,
             "row of a table",
             "not up to date",
             "It is tried again within a minute. If it stays, alter the table so that it takes the row.",
         ),
         "event" => (
-            Mark::Warning,
+            Severity::Warning,
             "event",
             "missing from a view",
             "Correct the view or the constraint of its table, then run gundb pending --retry. Or append an event that \
              corrects the data.",
         ),
         "forget" => (
-            Mark::Warning,
+            Severity::Warning,
             "event",
             "not forgotten as ordered",
             "If a constraint of yours rejects what is left of it, correct that. Otherwise its order is yet to arrive.",
         ),
         "table" => (
-            Mark::Warning,
+            Severity::Warning,
             "transaction",
             "rejected by a table",
             "Correct the constraint, index or trigger of yours that rejects it.",
         ),
         "stream" => (
-            Mark::Warning,
+            Severity::Warning,
             "transaction",
             "waiting for a stream",
             "Nothing, if the stream is about to arrive. Otherwise create it: gundb stream create NAME",
         ),
         "time" => (
-            Mark::Warning,
+            Severity::Warning,
             "transaction",
             "from the future",
             "Correct the clock of the site that wrote it, then run gundb restamp there. To take events up to a day ahead \
              as they are: gundb pending --accept",
         ),
         "bundle" => (
-            Mark::Warning,
+            Severity::Warning,
             "bundle",
             "waiting for earlier events",
             "Nothing, if the earlier bundle is on its way. Otherwise bring it.",
         ),
         "behind" => {
-            (Mark::Unknown, "transaction", "waiting for another one", "Nothing: it follows the one it waits for.")
+            (Severity::Unknown, "transaction", "waiting for another one", "Nothing: it follows the one it waits for.")
         }
         "fork" => (
-            Mark::Critical,
+            Severity::Critical,
             "transaction",
             "refused: two histories under one name",
             "A copy of that site is in use. Make it a site of its own: gundb init --new-identity --name NAME",
         ),
         "malformed" => (
-            Mark::Critical,
+            Severity::Critical,
             "transaction",
             "refused: invalid",
             "Find out which program wrote it. Update gundb at the site that sent it.",
         ),
-        _ => (Mark::Unknown, "entry", "unreadable now", "Try again once the lock is gone."),
+        _ => (Severity::Unknown, "entry", "unreadable now", "Try again once the lock is gone."),
     }
 }
 
@@ -349,10 +349,10 @@ mod tests {
 
     #[test]
     fn an_absent_device_is_in_trouble_only_for_its_problems() {
-        let problems = Some("Its disk is full.".to_owned());
-        let device = SiteStatus { problems, ..status("tablet", "away", Status::Warning) };
-        let found = troubles(&Overview { states: vec![device], ..Overview::default() });
-        assert_eq!(found.iter().map(|trouble| &trouble.what).collect::<Vec<_>>(), ["Its disk is full."]);
+        let own = Some("Its disk is full.".to_owned());
+        let device = SiteStatus { problems: own, ..status("tablet", "away", Status::Warning) };
+        let found = problems(&Overview { states: vec![device], ..Overview::default() });
+        assert_eq!(found.iter().map(|problem| &problem.what).collect::<Vec<_>>(), ["Its disk is full."]);
     }
 
     #[test]
@@ -388,7 +388,7 @@ mod tests {
             ..Overview::default()
         };
         let found: Vec<_> =
-            troubles(&overview).into_iter().map(|trouble| trouble.site.unwrap_or(trouble.what)).collect();
+            problems(&overview).into_iter().map(|problem| problem.site.unwrap_or(problem.what)).collect();
         assert_eq!(found, ["copy", "tablet", "away", "worker"]);
     }
 }

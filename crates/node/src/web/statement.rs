@@ -9,7 +9,7 @@ use gundb_core::quantity;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::invite::{Wish, invite};
+use crate::peers::command::invite::{InviteOptions, invite};
 use crate::peers::command::{nudge, peer};
 use crate::site::Site;
 use crate::site::postgres::connection::{Connection, quoted};
@@ -18,7 +18,7 @@ use crate::store::{Edge, New};
 use crate::web::source::Source;
 use crate::web::text::turns;
 
-pub enum Deed {
+pub enum Statement {
     Try(String),
     Pause {
         peer: String,
@@ -46,14 +46,14 @@ pub enum Deed {
         key: String,
         actor: String,
     },
-    Invite(Wish),
+    Invite(InviteOptions),
     Revoke {
         site: String,
         undo: bool,
     },
 }
 
-/// Result of a deed.
+/// Result of a statement.
 #[derive(Debug, Default)]
 pub struct Outcome {
     /// Sentences for the person, such as warnings.
@@ -90,30 +90,32 @@ fn given<const N: usize>(all: [(&str, Option<String>); N], form: impl Fn(&str, S
     all.into_iter().filter_map(|(name, value)| Some(form(name, value?))).collect()
 }
 
-impl Deed {
+impl Statement {
     /// Returns the text that people are shown.
-    pub fn statement(&self, source: &Source) -> String {
+    pub fn text(&self, source: &Source) -> String {
         if matches!(source, Source::Database { .. }) { self.sql() } else { self.command() }
     }
 
     pub fn sql(&self) -> String {
         let named = |name: &str, value| format!(", {name} => {value}");
         match self {
-            Deed::Try(peer) => format!("SELECT gundb.sync_now({}, '4 s');", literal(peer)),
-            Deed::Pause { peer, is_paused: true } => format!("SELECT gundb.pause_peer({});", literal(peer)),
-            Deed::Pause { peer, is_paused: false } => format!("SELECT gundb.resume_peer({});", literal(peer)),
-            Deed::Retry => "SELECT gundb.retry_pending();".to_owned(),
-            Deed::Accept => "SELECT gundb.accept_pending();".to_owned(),
-            Deed::Declare(stream) => format!("SELECT gundb.create_stream({});", literal(stream)),
-            Deed::Revert { stream, id } => format!("SELECT gundb.revert({}, '{{{id}}}'::uuid[]);", literal(stream)),
-            Deed::Append(New { stream, kind, key, data, meta, expected_version, .. }) => {
+            Statement::Try(peer) => format!("SELECT gundb.sync_now({}, '4 s');", literal(peer)),
+            Statement::Pause { peer, is_paused: true } => format!("SELECT gundb.pause_peer({});", literal(peer)),
+            Statement::Pause { peer, is_paused: false } => format!("SELECT gundb.resume_peer({});", literal(peer)),
+            Statement::Retry => "SELECT gundb.retry_pending();".to_owned(),
+            Statement::Accept => "SELECT gundb.accept_pending();".to_owned(),
+            Statement::Declare(stream) => format!("SELECT gundb.create_stream({});", literal(stream)),
+            Statement::Revert { stream, id } => {
+                format!("SELECT gundb.revert({}, '{{{id}}}'::uuid[]);", literal(stream))
+            }
+            Statement::Append(New { stream, kind, key, data, meta, expected_version, .. }) => {
                 let [stream, kind, data] = [stream, kind, data].map(|text| literal(text));
                 let [key, meta] = [key, meta].map(|text| text.as_deref().map(literal));
                 let version = expected_version.map(|version| version.to_string());
                 let rest = given([("key", key), ("meta", meta), ("expected_version", version)], named);
                 format!("SELECT gundb.append({stream}, {kind}, {data}{rest});")
             }
-            Deed::Update { table, key, column, values, actor } => {
+            Statement::Update { table, key, column, values, actor } => {
                 let context = context(actor);
                 let [old, new] =
                     values.each_ref().map(|value| value.as_deref().map_or_else(|| "NULL".to_owned(), literal));
@@ -124,13 +126,13 @@ impl Deed {
                      WHERE {key} AND {column} IS NOT DISTINCT FROM {old} RETURNING true;\nCOMMIT;"
                 )
             }
-            Deed::Close { table, key, actor } => {
+            Statement::Close { table, key, actor } => {
                 let [context, table, key] = [context(actor), literal(table), literal(key)];
                 format!(
                     "BEGIN; SET LOCAL gundb.context = {context}; SELECT gundb.close_conflicts({table}, {key}); COMMIT;"
                 )
             }
-            Deed::Invite(Wish { name, address, push, pull, valid, .. }) => {
+            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }) => {
                 let array = |all: &Vec<String>| all.iter().map(|one| literal(one)).collect::<Vec<_>>().join(", ");
                 let [push, pull] = [push, pull].map(|all| all.as_ref().map(|all| format!("ARRAY[{}]", array(all))));
                 let valid = valid.map(|valid| format!("'{} days'", valid.as_secs() / 86_400));
@@ -138,35 +140,39 @@ impl Deed {
                 let rest = given([("address", address), ("push", push), ("pull", pull), ("valid", valid)], named);
                 format!("SELECT gundb.invite({}{rest});", literal(name))
             }
-            Deed::Revoke { site, undo: false } => format!("SELECT gundb.revoke_site({});", literal(site)),
-            Deed::Revoke { site, undo: true } => format!("SELECT gundb.revoke_site({}, undo => true);", literal(site)),
+            Statement::Revoke { site, undo: false } => format!("SELECT gundb.revoke_site({});", literal(site)),
+            Statement::Revoke { site, undo: true } => {
+                format!("SELECT gundb.revoke_site({}, undo => true);", literal(site))
+            }
         }
     }
 
     fn command(&self) -> String {
         let option = |name: &str, value: String| format!(" --{name} {}", word(&value));
         match self {
-            Deed::Try(peer) => format!("gundb peer try {}", word(peer)),
-            Deed::Pause { peer, is_paused: true } => format!("gundb peer pause {}", word(peer)),
-            Deed::Pause { peer, is_paused: false } => format!("gundb peer resume {}", word(peer)),
-            Deed::Retry => "gundb pending --retry".to_owned(),
-            Deed::Accept => "gundb pending --accept".to_owned(),
-            Deed::Declare(stream) => format!("gundb stream create {}", word(stream)),
-            Deed::Revert { stream, id } => format!("gundb revert {} {id}", word(stream)),
-            Deed::Append(New { stream, kind, key, data, meta, expected_version, .. }) => {
+            Statement::Try(peer) => format!("gundb peer try {}", word(peer)),
+            Statement::Pause { peer, is_paused: true } => format!("gundb peer pause {}", word(peer)),
+            Statement::Pause { peer, is_paused: false } => format!("gundb peer resume {}", word(peer)),
+            Statement::Retry => "gundb pending --retry".to_owned(),
+            Statement::Accept => "gundb pending --accept".to_owned(),
+            Statement::Declare(stream) => format!("gundb stream create {}", word(stream)),
+            Statement::Revert { stream, id } => format!("gundb revert {} {id}", word(stream)),
+            Statement::Append(New { stream, kind, key, data, meta, expected_version, .. }) => {
                 let (data, version) = (Some(data.clone()), expected_version.map(|version| version.to_string()));
                 let all = [("key", key.clone()), ("data", data), ("meta", meta.clone()), ("expected-version", version)];
                 format!("gundb append {} {}{}", word(stream), word(kind), given(all, option))
             }
             // Only databases have tracked tables.
-            Deed::Update { .. } | Deed::Close { .. } => self.sql(),
-            Deed::Invite(Wish { name, address, push, pull, valid, .. }) => {
+            Statement::Update { .. } | Statement::Close { .. } => self.sql(),
+            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }) => {
                 let [push, pull] = [push, pull].map(|all| all.as_ref().map(|all| all.join(",")));
                 let valid = valid.map(|valid| format!("{}d", valid.as_secs() / 86_400));
                 let all = [("address", address.clone()), ("push", push), ("pull", pull), ("valid", valid)];
                 format!("gundb invite {}{}", word(name), given(all, option))
             }
-            Deed::Revoke { site, undo } => format!("gundb revoke {}{}", word(site), if *undo { " --undo" } else { "" }),
+            Statement::Revoke { site, undo } => {
+                format!("gundb revoke {}{}", word(site), if *undo { " --undo" } else { "" })
+            }
         }
     }
 
@@ -175,7 +181,7 @@ impl Deed {
             Source::Database { url, role } => self.at_database(&Connection::dial(url, role.as_deref())?),
             Source::Open { edge, directory, configuration } => self.at_edge(edge, directory, configuration),
             Source::Store { directory, options } => {
-                let needs_writer = !matches!(self, Deed::Try(_) | Deed::Pause { .. } | Deed::Invite(_));
+                let needs_writer = !matches!(self, Statement::Try(_) | Statement::Pause { .. } | Statement::Invite(_));
                 let edge = match Edge::open(directory, *options) {
                     Err(error) if error.kind == Kind::Busy && !needs_writer => Edge::open_to_read(directory, *options)?,
                     opened => opened?,
@@ -191,15 +197,17 @@ impl Deed {
         let value = connection.script(&self.sql())?;
         let mut outcome = Outcome { notes: connection.warnings(), code: None };
         match (self, value) {
-            (Deed::Try(_), Some(synced)) if synced != "t" => {
+            (Statement::Try(_), Some(synced)) if synced != "t" => {
                 let error = Error::new(Kind::Differs, "not everything was exchanged");
                 return Err(Error { hint: outcome.notes.pop(), ..error });
             }
-            (Deed::Retry | Deed::Accept, Some(count)) => outcome.notes.push(applied(count.parse().unwrap_or(0))),
-            (Deed::Update { .. }, None) => {
+            (Statement::Retry | Statement::Accept, Some(count)) => {
+                outcome.notes.push(applied(count.parse().unwrap_or(0)))
+            }
+            (Statement::Update { .. }, None) => {
                 return Err(Error::new(Kind::Conflict, "the row has changed").hint("Nothing was written."));
             }
-            (Deed::Invite(wish), code) => {
+            (Statement::Invite(wish), code) => {
                 let prepared = wish.address.as_deref().map(peer::prepare_here).transpose();
                 outcome.notes.extend(prepared.err().map(|why| why.to_string()));
                 outcome.code = code;
@@ -212,22 +220,22 @@ impl Deed {
     fn at_edge(&self, edge: &Edge, directory: &Path, configuration: &Path) -> Result<Outcome> {
         let mut outcome = Outcome::default();
         match self {
-            Deed::Try(peer) => {
+            Statement::Try(peer) => {
                 nudge::leave(directory, configuration, peer)?;
                 outcome.notes.push("The daemon tries it within two seconds.".to_owned());
             }
-            Deed::Pause { peer, is_paused } => peer::pause(configuration, peer, *is_paused)?,
-            Deed::Retry | Deed::Accept => {
-                outcome.notes.push(applied(Site::retry_pending(edge, matches!(self, Deed::Accept))?));
+            Statement::Pause { peer, is_paused } => peer::pause(configuration, peer, *is_paused)?,
+            Statement::Retry | Statement::Accept => {
+                outcome.notes.push(applied(Site::retry_pending(edge, matches!(self, Statement::Accept))?));
             }
-            Deed::Declare(stream) => drop(edge.create_stream(stream, false)?),
-            Deed::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
-            Deed::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
-            Deed::Update { .. } | Deed::Close { .. } => {
+            Statement::Declare(stream) => drop(edge.create_stream(stream, false)?),
+            Statement::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
+            Statement::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
+            Statement::Update { .. } | Statement::Close { .. } => {
                 return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables"));
             }
-            Deed::Invite(wish) => outcome.code = Some(invite(edge, configuration, wish)?),
-            Deed::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
+            Statement::Invite(wish) => outcome.code = Some(invite(edge, configuration, wish)?),
+            Statement::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
         }
         Ok(outcome)
     }
@@ -243,9 +251,9 @@ mod tests {
 
     #[test]
     fn names_cannot_end_their_quotes() {
-        let deed = Deed::Declare("a'); DROP TABLE t; --\\".to_owned());
-        assert_eq!(deed.sql(), "SELECT gundb.create_stream(E'a''); DROP TABLE t; --\\\\');");
+        let statement = Statement::Declare("a'); DROP TABLE t; --\\".to_owned());
+        assert_eq!(statement.sql(), "SELECT gundb.create_stream(E'a''); DROP TABLE t; --\\\\');");
         assert_eq!(literal("a\tb\u{202e}"), "E'a\\u0009b\\u202e'");
-        assert_eq!(deed.command(), "gundb stream create 'a'\\''); DROP TABLE t; --\\'");
+        assert_eq!(statement.command(), "gundb stream create 'a'\\''); DROP TABLE t; --\\'");
     }
 }

@@ -1,7 +1,7 @@
 //! Decides whether this database may exchange events, or is a copy of a site that still runs elsewhere.
 //!
 //! Must hold: after a restart in place no peer is asked. A database in a new place neither sends nor accepts events
-//! before the worker has asked its peers ([`gundb_core::former_self`]). Only an administrator can end a hold.
+//! before the worker has asked its peers ([`gundb_core::copy_detection`]). Only an administrator can end a hold.
 //!
 //! Unsafe: reads the database's oid.
 
@@ -15,7 +15,7 @@ use crate::replication::session;
 use crate::sql_function;
 use crate::state::place::{Standing, has_past, here, standing};
 use crate::state::{shared, transaction};
-use gundb_core::former_self::{Place, decode_question, encode_answer, encode_question};
+use gundb_core::copy_detection::{Location, decode_question, encode_answer, encode_question};
 use pgrx::pg_sys;
 
 /// Returns false if the database continued without any peer confirming that no other copy was running.
@@ -44,7 +44,7 @@ pub fn original_on_this_server() -> Result<Option<String>> {
     let (now, recorded) = (here(), catalog::recorded_place()?);
     let Some(before) = recorded.map(|recorded| recorded.place) else { return Ok(None) };
     let original = before.database;
-    let is_copy = original != now.database && Place { database: now.database, ..before } == now;
+    let is_copy = original != now.database && Location { database: now.database, ..before } == now;
     if is_copy { catalog::database_name(original) } else { Ok(None) }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::catalog::Peer;
 use crate::replication;
-use gundb_core::former_self::{ASK_EVERY, Answer, Change, Decision, PATIENCE, decide, decode_answer};
+use gundb_core::copy_detection::{ASK_EVERY, Answer, Change, Decision, PATIENCE, decide, decode_answer};
 use std::time::{Duration, Instant};
 
 /// The inquiry to all peers.

@@ -2,7 +2,7 @@
 //!
 //! A backup, a disk image or a promoted standby continues its site. If the original has stopped, that is what a restore
 //! is for. If it has not, as with a test server made from last night's backup, every event that the copy sends is in
-//! production for good. So a database that finds itself in another place ([`Place::change_to`]) asks its peers whether
+//! production for good. So a database that finds itself elsewhere ([`Location::change_to`]) asks its peers whether
 //! another run of its site has an open session with them, and [`decide`] draws the conclusion from their answers.
 
 use crate::id::SiteId;
@@ -18,7 +18,7 @@ pub const ASK_EVERY: Duration = Duration::from_secs(1);
 
 /// Properties of the place where a database runs. A copy differs from its original in at least one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     /// PostgreSQL's system identifier. It changes with `initdb`, and so with `pg_upgrade`, or `pg_restore` on another
     /// server.
     pub system: u64,
@@ -45,9 +45,9 @@ pub enum Change {
     Clear,
 }
 
-impl Place {
+impl Location {
     /// Compares the place that was recorded, if any was, with the present one.
-    pub fn change_to(recorded: Option<&Place>, now: &Place) -> Change {
+    pub fn change_to(recorded: Option<&Location>, now: &Location) -> Change {
         let Some(before) = recorded else { return Change::Clear };
         let differs = |one: &Option<String>, other: &Option<String>| one.is_some() && other.is_some() && one != other;
         if (before.system, before.timeline, before.database) != (now.system, now.timeline, now.database)
@@ -137,35 +137,39 @@ pub fn decode_answer(bytes: Option<&[u8]>) -> Option<bool> {
     }
 }
 
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use Location as Place;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    fn place() -> Place {
+    fn place() -> Location {
         let text = |text: &str| Some(text.to_owned());
-        Place { system: 7, timeline: 1, database: 16384, directory: text("12-34"), host: text("paris") }
+        Location { system: 7, timeline: 1, database: 16384, directory: text("12-34"), host: text("paris") }
     }
 
     #[test]
     fn every_kind_of_copy_is_detected_but_a_restart_is_not() {
-        let change = |now: Place| Place::change_to(Some(&place()), &now);
+        let change = |now: Location| Location::change_to(Some(&place()), &now);
         assert_eq!(change(place()), Change::None);
-        assert_eq!(Place::change_to(None, &place()), Change::Clear, "a dump was restored");
-        assert_eq!(change(Place { system: 8, ..place() }), Change::Clear, "pg_upgrade");
-        assert_eq!(change(Place { timeline: 2, ..place() }), Change::Clear, "a promoted standby");
-        assert_eq!(change(Place { database: 16385, ..place() }), Change::Clear, "a template");
-        assert_eq!(change(Place { directory: Some("12-35".to_owned()), ..place() }), Change::Clear, "a base backup");
-        assert_eq!(change(Place { host: Some("test".to_owned()), ..place() }), Change::Slight, "a disk image");
+        assert_eq!(Location::change_to(None, &place()), Change::Clear, "a dump was restored");
+        assert_eq!(change(Location { system: 8, ..place() }), Change::Clear, "pg_upgrade");
+        assert_eq!(change(Location { timeline: 2, ..place() }), Change::Clear, "a promoted standby");
+        assert_eq!(change(Location { database: 16385, ..place() }), Change::Clear, "a template");
+        assert_eq!(change(Location { directory: Some("12-35".to_owned()), ..place() }), Change::Clear, "a base backup");
+        assert_eq!(change(Location { host: Some("test".to_owned()), ..place() }), Change::Slight, "a disk image");
     }
 
     #[test]
     fn unknown_directory_and_host_are_a_slight_change() {
-        let unknown = Place { directory: None, host: None, ..place() };
-        assert_eq!(Place::change_to(Some(&unknown), &place()), Change::Slight);
-        assert_eq!(Place::change_to(Some(&place()), &unknown), Change::Slight);
-        assert_eq!(Place::change_to(Some(&unknown), &unknown), Change::None);
+        let unknown = Location { directory: None, host: None, ..place() };
+        assert_eq!(Location::change_to(Some(&unknown), &place()), Change::Slight);
+        assert_eq!(Location::change_to(Some(&place()), &unknown), Change::Slight);
+        assert_eq!(Location::change_to(Some(&unknown), &unknown), Change::None);
     }
 
     #[test]
