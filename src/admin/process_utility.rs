@@ -232,7 +232,7 @@ unsafe fn loaded(node: *const pg_sys::Node) -> Result<()> {
     if !is_ours || catalog::find_extension()?.is_none() {
         return Ok(());
     }
-    catalog::forget_place()?;
+    catalog::delete_place()?;
     let database = shared::database()?;
     for what in DeferredWork::ALL {
         transaction::defer_work(database, what);

@@ -166,7 +166,7 @@ fn note_removal(name: &str) -> Result<()> {
 
 /// Excludes a stream that was dropped or detached, and makes sessions with peers begin again.
 fn leave(name: &str) -> Result<()> {
-    catalog::forget_spans()?;
+    catalog::delete_orphaned_spans()?;
     catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
     let is_new = catalog::leave_stream(name)?;
     transaction::with(|t| t.peers_changed |= is_new);
@@ -331,12 +331,12 @@ sql_function! {
                 crate::view::empty(view.relation)?;
             }
             catalog::clear_contested(None)?;
-            catalog::forget_positions()?;
-            catalog::forget_applied()?;
+            catalog::reset_positions()?;
+            catalog::delete_waiting_and_refused()?;
             catalog::delete_orders(None)?;
             // All appenders are locked out, and later ones begin a new run, so no dot is issued twice.
             shared::database()?.end_run();
-            transaction::with(transaction::Transaction::forget_run);
+            transaction::with(transaction::Transaction::clear_run);
             Ok(())
         })?;
         Ok(call.void())
@@ -347,7 +347,7 @@ sql_function! {
     /// `uninstall(keep_tables)`
     fn gundb_uninstall(call) {
         let keep = call.required(call.bool(0), "keep_tables")?;
-        catalog::forget_peer_secrets()?;
+        catalog::delete_peer_secrets()?;
         as_owner(|| {
             // The worker checks for a deadlock once, soon after it starts to wait. With locks that are taken one by
             // one, the cycle could close later, and the caller would be its victim.
@@ -406,7 +406,7 @@ sql_function! {
                 .into());
         }
         shared::database()?.end_run();
-        transaction::with(transaction::Transaction::forget_run);
+        transaction::with(transaction::Transaction::clear_run);
         shared::database()?.set_restoring(true);
         Ok(call.void())
     }

@@ -152,7 +152,7 @@ impl Work<'_> {
         if chunked.is_trusted || chunked.waited.is_some() || !self.leaves_out {
             return Ok(false);
         }
-        let is_news = catalog::leave_strange_streams(&chunked.id.site, &summary.declares())?;
+        let is_news = catalog::exclude_streams_declared_by(&chunked.id.site, &summary.declares())?;
         transaction::with(|t| t.peers_changed |= is_news);
         Ok(is_news)
     }

@@ -134,7 +134,7 @@ impl StoredLanes {
             tracking::capture::write_all()?;
             transaction::with(|t| t.apply(open.stream.table, &clock));
             if open.stream.name == SYSTEM_STREAM {
-                forget_definitions()?;
+                invalidate_definitions()?;
                 transaction::defer_work(database, DeferredWork::MissingTables);
             }
             // SAFETY: the table is open.
@@ -151,7 +151,7 @@ impl StoredLanes {
 }
 
 /// Makes all sessions reload the definitions of streams.
-fn forget_definitions() -> Result<()> {
+fn invalidate_definitions() -> Result<()> {
     for stream in catalog::streams()? {
         // SAFETY: the table exists. If it is dropped meanwhile, no cache entry is left to invalidate.
         unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };

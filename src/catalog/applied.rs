@@ -75,7 +75,7 @@ pub fn record_spans(spans: &[Span]) -> Result<()> {
 }
 
 /// Deletes the records of multi-stream transactions none of whose streams exists here.
-pub fn forget_spans() -> Result<()> {
+pub fn delete_orphaned_spans() -> Result<()> {
     as_owner(|| {
         spi::connect(|spi| {
             spi.run(

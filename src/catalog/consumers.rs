@@ -129,7 +129,7 @@ pub fn set_skips_reverted(name: &str, skips: bool) -> Result<()> {
     if own_table("consumer_option")?.is_none() {
         return Ok(());
     }
-    forget_all_skipped(name)?;
+    delete_all_skipped(name)?;
     let statement = match skips {
         true => "INSERT INTO gundb.consumer_option (name, reverted) VALUES ($1, 'skip')",
         false => "DELETE FROM gundb.consumer_option WHERE name = $1",
@@ -159,7 +159,7 @@ pub fn remember_skipped(consumer: &str, events: &BTreeSet<(String, Uuid)>) -> Re
 }
 
 /// Deletes records of skipped events that the consumer received later.
-pub fn forget_skipped(consumer: &str, events: &BTreeSet<(String, Uuid)>) -> Result<()> {
+pub fn delete_skipped(consumer: &str, events: &BTreeSet<(String, Uuid)>) -> Result<()> {
     change_skipped(
         "DELETE FROM gundb.consumer_skipped s USING unnest($2, $3) AS e (stream, id)
           WHERE s.consumer = $1 AND s.stream = e.stream AND s.id = e.id",
@@ -178,7 +178,7 @@ fn change_skipped(statement: &str, consumer: &str, events: &BTreeSet<(String, Uu
 }
 
 /// Deletes all records of events that a consumer skipped.
-pub fn forget_all_skipped(consumer: &str) -> Result<()> {
+pub fn delete_all_skipped(consumer: &str) -> Result<()> {
     as_owner(|| {
         spi::connect(|spi| {
             let statement = "DELETE FROM gundb.consumer_skipped WHERE consumer = $1";

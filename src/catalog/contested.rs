@@ -125,7 +125,7 @@ pub fn review_keys(relation: Oid, stream: StreamId, keys: &[String], contested: 
 }
 
 /// Removes the notes of a key that has no events any more.
-pub fn forget_contested(stream: StreamId, key: &str) -> Result<()> {
+pub fn delete_contested(stream: StreamId, key: &str) -> Result<()> {
     write(
         "DELETE FROM gundb.contested WHERE stream = $1 AND key = $2",
         &[arg::uuid(stream.0.as_bytes()), arg::text(key)],

@@ -208,7 +208,7 @@ pub fn record_epoch(running: &Running, number: u64, clock: &Clock, since: Hlc) -
 }
 
 /// Deletes an epoch of the run, if it did not begin before `since`.
-pub fn forget_epoch(running: &Running, number: u64, since: Hlc) -> Result<()> {
+pub fn delete_epoch(running: &Running, number: u64, since: Hlc) -> Result<()> {
     let since = hlc_arg(since)?;
     as_owner(|| {
         spi::connect(|spi| {

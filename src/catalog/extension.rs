@@ -35,7 +35,7 @@ thread_local! {
 }
 
 /// Clears the cache of [`extension`], after a relation in it has changed.
-pub fn forget() {
+pub fn clear_extension_cache() {
     EXTENSION.set(None);
 }
 
@@ -106,7 +106,7 @@ pub fn find_extension() -> Result<Option<Extension>> {
     let oid = found.map_or(0, |found| found.oid.to_u32());
     let before = LAST_SEEN.replace(oid);
     if before != oid && before != 0 {
-        spi::forget_plans();
+        spi::clear_plan_cache();
     }
     EXTENSION.set(found);
     Ok(found)

@@ -76,7 +76,7 @@ pub use reports::*;
 pub use restamp::*;
 pub use runs::*;
 pub use secrets::{
-    conceal_statement, encrypt_secrets, forget_peer_secrets, lock_secrets, peer_secret, set_peer_secret,
+    conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,
     set_site_secrets, site_secrets,
 };
 pub use self_check::*;

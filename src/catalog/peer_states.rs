@@ -301,7 +301,7 @@ pub fn inbound_peers(name: &str) -> Result<Vec<InboundPeer>> {
 }
 
 /// Deletes the status of a connecting site that is disconnected now. Returns whether it did.
-pub fn forget_gone(site: &InboundPeer) -> Result<bool> {
+pub fn delete_state_if_disconnected(site: &InboundPeer) -> Result<bool> {
     delete_states(
         "s.name = $1 AND s.role = $2 AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity a WHERE a.pid = s.pid)",
         &[arg::text(&site.name), arg::text(&site.role)],

@@ -287,7 +287,7 @@ const STRANGE_STREAMS_MAX: i64 = 100;
 
 /// Excludes unknown streams that an untrusted site has declared. Otherwise all its later events would wait for them.
 /// Returns whether any were added.
-pub fn leave_strange_streams(site: &gundb_core::SiteId, names: &[String]) -> Result<bool> {
+pub fn exclude_streams_declared_by(site: &gundb_core::SiteId, names: &[String]) -> Result<bool> {
     // The table of definitions exists only after the first definition.
     let is_declared = if super::system_table()?.is_some() {
         "EXISTS (SELECT FROM gundb.definition d WHERE d.type = 'StreamDeclared' AND d.key = s.name

@@ -82,7 +82,7 @@ pub fn database_name(oid: u32) -> Result<Option<String>> {
 }
 
 /// Deletes the recorded place, because this database is being restored from a dump.
-pub fn forget_place() -> Result<()> {
+pub fn delete_place() -> Result<()> {
     if has_place()? { super::peers::change("DELETE FROM gundb.place", &[]).map(drop) } else { Ok(()) }
 }
 

@@ -84,7 +84,7 @@ pub fn delete_events(ahead: &Ahead) -> Result<usize> {
 }
 
 /// Deletes runs and epochs of this site that began after a stamp, and multi-stream transactions that ended after it.
-pub fn forget_after(bound: Hlc) -> Result<()> {
+pub fn delete_records_after(bound: Hlc) -> Result<()> {
     let bound = hlc_arg(bound)?;
     as_owner(|| {
         spi::connect(|spi| {

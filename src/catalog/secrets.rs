@@ -209,7 +209,7 @@ fn change_mapping(exists: bool, name: &str, value: Option<&str>, action: pg_sys:
 
 /// Removes the passwords of all peers. Otherwise DROP EXTENSION would fail, because the user mapping depends on the
 /// server.
-pub fn forget_peer_secrets() -> Result<()> {
+pub fn delete_peer_secrets() -> Result<()> {
     let Some(server) = server() else { return Ok(()) };
     if options(server)?.is_none() {
         return Ok(());

@@ -69,7 +69,7 @@ pub fn differing_keys(relation: Oid) -> Result<Vec<Vec<String>>> {
 }
 
 /// Removes these keys of a stream from the list, and all keys that views have taken from the content of its events.
-pub fn forget_differing_keys<'a>(stream: StreamId, keys: impl Iterator<Item = &'a str>) -> Result<()> {
+pub fn delete_differing_keys<'a>(stream: StreamId, keys: impl Iterator<Item = &'a str>) -> Result<()> {
     let statement = "DELETE FROM gundb.differing_key WHERE stream = $1 AND (key[1] = ANY ($2) OR NOT is_event_key)";
     write(statement, &[arg::uuid(stream.0.as_bytes()), texts(keys.map(Some))])
 }

@@ -285,12 +285,12 @@ pub fn lock_applied() -> Result<()> {
 }
 
 /// Deletes all waiting and all refused transactions.
-pub fn forget_applied() -> Result<()> {
+pub fn delete_waiting_and_refused() -> Result<()> {
     if !super::has_applied()? {
         return Ok(());
     }
     super::delete_staged_parts()?;
-    super::forget_late_rows(None)?;
+    super::delete_late_rows(None)?;
     spi::connect(|spi| spi.run_once("TRUNCATE gundb.staged, gundb.refused", Mode::Write).map(drop))
 }
 

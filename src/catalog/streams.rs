@@ -56,7 +56,7 @@ pub fn current_streams() -> Result<Rc<[StreamTable]>> {
 }
 
 /// Invalidates the cache of [`current_streams`].
-pub fn forget_streams() {
+pub fn clear_stream_cache() {
     CHANGES.set(CHANGES.get() + 1);
 }
 

@@ -205,7 +205,7 @@ pub fn truncate(table: Oid) -> Result<()> {
 }
 
 /// Resets all consumers to the beginning, and deletes the records of multi-stream transactions.
-pub fn forget_positions() -> Result<()> {
+pub fn reset_positions() -> Result<()> {
     spi::connect(|spi| {
         spi.run_once("UPDATE gundb.consumer_state SET position = '{}'", Mode::Write)?;
         if own_table("consumer_skipped")?.is_some() {

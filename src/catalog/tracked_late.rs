@@ -95,7 +95,7 @@ pub fn hasten_late_rows(table: Oid) -> Result<()> {
 }
 
 /// Removes the entries of one table, or of all.
-pub fn forget_late_rows(table: Option<Oid>) -> Result<()> {
+pub fn delete_late_rows(table: Option<Oid>) -> Result<()> {
     let statement = "DELETE FROM gundb.table_late WHERE relation = coalesce($1, relation::oid)";
     run(statement, &[arg::oid_or_null(table)], |_| Some(())).map(drop)
 }

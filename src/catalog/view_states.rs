@@ -203,7 +203,7 @@ pub fn move_refused(from: i32, to: i32) -> Result<()> {
 }
 
 /// Deletes the records of events that a view left out.
-pub fn forget_left_out<'a>(number: i32, dots: impl IntoIterator<Item = &'a Dot>) -> Result<()> {
+pub fn delete_left_out<'a>(number: i32, dots: impl IntoIterator<Item = &'a Dot>) -> Result<()> {
     let mut dots = dots.into_iter().peekable();
     if dots.peek().is_none() {
         return Ok(());

@@ -198,10 +198,10 @@ impl LogMut for Database {
         // A key that is forgotten must not stay in a note.
         let lost = changes.iter().filter_map(|(before, after)| before.key.as_ref().filter(|_| after.key.is_none()));
         let lost = lost.collect::<BTreeSet<_>>();
-        catalog::forget_differing_keys(order.stream, lost.iter().map(|key| key.as_str()))?;
+        catalog::delete_differing_keys(order.stream, lost.iter().map(|key| key.as_str()))?;
         for key in lost {
             if self.events_of_key(order.stream, key, 1)?.is_empty() {
-                catalog::forget_contested(order.stream, key)?;
+                catalog::delete_contested(order.stream, key)?;
             }
         }
         let Some(tracked) = tracking::table::of_stream(name)? else { return Ok(()) };

@@ -67,7 +67,7 @@ sql_function! {
         let position = position(call.text(1), call.clock(2)?, consumer.stream.as_deref())?;
         catalog::move_consumer(name, &position)?;
         if consumer.skips_reverted {
-            catalog::forget_all_skipped(name)?;
+            catalog::delete_all_skipped(name)?;
         }
         Ok(call.void())
     }

@@ -43,7 +43,7 @@ pub fn before_commit() -> Result<()> {
             database.draw_epoch(running.run).ok_or_else(|| internal("the run ended while it applied events"))?;
         transaction::with(|t| t.drawn = Some((running.run, number)));
         if let Some((unused, since)) = database.unused_epoch(running.run, began) {
-            catalog::forget_epoch(&running, unused, since)?;
+            catalog::delete_epoch(&running, unused, since)?;
         }
         // The last stamp of an idle site may be long past.
         if let Some(now) = Hlc::new(run::now_ms(), 0) {

@@ -48,7 +48,7 @@ impl EventCache {
     pub fn keep(&mut self, table: u32, event: &Stored) {
         let place = Some((table, event.mark.lane));
         if self.place != place || self.events.last().is_some_and(|last| last.mark.seq + 1 != event.mark.seq) {
-            self.forget();
+            self.clear();
             self.place = place;
         }
         let bytes = event.kind.len() + event.key.map_or(0, str::len) + event.data.len() + event.meta.len();
@@ -73,7 +73,7 @@ impl EventCache {
         self.events.push(CachedEvent { mark, xact, chain, salt, id, kind, key, data, meta });
     }
 
-    pub fn forget(&mut self) {
+    pub fn clear(&mut self) {
         *self = EventCache::NONE;
     }
 

@@ -133,6 +133,6 @@ impl Outcome {
     /// Stores the outcome, for the consumer's next pages.
     pub fn remember(&self, consumer: &str) -> Result<()> {
         catalog::remember_skipped(consumer, &self.skipped)?;
-        catalog::forget_skipped(consumer, &self.brought_back)
+        catalog::delete_skipped(consumer, &self.brought_back)
     }
 }

@@ -53,7 +53,7 @@ pub fn register() {
 
 /// Clears the stack of plans after the end of a transaction. (An error that jumped over a hook leaves its entry
 /// behind.)
-pub fn forget() {
+pub fn clear_stack() {
     reset(Mark(core::ptr::null(), false));
 }
 

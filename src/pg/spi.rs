@@ -174,8 +174,8 @@ impl Drop for OwnDdl {
 /// Maximum plans kept per backend. Further ones last only as long as the connection to SPI.
 const PLANS_MAX: usize = 4096;
 
-/// Forgets all kept plans, so that they are made anew. They are not freed: one of them may be running.
-pub fn forget_plans() {
+/// Clears the cache, so that all plans are made anew. They are not freed: one of them may be running.
+pub fn clear_plan_cache() {
     PLANS.with_borrow_mut(HashMap::clear);
 }
 

@@ -47,7 +47,7 @@ pub fn apply_trusting(accept: Accept, delivery: Delivery) -> Result<Vec<Outcome>
                 catalog::add_definers(&definers.into_iter().collect::<Vec<_>>())?;
             }
         }
-        Accept::Own => leave_strange(definitions)?,
+        Accept::Own => exclude_untrusted_streams(definitions)?,
     }
     let delivery = Delivery { is_trusted: Some(accept == Accept::Any), ..delivery };
     let outcomes = spi::as_owner(|| apply::apply(delivery, &BTreeSet::new()))?;
@@ -59,14 +59,14 @@ pub fn apply_trusting(accept: Accept, delivery: Delivery) -> Result<Vec<Outcome>
 }
 
 /// Excludes unknown streams whose declarations come from untrusted sites. Sessions restart to tell the peers.
-fn leave_strange<'a>(definitions: impl Iterator<Item = &'a Event>) -> Result<()> {
+fn exclude_untrusted_streams<'a>(definitions: impl Iterator<Item = &'a Event>) -> Result<()> {
     let mut declared = BTreeMap::<SiteId, Vec<String>>::new();
     for event in definitions {
         let name = StreamName::declared_by(event).map(|name| name.as_str().to_owned());
         declared.entry(event.dot.site).or_default().extend(name);
     }
     for (site, names) in declared {
-        let is_news = catalog::leave_strange_streams(&site, &names)?;
+        let is_news = catalog::exclude_streams_declared_by(&site, &names)?;
         transaction::with(|t| t.peers_changed |= is_news);
     }
     Ok(())

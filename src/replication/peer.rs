@@ -279,7 +279,7 @@ sql_function! {
             let sites = catalog::inbound_peers(name)?;
             let mut forgotten = was_expected && sites.is_empty();
             for site in sites {
-                forgotten |= catalog::forget_gone(&site)?;
+                forgotten |= catalog::delete_state_if_disconnected(&site)?;
             }
             if forgotten {
                 return Ok(call.void());
@@ -288,7 +288,7 @@ sql_function! {
         let peer = named(name)?;
         catalog::delete_peer(&peer.name)?;
         if catalog::keeps_keys()? {
-            keyring::apply(vec![gundb_trust::forget_peer(&peer.name)])?;
+            keyring::apply(vec![gundb_trust::reset_peer(&peer.name)])?;
         }
         changed();
         Ok(call.void())

@@ -62,7 +62,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     let ends = catalog::spans_ahead(bound)?;
     let events = ahead.iter().map(take_out).collect::<Result<Vec<_>>>()?;
     let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
-    catalog::forget_after(bound)?;
+    catalog::delete_records_after(bound)?;
     catalog::clear_contested(None)?;
     let mut last = Hlc::MIN;
     heads::each(None, Visibility::Latest, |_, _, _, head| last = last.max(head.hlc))?;
@@ -115,7 +115,7 @@ fn begin_anew(before: &Running, new: Run, kept: &Clock, last: Hlc) -> Result<()>
     catalog::record_run(&record, Some(kept))?;
     catalog::set_mark_back(record.started)?;
     shared::database()?.end_run();
-    transaction::with(transaction::Transaction::forget_run);
+    transaction::with(transaction::Transaction::clear_run);
     Ok(())
 }
 

@@ -80,7 +80,7 @@ thread_local! {
 }
 
 /// Ends the session, if there is one. Calls no PostgreSQL function.
-pub fn forget() {
+pub fn discard() {
     SESSION.take();
     GREETING.take();
 }
@@ -290,16 +290,16 @@ impl PeerSession {
         self.note.events_received += exchanged.received;
         for refusal in exchanged.refused_here.iter().filter(|refusal| matches!(refusal.problem, Problem::Malformed(_)))
         {
-            self.offended(&format!("refused an event: {}", refusal.problem))?;
+            self.report_violation(&format!("refused an event: {}", refusal.problem))?;
         }
         if let Err(SessionError::Malformed(why)) = &pushed {
-            self.offended(&format!("invalid bundle: {why}"))?;
+            self.report_violation(&format!("invalid bundle: {why}"))?;
         }
         pushed.map_err(|why| failure("bundle", why))
     }
 
     /// Reports a protocol violation of the peer. The worker records it, since this transaction may be rolled back.
-    fn offended(&mut self, why: &str) -> Result<()> {
+    fn report_violation(&mut self, why: &str) -> Result<()> {
         if self.server.guard().is_unconfirmed() {
             return Ok(());
         }
@@ -383,7 +383,7 @@ pub fn update_served_peer(peer: &str, status: &ReportedStatus) -> Result<bool> {
         return Ok(false);
     }
     if status.state.is_some_and(|state| state != "connected") {
-        forget();
+        discard();
         return Ok(false);
     }
     with_session(|session| {
@@ -422,7 +422,7 @@ fn given<'a>(call: Call, name: &str) -> Result<&'a [u8]> {
 
 /// Returns this site's hello for a peer that `gundb run` serves.
 fn greet(call: Call, is_signed: bool) -> Result<Datum> {
-    forget();
+    discard();
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
     settings::pin();
     let generation = shared::database()?.peers_generation();
@@ -468,7 +468,7 @@ sql_function! {
     /// `session_hello(hello)`
     fn gundb_session_hello(call) {
         let greeting = GREETING.take();
-        forget();
+        discard();
         let has_grant = greeting.is_some() || has_grant()?;
         let answer = start(call, |hello| match greeting {
             Some(greeting) => {
@@ -495,7 +495,7 @@ sql_function! {
     /// `session_accept(hello)`
     fn gundb_session_accept(call) {
         let greeting = GREETING.take();
-        forget();
+        discard();
         let greeting = greeting.ok_or_else(|| anew("no hello was offered in this connection"))?;
         let secret = start(call, |hello| {
             let mut session = PeerSession::of_peer(greeting, hello)?;
@@ -509,7 +509,7 @@ sql_function! {
 sql_function! {
     /// `session_admit(hello)`
     fn gundb_session_admit(call) {
-        forget();
+        discard();
         if !catalog::has_invited()? {
             return Err(Error::new(state::PRIVILEGE, "this is not the site that made the code: it has invited nobody").into());
         }

@@ -49,7 +49,7 @@ impl DeferredFlag {
         DeferredFlag(PgSpinLock::new(NOTHING))
     }
 
-    pub fn forget(&self) {
+    pub fn reset(&self) {
         *self.0.lock() = NOTHING;
     }
 

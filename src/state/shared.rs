@@ -432,7 +432,7 @@ pub fn database_by_oid(oid: pg_sys::Oid) -> Option<&'static Database> {
 }
 
 /// Releases the slot of a dropped database, whose oid may be reused.
-pub fn forget_database(oid: pg_sys::Oid) {
+pub fn release_database(oid: pg_sys::Oid) {
     if let Some(slot) = database_by_oid(oid) {
         *slot.running.lock() = Running::default();
         *slot.news.lock() = News::NONE;
@@ -442,11 +442,11 @@ pub fn forget_database(oid: pg_sys::Oid) {
         slot.refused_keys.lock().take();
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
-        slot.late.forget();
-        slot.late_rows.forget();
-        slot.staged.forget();
-        slot.declared.forget();
-        slot.orders.forget();
+        slot.late.reset();
+        slot.late_rows.reset();
+        slot.staged.reset();
+        slot.declared.reset();
+        slot.orders.reset();
         slot.wanted.store(false, Ordering::Release);
         slot.held_off.store(0, Ordering::Release);
         slot.oid.store(0, Ordering::Relaxed);

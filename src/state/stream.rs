@@ -102,9 +102,9 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
         |all| if relation == Oid::INVALID { all.clear() } else { drop(all.remove(&relation.to_u32())) },
     );
     crate::view::table_changed(relation);
-    catalog::forget_streams();
+    catalog::clear_stream_cache();
     if catalog::depends_on(relation) {
-        catalog::forget();
+        catalog::clear_extension_cache();
     }
 }
 

@@ -159,7 +159,7 @@ impl Transaction {
 
     pub fn let_go(&mut self, stream: pg_sys::Oid) {
         self.held.remove(&stream.to_u32());
-        self.recent.forget();
+        self.recent.clear();
     }
 
     /// Caches a stamped event for the views. It will exist in its lane unless its statement fails.
@@ -211,11 +211,11 @@ impl Transaction {
         }
     }
 
-    /// Forgets all lanes and stamps of the run, because this transaction has ended it.
-    pub fn forget_run(&mut self) {
+    /// Clears all lanes and stamps of the run, because this transaction has ended it.
+    pub fn clear_run(&mut self) {
         self.xact = None;
         self.held.clear();
-        self.recent.forget();
+        self.recent.clear();
         self.written.clear();
         self.viewed.clear();
         self.recorded = None;
@@ -322,9 +322,9 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
             // Only atomics, a spinlock and a latch from here on, none of which can raise an error.
             let ended = with(core::mem::take);
             writers::clear();
-            executor::forget();
+            executor::clear_stack();
             if let Some(database) = ended.dropped_database {
-                shared::forget_database(database);
+                shared::release_database(database);
             }
             // This wakes the launcher, which restarts the worker if the database still exists.
             ended.held_off.iter().for_each(|&database| shared::let_go(database));
@@ -363,7 +363,7 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
                 database.give_epoch_back(run, number);
             }
             no_longer_open(&ended);
-            executor::forget();
+            executor::clear_stack();
             if ended.in_session {
                 session_rolled_back();
             }
@@ -442,7 +442,7 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
             let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
             let undone = with(|transaction| {
                 transaction.held.clear();
-                transaction.recent.forget();
+                transaction.recent.clear();
                 transaction.captures.retain(|capture| capture.nest_level < nest_level);
                 let before = transaction.subtransactions.pop()?;
                 transaction.written = before.written;

@@ -387,7 +387,7 @@ sql_function! {
         keys::release(&tracked)?;
         let stream_table = stream::table_by_name(&tracked.stream)?;
         as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
-        catalog::forget_late_rows(Some(table))?;
+        catalog::delete_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
         untracked::note(table, &tracked.stream)?;
         Ok(call.void())

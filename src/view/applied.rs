@@ -134,7 +134,7 @@ unsafe fn put_off(
         group.events.iter().for_each(|event| file(event.mark.dot(stream.id), false));
         if let Some(affected) = reverted.get(&bytes) {
             affected.dots().for_each(|dot| file(dot, true));
-            catalog::forget_left_out(view.number, &affected.left_out)?;
+            catalog::delete_left_out(view.number, &affected.left_out)?;
         }
     }
     let mut probe = unsafe { Probe::begin(relation, stream) };

@@ -57,7 +57,7 @@ pub fn add(view: Oid, events: usize, took: Duration) {
 }
 
 /// Frees the slot of a view. Views that were stored beyond it, because it was taken, start again from zero.
-pub fn forget(view: Oid) {
+pub fn release(view: Oid) {
     if let Some(cost) = shared::costs().and_then(|costs| costs.place(view, false)) {
         cost.events.store(0, Ordering::Relaxed);
         cost.nanoseconds.store(0, Ordering::Relaxed);

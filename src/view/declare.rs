@@ -175,7 +175,7 @@ sql_function! {
         lock::briefly(&[lock::appenders(table), lock::readers(view.relation)], || Ok(()))?;
         // Delete the definition first: an event trigger that fires for the dropped table may append to the stream.
         catalog::delete_view(&view.record)?;
-        cost::forget(view.relation);
+        cost::release(view.relation);
         if catalog::views_of(&view.record.stream)?.is_empty() {
             catalog::set_maintained(table, false)?;
         }

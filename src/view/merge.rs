@@ -129,7 +129,7 @@ pub unsafe fn merge(
         let source = Source { counted: Counted::Brought { but: to_come }, ..source };
         // If a row is refused, this is rolled back, and the revert is left out instead.
         for affected in groups.keys().filter_map(|key| reverted.get(key)) {
-            catalog::forget_left_out(view.number, &affected.left_out)?;
+            catalog::delete_left_out(view.number, &affected.left_out)?;
         }
         let mut states = None;
         let mut taken = key_locks::LockedKeys::default();
@@ -324,7 +324,7 @@ pub unsafe fn settle_reverts(
     catalog::note_reverts(&stream.name)?;
     let view::Reverted { keys, keyless } = batch.apply_reverts(&mut Lookup { relation, stream, view, reverts })?;
     let ended = keyless.iter().map(|mark| mark.dot(stream.id)).filter(|dot| waiting.contains(dot)).collect::<Vec<_>>();
-    catalog::forget_left_out(view.number, &ended)?;
+    catalog::delete_left_out(view.number, &ended)?;
     batch.left_out.retain(|event| counts(&event.mark.dot(stream.id)));
     Ok(keys.into_iter().map(|(bytes, key)| (bytes, AffectedKey::new(stream, key, &waiting))).collect())
 }

@@ -207,7 +207,7 @@ impl OnlineBuild {
         let counted = Counted::Covered { clock, left_out: &self.left_out };
         let source = Source { relation, stream, view: &self.view, counted };
         for (key, affected) in unsafe { merge::settle_reverts(source, &mut batch, true)? } {
-            catalog::forget_left_out(self.view.number, &affected.left_out)?;
+            catalog::delete_left_out(self.view.number, &affected.left_out)?;
             again.insert(key);
         }
         let Batch { groups, left_out, skipped, .. } = batch;

@@ -87,7 +87,7 @@ unsafe fn file(
         catalog::add_skipped(view.number, COUNTER, new.skipped.wrapping_sub(old.skipped))?;
     }
     let listed = catalog::left_out_dots(view.number, Mode::Latest)?;
-    catalog::forget_left_out(view.number, listed.iter().filter(|dot| dots.contains(dot)))?;
+    catalog::delete_left_out(view.number, listed.iter().filter(|dot| dots.contains(dot)))?;
     if !new.left_out.is_empty() {
         // SAFETY: the caller's promise.
         unsafe { Reverts::of_stream(relation, stream, Visibility::Latest, |_| true)?.remove_from(&mut new)? };

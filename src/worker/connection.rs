@@ -360,7 +360,7 @@ impl PeerConnection {
             SessionError::Store(trouble) => self.transaction_failed(network, trouble, now),
             SessionError::Malformed(why) => {
                 let why = format!("invalid answer from the peer: {why}");
-                self.offended(&why)?;
+                self.report_violation(&why)?;
                 self.failed(network, why, now)
             }
             other => {
@@ -433,7 +433,7 @@ impl PeerConnection {
         for (at, refusal) in refused.iter().enumerate() {
             let why = format!("refused an event: {}", refusal.problem);
             if violations::is_one(&refusal.problem) {
-                self.offended(&why)?;
+                self.report_violation(&why)?;
             }
             if at == 0 {
                 let more = refused.len() - 1;
@@ -446,7 +446,7 @@ impl PeerConnection {
     }
 
     /// Counts a protocol violation of the peer, and pauses the peer after too many.
-    fn offended(&mut self, why: &str) -> Result<()> {
+    fn report_violation(&mut self, why: &str) -> Result<()> {
         let Some(reason) = self.violations.add(why) else { return Ok(()) };
         let name = &self.peer.name;
         transaction(|| replication::pause(name, &reason))?;

@@ -51,7 +51,7 @@ impl Deferred {
     }
 
     /// Does the deferred work that is possible now, if a check is due.
-    pub fn attend(&mut self, mine: &Database) -> Result<()> {
+    pub fn run_due(&mut self, mine: &Database) -> Result<()> {
         let started = Instant::now();
         if self.next.is_none_or(|next| next > started) {
             return Ok(());

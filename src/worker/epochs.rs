@@ -31,7 +31,7 @@ impl Packing {
     }
 
     /// Packs a few epochs if it is time to. Returns the time until the next attempt.
-    pub fn attend(&mut self) -> Result<Duration> {
+    pub fn run_due(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         if self.at <= begun {
             self.pack(begun)?;

@@ -60,7 +60,7 @@ unsafe extern "C-unwind" fn stop(_signal: i32) {
 
 /// Discards a cancel request that arrived between transactions, when there was nothing to cancel, as an idle session
 /// does.
-pub fn forget_cancel() {
+pub fn discard_cancel() {
     // SAFETY: a flag that signal handlers set. A shutdown request sets it too, and must still cancel what comes next.
     unsafe {
         (&raw mut pg_sys::QueryCancelPending).write_volatile(0);
@@ -105,7 +105,7 @@ pub fn wait(time: Option<Duration>, descriptor: Option<RawFd>) -> Result<bool> {
         WaitLatchOrSocket(pg_sys::MyLatch, events as i32, descriptor, time_ms, pg_sys::PG_WAIT_EXTENSION);
         ResetLatch(pg_sys::MyLatch);
     })?;
-    forget_cancel();
+    discard_cancel();
     if is_stopped() {
         return Ok(false);
     }

@@ -144,7 +144,7 @@ fn run() -> Result<()> {
         for database in databases.drain(..) {
             workers.by_database.entry(database.to_u32()).or_insert_with(|| ManagedWorker::to_start(Instant::now()));
         }
-        let pause = attend(&mut workers)?;
+        let pause = start_due(&mut workers)?;
         if !event_loop::wait(pause, None)? {
             return Ok(());
         }
@@ -158,7 +158,7 @@ unsafe extern "C-unwind" fn leave(_code: i32, _arg: Datum) {
 }
 
 /// Starts the workers that are due. Returns the maximum time to sleep, or none if all are running.
-fn attend(workers: &mut Workers) -> Result<Option<Duration>> {
+fn start_due(workers: &mut Workers) -> Result<Option<Duration>> {
     let now = Instant::now();
     let mut wake: Option<Instant> = None;
     for database in workers.by_database.keys().copied().collect::<Vec<_>>() {

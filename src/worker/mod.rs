@@ -183,7 +183,9 @@ fn work(mine: &Database) -> Result<bool> {
         }
         let now = Instant::now();
         if is_first || mine.is_called() && now >= tell_at {
-            let Some(News { streams, is_anew }) = transaction(|| attend(mine, is_first))? else { return Ok(true) };
+            let Some(News { streams, is_anew }) = transaction(|| collect_news(mine, is_first))? else {
+                return Ok(true);
+            };
             is_first = false;
             notices.add_streams(&streams);
             notices.send()?;
@@ -205,14 +207,14 @@ fn work(mine: &Database) -> Result<bool> {
             revocations.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
-        deferred.attend(mine)?;
-        let tables_in = waiting_tables.attend(mine.peers_generation())?;
-        let keys_in = key_blocks.attend(mine.peers_generation())?;
+        deferred.run_due(mine)?;
+        let tables_in = waiting_tables.run_due(mine.peers_generation())?;
+        let keys_in = key_blocks.run_due(mine.peers_generation())?;
         let (orders_in, tidy_in) =
-            (orders.attend(mine)?, packing.attend()?.min(reviews.attend()?).min(self_check.attend()?));
-        let revocations_in = revocations.attend(mine)?;
+            (orders.run_due(mine)?, packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?));
+        let revocations_in = revocations.run_due(mine)?;
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
-        let more = peers.attend(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
+        let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
@@ -267,11 +269,11 @@ struct News {
 }
 
 /// Returns the commits since the last call, or none if the extension was dropped.
-fn attend(mine: &Database, is_first: bool) -> Result<Option<News>> {
+fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
     let mut is_anew = is_first;
     if mine.take_extension_changed() {
         is_anew = true;
-        catalog::forget();
+        catalog::clear_extension_cache();
         if catalog::find_extension()?.is_none() {
             return Ok(None);
         }

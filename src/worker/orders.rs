@@ -54,7 +54,7 @@ impl Orders {
     }
 
     /// Does the work that is due. Returns the time until the next look.
-    pub fn attend(&mut self, mine: &shared::Database) -> Result<Duration> {
+    pub fn run_due(&mut self, mine: &shared::Database) -> Result<Duration> {
         let (flag, now, forget_after_ms) =
             (mine.deferred(DeferredWork::Orders), Instant::now(), settings::forget_after_ms());
         if core::mem::replace(&mut self.forget_after_ms, forget_after_ms) != forget_after_ms || flag.may_exist() {
@@ -93,7 +93,7 @@ impl Orders {
         for stream in &streams {
             let what = format!("carry out orders to forget in stream \"{}\"", stream.name);
             chore(&what, || arrival::carry_out(stream, true))?;
-            next.push(chore(&what, || attend(stream, &situation))?.unwrap_or_else(soon));
+            next.push(chore(&what, || run_due(stream, &situation))?.unwrap_or_else(soon));
         }
         if !next.contains(&Some(0)) {
             // After a start, peers first get the time to bring the site's own acknowledgements back.
@@ -133,11 +133,11 @@ fn find_work() -> Result<Work> {
     Ok(Work::Found { unsearched, open: streams, situation: members::situation()? })
 }
 
-fn attend(stream: &StreamTable, situation: &UpkeepInput) -> Result<Option<u64>> {
+fn run_due(stream: &StreamTable, situation: &UpkeepInput) -> Result<Option<u64>> {
     let mut log = Database::for_changing(stream.clone(), LockTimeout::Short)?;
     let pending = log.reading(|| catalog::pending_orders(stream.stream))?.into_iter().collect();
     let now_ms = run::now_ms();
-    let next_ms = forget::attend(&mut log, stream.stream, &UpkeepInput { now_ms, pending, ..situation.clone() })?;
+    let next_ms = forget::run_due(&mut log, stream.stream, &UpkeepInput { now_ms, pending, ..situation.clone() })?;
     referring::drop_notes(&log, stream)?;
     Ok(next_ms.map(|next_ms| if next_ms <= now_ms { 0 } else { next_ms }))
 }

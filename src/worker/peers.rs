@@ -80,7 +80,7 @@ impl Peers {
     }
 
     /// Does a limited amount of work. Returns true if more is left. `is_called` says whether other work is due.
-    pub fn attend(&mut self, mine: &Database, notices: &mut Notices, is_called: impl Fn() -> bool) -> Result<bool> {
+    pub fn run_due(&mut self, mine: &Database, notices: &mut Notices, is_called: impl Fn() -> bool) -> Result<bool> {
         let now = Instant::now();
         self.configure(mine, notices, now)?;
         violations::note(mine)?;
@@ -170,7 +170,7 @@ impl Peers {
         if self.asking.is_none() {
             self.connections.values_mut().for_each(PeerConnection::start_exchange);
         }
-        self.forget_links();
+        self.close_unused_links();
         if self.connections.is_empty() {
             self.network = None;
             return Ok(());
@@ -204,7 +204,7 @@ impl Peers {
     }
 
     /// Closes links that belong to no dial.
-    fn forget_links(&mut self) {
+    fn close_unused_links(&mut self) {
         let used = self.connections.values().filter_map(PeerConnection::link).collect::<Vec<_>>();
         if let Some(network) = &mut self.network {
             network.keep_only(&used);

@@ -22,7 +22,7 @@ impl Reviews {
     }
 
     /// Takes a step if it is time to. Returns the time until the next.
-    pub fn attend(&mut self) -> Result<Duration> {
+    pub fn run_due(&mut self) -> Result<Duration> {
         const WHAT: &str = "review the keys with conflicts";
         let begun = Instant::now();
         if self.at <= begun {

@@ -46,7 +46,7 @@ impl Revocations {
     }
 
     /// Does the work that is due. Returns the time until there is more.
-    pub fn attend(&mut self, mine: &shared::Database) -> Result<Option<Duration>> {
+    pub fn run_due(&mut self, mine: &shared::Database) -> Result<Option<Duration>> {
         for (site, key) in mine.take_refused_keys().into_iter() {
             chore("note a refused key", || keyring::decide(|keys| gundb_trust::refused_key(keys, site, key)))?;
         }

@@ -29,7 +29,7 @@ impl SelfCheck {
     }
 
     /// Takes a step if it is time to. Returns the time until the next.
-    pub fn attend(&mut self) -> Result<Duration> {
+    pub fn run_due(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         if self.next_at() <= begun {
             self.pause_ms = self.step()?;

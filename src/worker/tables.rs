@@ -53,7 +53,7 @@ impl KeyBlocks {
     }
 
     /// Checks the sequences that are due. Returns the time until the next check.
-    pub fn attend(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
+    pub fn run_due(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
         if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
             self.news(Instant::now(), &[SYSTEM_STREAM.to_owned()]);
         }

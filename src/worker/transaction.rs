@@ -56,7 +56,7 @@ pub fn transaction<T>(f: impl FnOnce() -> Result<T>) -> core::result::Result<T, 
 }
 
 fn run(f: &mut dyn FnMut() -> Result<()>) -> core::result::Result<(), TransactionError> {
-    event_loop::forget_cancel();
+    event_loop::discard_cancel();
     // SAFETY: between transactions; `entry` raises after everything in `f` was dropped, and `try_pg` catches that.
     let outcome = try_pg(|| unsafe {
         entry(|| {

@@ -34,7 +34,7 @@ impl WaitingTables {
     }
 
     /// Tracks the tables whose time has come. Returns the time until the next round.
-    pub fn attend(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
+    pub fn run_due(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
         let started = Instant::now();
         if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
             self.due = Some(started);

@@ -156,7 +156,7 @@ impl<'a> Maintained<'a> {
         let told = FaultyContexts { contexts: &self.world.contexts, by_stamp, unseen: RefCell::default() };
         match self.fault {
             Some(Fault::FloatArithmeticInASum) => events.iter_mut().for_each(through_floats),
-            Some(Fault::RwSetForgetsRemoves) => self.forget_removes(&mut events),
+            Some(Fault::RwSetForgetsRemoves) => self.drop_removes(&mut events),
             _ => {}
         }
         let (new, mut refolds) = (events.clone(), Vec::new());
@@ -196,7 +196,7 @@ impl<'a> Maintained<'a> {
     }
 
     /// Planted fault: drops removes of elements that are not present.
-    fn forget_removes(&self, events: &mut [FoldEvent]) {
+    fn drop_removes(&self, events: &mut [FoldEvent]) {
         let at = folds().iter().position(|fold| *fold == Fold::RwSet).unwrap();
         let present = match self.state.values().unwrap().map(|values| values[at].clone()) {
             Some(FoldValue::Array(values)) => values,

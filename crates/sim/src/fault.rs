@@ -179,7 +179,7 @@ impl World {
         let memory_applied = memory.applied.clone();
         if self.mutation == Mutation::RunContinued {
             self.nodes[node].memory = memory;
-            self.nodes[node].memory.forget_open();
+            self.nodes[node].memory.roll_back_open();
         }
         if let Some((at_ms, before)) = memory_applied
             && disk.is_none()
@@ -242,7 +242,7 @@ impl World {
         let (site, stamp) = (original.store.site, original.memory.hlc.unwrap_or(original.store.mark));
         // If both continued an open transaction, both would commit it under the same id.
         self.lives[node] += 1;
-        original.memory.forget_open();
+        original.memory.roll_back_open();
         let memory = original.memory.clone();
         let before = self.nodes.len();
         self.clone_node(node, Some(memory));

@@ -64,7 +64,7 @@ pub struct Memory {
 
 impl Memory {
     /// Rolls back all open transactions.
-    pub fn forget_open(&mut self) {
+    pub fn roll_back_open(&mut self) {
         self.open.clear();
         self.busy.clear();
     }

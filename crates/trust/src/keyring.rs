@@ -89,7 +89,7 @@ pub enum Change {
 pub type Decided<T, K> = Result<(T, Vec<Change>), <K as Keyring>::Error>;
 
 /// Returns the change that makes a peer's next hello its first.
-pub fn forget_peer(peer: &str) -> Change {
+pub fn reset_peer(peer: &str) -> Change {
     Change::Note(peer_note(peer), None)
 }
 

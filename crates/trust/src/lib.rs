@@ -58,7 +58,7 @@ pub use invitation::{
     Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier, usual_terms,
 };
 pub use key::{Expected, Fingerprint, Key, Secret};
-pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, forget_peer};
+pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, reset_peer};
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::known_keys;
@@ -67,3 +67,7 @@ pub use roll::{has_answered, roll};
 // Names up to version 0.3.4.
 #[doc(hidden)]
 pub use {AuthMethod as Way, PeerIdentity as Visitor};
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use reset_peer as forget_peer;

@@ -20,7 +20,7 @@ pub fn retry_due(table: Oid) -> Result<()> {
     if !batch::try_lock(table)? {
         return Ok(());
     }
-    let Some(tracked) = table::find(table)? else { return catalog::forget_late_rows(Some(table)) };
+    let Some(tracked) = table::find(table)? else { return catalog::delete_late_rows(Some(table)) };
     // SAFETY: conditional, so it never waits.
     if !unsafe { pg_sys::ConditionalLockRelationOid(tracked.stream_table()?, pg_sys::RowExclusiveLock as i32) } {
         return Ok(());

@@ -51,7 +51,7 @@ pub use other_keys::{OtherKey, former_keys, later_key};
 pub use recall::{RECALLED, Recall, Unanswered};
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore};
-pub use upkeep::{UpkeepInput, attend};
+pub use upkeep::{UpkeepInput, run_due};
 
 /// Type of orders.
 pub const FORGOTTEN: &str = "gundb.Forgotten";
@@ -162,3 +162,7 @@ fn originals_of<'a, L: Log>(
 // Name up to version 0.3.4.
 #[doc(hidden)]
 pub use UpkeepInput as Situation;
+
+// Name up to version 0.3.4.
+#[doc(hidden)]
+pub use run_due as attend;

@@ -64,7 +64,7 @@ struct Upkeep<'a, L> {
 
 /// Does what is due for the orders of a stream. Call it after the stream has got events, and at the time that it
 /// returns.
-pub fn attend<L: LogMut>(log: &mut L, stream: StreamId, situation: &UpkeepInput) -> Result<Option<u64>, L::Error> {
+pub fn run_due<L: LogMut>(log: &mut L, stream: StreamId, situation: &UpkeepInput) -> Result<Option<u64>, L::Error> {
     let mut open = requests(log.records()?);
     open.retain(|request| request.first.dot.stream == stream && request.records.iter().any(Record::is_open));
     let mut by_key = BTreeMap::<_, Vec<&Request>>::new();

@@ -132,7 +132,7 @@ impl Peer {
             Peer::Drop { name } => {
                 peer::drop_peer(&configuration, &name)?;
                 // While a daemon has the store, the peer's first key stays pinned to its name.
-                context.open().ok().map(|edge| edge.forget_peer(&name)).transpose()?;
+                context.open().ok().map(|edge| edge.reset_peer(&name)).transpose()?;
                 (name, "dropped")
             }
         };

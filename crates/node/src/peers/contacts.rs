@@ -102,7 +102,7 @@ impl Contacts {
                 || contact.is_invited && contact.site.is_some())
             {
                 self.known.remove(&name);
-                daemon.states().forget(&name);
+                daemon.states().remove(&name);
             } else if is_quiet && may_probe {
                 daemon.probe(&name);
                 self.probed_ms = now_ms;

@@ -303,7 +303,7 @@ impl Daemon {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner).remove(name);
         let running = self.peers.remove(name)?;
         running.slot.put(Event::Stop);
-        self.states.forget(name);
+        self.states.remove(name);
         Some(running)
     }
 

@@ -144,8 +144,14 @@ impl States {
     }
 
     /// Removes a peer.
-    pub fn forget(&self, peer: &str) {
+    pub fn remove(&self, peer: &str) {
         self.lock().remove(peer);
+    }
+
+    // Name up to version 0.3.4.
+    #[doc(hidden)]
+    pub fn forget(&self, peer: &str) {
+        self.remove(peer);
     }
 
     /// Returns the status of all peers.

@@ -273,7 +273,7 @@ fn keep(writing: &mut StoreTransaction<'_, '_>, incoming: &Incoming) -> Result<(
     Ok(())
 }
 
-pub(super) fn forget(writing: &mut StoreTransaction<'_, '_>, transaction: &Transaction) -> Result<()> {
+pub(super) fn delete_pending(writing: &mut StoreTransaction<'_, '_>, transaction: &Transaction) -> Result<()> {
     if let Some(waiter) = PendingId::of(transaction) {
         writing.change();
         writing.tables.pending.remove(&waiter_bytes(&waiter))?;
@@ -331,7 +331,7 @@ fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>)> {
 /// Stores a part of a transaction until the last part arrives.
 pub fn stage(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, stage: Stage) -> Result<()> {
     if stage.index == 0 {
-        forget_parts(writing, &origin.peer)?;
+        delete_parts(writing, &origin.peer)?;
     }
     writing.change();
     let bytes = framed(Transaction::new(stage.transaction, stage.events), stage.epochs);
@@ -339,7 +339,7 @@ pub fn stage(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, stage: Sta
     Ok(())
 }
 
-fn forget_parts(writing: &mut StoreTransaction<'_, '_>, peer: &str) -> Result<()> {
+fn delete_parts(writing: &mut StoreTransaction<'_, '_>, peer: &str) -> Result<()> {
     writing.change();
     writing.tables.part.retain_in((peer, 0)..=(peer, u64::MAX), |_, _| false)?;
     Ok(())
@@ -356,7 +356,7 @@ fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delive
             epochs.extend(told);
         }
     }
-    forget_parts(writing, &origin.peer)?;
+    delete_parts(writing, &origin.peer)?;
     epochs.append(&mut delivery.epochs);
     delivery.epochs = epochs;
     if let Some(last) = delivery.transactions.first_mut() {

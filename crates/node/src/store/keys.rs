@@ -170,8 +170,14 @@ impl Edge {
     }
 
     /// Makes the next hello of a peer that is added under this name its first.
+    pub fn reset_peer(&self, name: &str) -> Result<()> {
+        self.decide(|_| Ok(((), vec![gundb_trust::reset_peer(name)])))
+    }
+
+    // Name up to version 0.3.4.
+    #[doc(hidden)]
     pub fn forget_peer(&self, name: &str) -> Result<()> {
-        self.decide(|_| Ok(((), vec![gundb_trust::forget_peer(name)])))
+        self.reset_peer(name)
     }
 }
 
@@ -255,7 +261,7 @@ pub(super) fn distrust<L: Log<Error = Error> + Parts>(log: &L, mut records: Vec<
 }
 
 /// Tells other sites which revocations count here, and reverts late events. Returns true if more may be due at once.
-pub(super) fn attend(writing: &mut StoreTransaction<'_, '_>) -> Result<bool> {
+pub(super) fn run_due(writing: &mut StoreTransaction<'_, '_>) -> Result<bool> {
     if !writing.state.definitions.has_revocations {
         return Ok(false);
     }

@@ -308,7 +308,7 @@ fn dismiss(writing: &mut StoreTransaction<'_, '_>, force: bool) -> Result<Dismis
     let before = early.len() as u64;
     for incoming in early {
         if writing.state.dismissed.covers(&incoming.transaction.id) {
-            apply::forget(writing, &incoming.transaction)?;
+            apply::delete_pending(writing, &incoming.transaction)?;
         }
     }
     // Transactions that waited for the dismissed ones may be ready now.

@@ -18,7 +18,7 @@ use crate::error::{Error, Kind, Result};
 use crate::store::apply;
 use crate::store::corruption::catch_corruption;
 use crate::store::definitions::Definitions;
-use crate::store::forget::upkeep::attend;
+use crate::store::forget::upkeep::run_due;
 use crate::store::reader::{ReadSnapshot, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
 use crate::store::transaction::{StoreTransaction, now_ms};
@@ -275,9 +275,9 @@ impl Thread {
     /// Does the upkeep that is due. After a failure, which the next call will meet too, it is left for later.
     pub fn upkeep(&mut self) -> Upkeep {
         let started = Instant::now();
-        while self.state.definitions.has_revocations && self.call(crate::store::keys::attend) == Some(true) {}
+        while self.state.definitions.has_revocations && self.call(crate::store::keys::run_due) == Some(true) {}
         let pause = loop {
-            match self.call(attend) {
+            match self.call(run_due) {
                 Some(Some(next_ms)) if next_ms <= now_ms() => {}
                 Some(Some(next_ms)) => break Duration::from_millis(next_ms.saturating_sub(now_ms())),
                 _ => break Upkeep::PAUSE_MAX,
@@ -371,7 +371,7 @@ impl Thread {
         let outcome = catch_corruption(|| self.commit(group, lasts));
         if let Err(error) = &outcome {
             self.has_failed |= matches!(error.kind, Kind::Storage | Kind::Damaged);
-            self.forget();
+            self.reload_state();
             if group.len() > 1 {
                 for job in std::mem::take(group) {
                     // Ignore the result: the job has sent its answer.
@@ -425,7 +425,7 @@ impl Thread {
 
     /// Reloads the state from the file after a failed transaction. The run continues if the file has it; one that began
     /// in the failed transaction is discarded.
-    fn forget(&mut self) {
+    fn reload_state(&mut self) {
         let load = || catch_corruption(|| WriterState::load(&self.shared.snapshot()?, |_| true));
         // If the file can no longer be read, the next call reports it.
         let Ok(mut state) = load() else { return };

@@ -21,7 +21,7 @@ use crate::random::Random;
 const STREAM_NAME: &str = "patients";
 pub static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(STREAM_NAME));
 const SKEW_MS_MAX: u64 = 20_000;
-/// Calls of `attend` within which all that is due must be done.
+/// Calls of `run_due` within which all that is due must be done.
 const CALLS_MAX: usize = 300;
 
 /// A site. A clone of it is a backup.
@@ -43,8 +43,8 @@ pub struct Site {
     pub now_ms: u64,
     /// Time of the next upkeep.
     pub wakes_ms: Option<u64>,
-    /// Time from which upkeep has to attend to the orders.
-    pub attends_ms: Option<u64>,
+    /// Time from which the orders need upkeep.
+    pub orders_due_ms: Option<u64>,
     /// True if the stream or its originals have changed since they were checked.
     pub has_changed: bool,
     /// True if the site speaks protocol 1, and passes over orders.
@@ -88,7 +88,7 @@ impl Site {
             open: None,
             now_ms: 100 * DAY_MS + random.below(SKEW_MS_MAX),
             wakes_ms: None,
-            attends_ms: None,
+            orders_due_ms: None,
             has_changed: false,
             is_old: false,
             shortens_without_order: false,
@@ -111,7 +111,7 @@ impl Site {
     fn note_news(&mut self, stream: StreamId) {
         self.wakes_ms = Some(0);
         if stream == *STREAM {
-            (self.attends_ms, self.has_changed) = (Some(0), true);
+            (self.orders_due_ms, self.has_changed) = (Some(0), true);
         }
     }
 
@@ -195,8 +195,8 @@ impl Site {
             UpkeepInput { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..UpkeepInput::default() };
         self.is_in_upkeep = true;
         let members = loop {
-            if self.attends_ms.is_some_and(|at_ms| at_ms <= now_ms) {
-                self.attends_ms = self.attend(&situation)?;
+            if self.orders_due_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+                self.orders_due_ms = self.run_due(&situation)?;
             }
             let members = Members::read(self, roll.clone())?;
             match members.unanswered().first() {
@@ -216,16 +216,16 @@ impl Site {
         let run = self.store.contents().identity.run;
         let due = members.due(self, &statement, Some(run), &situation)?;
         let due_ms = due.orders_ms.into_iter().chain(due.events_ms).min();
-        self.wakes_ms = self.attends_ms.into_iter().chain(due_ms).min();
+        self.wakes_ms = self.orders_due_ms.into_iter().chain(due_ms).min();
         if due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
             self.append(system_stream(), vec![statement.event(self.id, id)])?;
         }
         Ok((members, requests))
     }
 
-    fn attend(&mut self, situation: &UpkeepInput) -> Result<Option<u64>, Failure> {
+    fn run_due(&mut self, situation: &UpkeepInput) -> Result<Option<u64>, Failure> {
         for _ in 0..CALLS_MAX {
-            let next_ms = forget::attend(self, *STREAM, situation)?;
+            let next_ms = forget::run_due(self, *STREAM, situation)?;
             if next_ms.is_none_or(|next_ms| next_ms > situation.now_ms) {
                 return Ok(next_ms);
             }

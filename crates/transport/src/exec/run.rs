@@ -51,7 +51,7 @@ pub(super) fn run(
         .process_group(0)
         .spawn()
         .map_err(|error| CourierFault::Unrun { why: error.to_string() })?;
-    let happened = attend(&mut child, given, limits.taken_bytes_max);
+    let happened = spawn_io_threads(&mut child, given, limits.taken_bytes_max);
     let until = Instant::now() + limits.timeout;
     let (mut output, mut said, mut took_all) = (None, None, None);
     let (mut ended, mut flooded, mut slow) = (false, false, false);
@@ -108,7 +108,7 @@ pub(super) fn run(
 }
 
 /// Starts threads that write the command's input, read its output and errors, and wait for its end.
-fn attend(child: &mut Child, given: Vec<u8>, taken_bytes_max: u64) -> mpsc::Receiver<CommandEvent> {
+fn spawn_io_threads(child: &mut Child, given: Vec<u8>, taken_bytes_max: u64) -> mpsc::Receiver<CommandEvent> {
     let (tell, happened) = mpsc::channel();
     if let Some(mut input) = child.stdin.take() {
         let tell = tell.clone();

@@ -331,7 +331,7 @@ where
     let [news, peers, sync_now] = [(); 3].map(|()| Arc::new(Notify::new()));
     let notifiers = Notifiers { news: Arc::clone(&news), peers: Arc::clone(&peers), sync_now: Arc::clone(&sync_now) };
     let warnings = Arc::default();
-    let connection = tokio::spawn(attend(connection, notifiers, Arc::clone(&warnings)));
+    let connection = tokio::spawn(drive(connection, notifiers, Arc::clone(&warnings)));
     client.batch_execute(&settings(purpose)).await.map_err(|error| Fault::of_session(error, target))?;
     let statements = if purpose == Purpose::Session { prepared(&client, target).await? } else { Vec::new() };
     Ok(Connected { client, news, peers, sync_now, warnings, connection, statements })
@@ -387,7 +387,7 @@ struct Notifiers {
 const WARNINGS_MAX: usize = 100;
 
 /// Drives a connection until it ends. Keeps the peer's warnings, and drops its notices.
-async fn attend<S, T>(
+async fn drive<S, T>(
     mut connection: Connection<S, T>,
     notifiers: Notifiers,
     warnings: Arc<Mutex<Vec<String>>>,

@@ -51,7 +51,7 @@ fn only_the_pinned_key_is_answered_at_a_peers_address() {
         }
     }
     says(paris.refusal(&mut other, address()), "but the answer is from");
-    paris.decide(|_| Ok(((), vec![gundb_trust::forget_peer("tokyo")]))).unwrap();
+    paris.decide(|_| Ok(((), vec![gundb_trust::reset_peer("tokyo")]))).unwrap();
     assert_eq!(paris.refusal(&mut other, address()), "");
 }
 

@@ -53,7 +53,7 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     assert_eq!(late::list(&hub, "tablet").unwrap().len(), 4);
 
     assert_eq!(hub.decide(|site| late::restore(site, "tablet", None, Some(&[honest]))), Ok(1));
-    hub.attend();
+    hub.run_due();
     assert_eq!(counting(&hub), [true, true, true, false, false]);
     assert_eq!(hub.decide(|site| late::restore(site, "tablet", Some(0), None)), Ok(0));
     says(clinic.decide(|site| revocation::withdraw(site, "tablet")).unwrap_err().told(), "Take it back at \"hub\"");
@@ -184,7 +184,7 @@ fn sites_agree_and_come_to_rest_whatever_happens_to_a_tablet() {
                 .unwrap();
             match random.u8(..10) {
                 0 => site.revoke("tablet"),
-                1 => drop(site.decide(|site| revocation::withdraw(site, "tablet")).map(|_| site.attend())),
+                1 => drop(site.decide(|site| revocation::withdraw(site, "tablet")).map(|_| site.run_due())),
                 2 => own.push(site.write()),
                 3..6 => {
                     written.push(tablet.write());

@@ -168,12 +168,12 @@ impl Site {
         let events = other.events.iter().filter(|(dot, _)| accepts_any || dot.site == other.id);
         self.events.extend(events.map(|(dot, event)| (*dot, event.clone())));
         self.names.extend(other.names.clone());
-        self.attend();
+        self.run_due();
         true
     }
 
     /// Does the work of the worker.
-    pub fn attend(&mut self) {
+    pub fn run_due(&mut self) {
         self.decide(revocation::acknowledge).unwrap();
         while let changes @ [_, ..] = late::review(self).unwrap().concat().as_slice() {
             self.apply(changes.to_vec());
@@ -200,12 +200,12 @@ impl Site {
 
     pub fn revoke(&mut self, name: &str) {
         self.decide(|site| revocation::revoke(site, name)).unwrap();
-        self.attend();
+        self.run_due();
     }
 
     pub fn withdraw(&mut self, name: &str) {
         self.decide(|site| revocation::withdraw(site, name)).unwrap();
-        self.attend();
+        self.run_due();
     }
 
     /// Returns the status, the message and the advice of the health check.

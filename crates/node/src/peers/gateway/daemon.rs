@@ -235,7 +235,7 @@ impl Gateway {
         let ended: Vec<Running> = names.iter().filter_map(|name| self.peers.remove(name)).collect();
         for (running, name) in ended.iter().zip(names) {
             running.stops.send_replace(true);
-            self.database.states.forget(name);
+            self.database.states.remove(name);
         }
         // Ignore panics: the thread has ended either way.
         let joined = tokio::task::spawn_blocking(move || ended.into_iter().for_each(|one| drop(one.thread.join())));

@@ -58,14 +58,14 @@ pub fn come_again(writing: &mut StoreTransaction<'_, '_>, transactions: &[Transa
 }
 
 /// Does what is due. Returns the time at which more will be.
-pub fn attend(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
+pub fn run_due(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
     let number = |key| writing.tables.meta(key)?.map(|bytes| number_of(&bytes)).transpose();
     let forget_after_ms = number(meta_keys::FORGET_AFTER)?.unwrap_or(FORGET_AFTER_MS);
     let since_ms = number(meta_keys::FORGETS_SINCE)?.map_or_else(|| search(writing), Ok)?;
     let situation = UpkeepInput { now_ms: now_ms(), forget_after_ms, ..UpkeepInput::default() };
     let mut next = Vec::new();
     for stream in writing.state.forgetting.clone() {
-        next.extend(forget::attend(writing, stream, &situation)?);
+        next.extend(forget::run_due(writing, stream, &situation)?);
     }
     if next.iter().all(|next_ms| *next_ms > situation.now_ms) {
         let members = log::members(writing)?;
