@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use crate::hlc::Hlc;
 use crate::id::{Lane, SiteId, StreamId};
+use crate::json::{Json, Limits};
 
 /// The first two bytes of everything that this crate hashes: the domain, and the version of its layout.
 ///
@@ -82,7 +83,7 @@ impl Chain {
 /// The salt is stored and erased with the content. Without it, nobody can confirm a guess of an erased content from the
 /// chain. A key of None differs from an empty one. A [shortened](crate::forget) event states its hash.
 pub fn content_hash(salt: &[u8; 16], key: Option<&str>, data: &str, meta: &str) -> [u8; 32] {
-    if let Some(hash) = crate::forget::stated_hash(salt, meta) {
+    if let Some(hash) = stated_hash(salt, meta) {
         return hash;
     }
     let (given, key) = (&[u8::from(key.is_some())], key.unwrap_or_default().as_bytes());
@@ -90,6 +91,23 @@ pub fn content_hash(salt: &[u8; 16], key: Option<&str>, data: &str, meta: &str) 
     let lengths = (Length::of(key), Length::of(data), Length::of(meta));
     let (of_key, of_data, of_meta) = (lengths.0.bytes(), lengths.1.bytes(), lengths.2.bytes());
     hash(&[&domain::CONTENT, salt, given, of_key, key, of_data, data, of_meta, meta])
+}
+
+/// Salt of shortened events.
+pub const NO_SALT: [u8; 16] = [0; 16];
+/// Member of a shortened event's meta that has the hash of its original content.
+pub const HASH: &str = "gundb.forgotten";
+
+/// Returns the hash of the original content, if salt and meta are those of a shortened event.
+#[inline]
+pub fn stated_hash(salt: &[u8; 16], meta: &str) -> Option<[u8; 32]> {
+    if *salt != NO_SALT {
+        return None;
+    }
+    let limits = Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX };
+    let Ok(Json::Object(meta)) = Json::parse(meta, limits) else { return None };
+    let Json::String(hash) = meta.get(HASH)? else { return None };
+    blake3::Hash::from_hex(hash).ok().map(Into::into)
 }
 
 /// A text's length as LEB128, to keep it short: the cost of hashing grows with each block of 64 bytes.

@@ -3,14 +3,11 @@
 //! Invariant: a shortened event has a salt of zeros, and the hash of its original content in its meta. So its chain can
 //! be checked wherever the event is, with nothing beside it.
 
-use super::HASH;
+use crate::chain::{HASH, NO_SALT, stated_hash};
 use crate::fold::REVERTED;
 use crate::json::{Json, Limits, Object};
 use crate::limits::KEY_BYTES_MAX;
 use crate::{Event, content_hash};
-
-/// Salt of shortened events.
-pub const NO_SALT: [u8; 16] = [0; 16];
 
 /// Key, data and meta of an event, or a part of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,15 +21,6 @@ pub struct Content {
 /// Returns true if only a part of an event's content is left.
 pub fn is_shortened(event: &Event) -> bool {
     stated_hash(&event.salt, &event.meta).is_some()
-}
-
-/// Returns the hash of the original content, if salt and meta are those of a shortened event.
-#[inline]
-pub fn stated_hash(salt: &[u8; 16], meta: &str) -> Option<[u8; 32]> {
-    if *salt != NO_SALT {
-        return None;
-    }
-    blake3::Hash::from_hex(text(object(meta).get(HASH))?).ok().map(Into::into)
 }
 
 impl Content {

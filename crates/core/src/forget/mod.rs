@@ -41,7 +41,8 @@ use uuid::Uuid;
 
 use crate::{Clock, Dot, Epoch, Event, SiteId, StreamId, happened_before};
 
-pub use content::{Content, NO_SALT, is_shortened, stated_hash};
+pub use crate::chain::{HASH, NO_SALT, stated_hash};
+pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
@@ -55,8 +56,6 @@ pub use upkeep::{UpkeepInput, run_due};
 
 /// Type of orders.
 pub const FORGOTTEN: &str = "gundb.Forgotten";
-/// Member of a shortened event's meta that has the hash of its original content.
-pub const HASH: &str = "gundb.forgotten";
 /// Milliseconds of a day.
 pub const DAY_MS: u64 = 86_400_000;
 /// Default time between the arrival of an order and the destruction of the originals.
