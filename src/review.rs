@@ -15,7 +15,7 @@ use crate::view::conflict::judge;
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
 use crate::view::table::ViewTable;
-use crate::{admin, catalog, sql_function};
+use crate::{catalog, sql_function};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -68,7 +68,7 @@ impl Review {
     fn review(&mut self, relation: Oid) -> Result<bool> {
         if let Some(record) = catalog::view_of_table(relation)? {
             let view = ViewTable::read(record)?;
-            return with_stream(admin::table_of(&view.record.stream)?, |open, stream| {
+            return with_stream(catalog::table_of(&view.record.stream)?, |open, stream| {
                 if !is_noted(&view) || stream.by_key.is_none() {
                     return Ok(false);
                 }

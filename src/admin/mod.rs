@@ -1,15 +1,11 @@
-//! Administration: streams, settings, and hooks for PostgreSQL statements that affect gundb.
+//! Administration: streams, and hooks for PostgreSQL statements that affect gundb.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `streams` | declaring, dropping and detaching streams; event types; the site's name |
 //! | `object_access` | refuses statements that would drop streams as a side effect |
 //! | `process_utility` | refuses or follows up other statements that affect gundb |
-//! | `settings` | the settings `gundb.*` |
 
 pub mod object_access;
 pub mod process_utility;
-pub mod settings;
 mod streams;
-
-pub use streams::{check_site_name, lock_all_streams, name_of_site, table_of, undefined};

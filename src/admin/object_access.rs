@@ -8,7 +8,7 @@ use crate::catalog;
 use crate::catalog::Needed;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
-use crate::state::transaction;
+use crate::state::{drop_permission, transaction};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 use std::ffi::CStr;
@@ -20,7 +20,6 @@ const INHERITS: Oid = unsafe { core::mem::transmute::<u32, Oid>(2611) };
 const DEFAULTS: Oid = unsafe { core::mem::transmute::<u32, Oid>(2604) };
 
 thread_local! {
-    static ALLOWED: Cell<bool> = const { Cell::new(false) };
     /// True if the last statement was a DROP TRIGGER; affects only the text of messages.
     static IS_OF_TRIGGER: Cell<bool> = const { Cell::new(false) };
 }
@@ -41,23 +40,6 @@ pub fn register() {
     }
 }
 
-/// Runs `f` with permission to drop streams.
-pub fn allowed<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
-    struct Reset(bool);
-    impl Drop for Reset {
-        fn drop(&mut self) {
-            ALLOWED.set(self.0);
-        }
-    }
-    let _reset = Reset(ALLOWED.replace(true));
-    f()
-}
-
-/// Returns whether gundb itself is truncating or dropping streams.
-pub fn is_allowed() -> bool {
-    ALLOWED.get()
-}
-
 unsafe extern "C-unwind" fn object_access(
     access: pg_sys::ObjectAccessType::Type,
     class: Oid,
@@ -70,7 +52,7 @@ unsafe extern "C-unwind" fn object_access(
         if let Some(previous) = PREVIOUS {
             previous(access, class, object, sub, arg);
         }
-        if access == pg_sys::ObjectAccessType::OAT_POST_ALTER && class == INHERITS && !ALLOWED.get() {
+        if access == pg_sys::ObjectAccessType::OAT_POST_ALTER && class == INHERITS && !drop_permission::is_allowed() {
             boundary::entry(|| refuse_no_inherit(object));
         }
         if access != pg_sys::ObjectAccessType::OAT_DROP || sub != 0 {
@@ -78,11 +60,15 @@ unsafe extern "C-unwind" fn object_access(
         }
         match class {
             // PostgreSQL drops a table's triggers before the table, so gundb's triggers also protect their tables.
-            pg_sys::TriggerRelationId if !ALLOWED.get() => boundary::entry(|| refuse_trigger(object)),
-            DEFAULTS if !ALLOWED.get() && is_default_of_state(object) => boundary::entry(|| refuse_default(object)),
+            pg_sys::TriggerRelationId if !drop_permission::is_allowed() => boundary::entry(|| refuse_trigger(object)),
+            DEFAULTS if !drop_permission::is_allowed() && is_default_of_state(object) => {
+                boundary::entry(|| refuse_default(object))
+            }
             // A primary key can be dropped through its index or through its constraint, which includes the index.
             // Internal drops, such as those of REINDEX CONCURRENTLY, come after the index was replaced.
-            pg_sys::RelationRelationId if !ALLOWED.get() && !is_internal(arg) && is_lasting_index(object) => {
+            pg_sys::RelationRelationId
+                if !drop_permission::is_allowed() && !is_internal(arg) && is_lasting_index(object) =>
+            {
                 boundary::entry(|| refuse_index(object));
             }
             // After commit, the worker checks whether it is still wanted.

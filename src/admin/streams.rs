@@ -3,7 +3,6 @@
 //! The extension's owner creates a stream's table, since it inherits from the extension's own table, and then makes the
 //! caller its owner. Declarations are events of the system stream, so they are replicated like any other.
 
-use crate::admin::{object_access, settings};
 use crate::catalog::{self, Definition};
 use crate::error::{Error, Result, state};
 use crate::log::{heads, run, stamp};
@@ -11,10 +10,10 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner, as_table_owner};
-use crate::state::{preload, shared, stream, transaction};
+use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
-use crate::{monitoring, sql_function};
-use gundb_core::limits::{TYPE_BYTES_MAX, is_name};
+use crate::{monitoring, settings, sql_function};
+use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -93,32 +92,6 @@ fn refuse_taken(name: &str, place: &catalog::QualifiedName) -> Result<()> {
         .into())
 }
 
-/// Returns the table of a stream, or an error with a hint at the probable mistake.
-pub fn table_of(name: &str) -> Result<Oid> {
-    match stream::table_by_name(name)? {
-        Some(table) => Ok(table),
-        None => Err(undefined(name)?),
-    }
-}
-
-/// Returns the error for a missing stream, with a hint at the probable mistake.
-pub fn undefined(name: &str) -> Result<crate::error::Failure> {
-    if let Some(stream) = catalog::stream_of_view(name)? {
-        return Ok(Error::new(state::UNDEFINED_STREAM, format!("\"{name}\" is a view, not a stream"))
-            .detail(format!("Its rows come from the events of stream \"{stream}\"."))
-            .hint(format!("Use the stream instead: {}.", catalog::quote_literal(&stream)))
-            .into());
-    }
-    let known = catalog::streams()?;
-    let shown: String = name.chars().take(100).collect();
-    let error = Error::new(state::UNDEFINED_STREAM, format!("stream \"{shown}\" does not exist"));
-    Ok(match gundb_core::suggest::similar(name, known.iter().map(|stream| stream.name.as_str())) {
-        Some(similar) => error.hint(format!("Did you mean \"{similar}\"?")),
-        None => error.hint("Create it with SELECT gundb.create_stream('name');"),
-    }
-    .into())
-}
-
 sql_function! {
     /// `drop_stream(name)`
     fn gundb_drop_stream(call) {
@@ -132,7 +105,7 @@ sql_function! {
             // later.
             shared::database()?.raise_lane_floor();
             note_removal(name)?;
-            object_access::allowed(|| catalog::drop_table(table))
+            drop_permission::allowed(|| catalog::drop_table(table))
         })?;
         leave(name)?;
         Ok(call.void())
@@ -150,7 +123,7 @@ sql_function! {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();
             note_removal(name)?;
-            object_access::allowed(|| catalog::detach_table(table))
+            drop_permission::allowed(|| catalog::detach_table(table))
         })?;
         leave(name)?;
         Ok(Datum::from(table))
@@ -180,7 +153,7 @@ fn own_table(name: &str) -> Result<Oid> {
             .hint("To remove gundb from this database: SELECT gundb.uninstall();")
             .into());
     }
-    let table = table_of(name)?;
+    let table = catalog::table_of(name)?;
     if !catalog::may_own(table)? {
         return Err(Error::new(state::PRIVILEGE, format!("must be owner of the table of stream \"{name}\"")).into());
     }
@@ -220,7 +193,7 @@ sql_function! {
                 Some(text)
             }
         };
-        let table = table_of(name)?;
+        let table = catalog::table_of(name)?;
         as_owner(catalog::lock_streams)?;
         let current = catalog::newest_definition(name, kind)?;
         let asked = call.int4(3);
@@ -260,31 +233,15 @@ sql_function! {
     /// `site_name()`
     fn gundb_site_name(_call) {
         monitoring::ensure_readable(catalog::SITE_NAME_TABLES)?;
-        Ok(ret::text(&name_of_site(&run::site()?)?))
+        Ok(ret::text(&catalog::name_of_site(&run::site()?)?))
     }
-}
-
-/// Returns a site's latest name, or the beginning of its id if it has none.
-pub fn name_of_site(site: &gundb_core::SiteId) -> Result<String> {
-    let given = catalog::site_name(site)?;
-    Ok(given.unwrap_or_else(|| site.0.simple().to_string().chars().take(8).collect()))
-}
-
-/// Raises an error if the text cannot be a site's name.
-pub fn check_site_name(name: &str) -> Result<()> {
-    if !is_name(name) {
-        return Err(Error::new(state::INVALID_NAME, format!("invalid site name \"{name}\""))
-            .hint("A site's name has 1 to 63 bytes, contains no control characters and no /, and is not a uuid.")
-            .into());
-    }
-    Ok(())
 }
 
 sql_function! {
     /// `set_site_name(name)`
     fn gundb_set_site_name(call) {
         let name = call.required(call.text(0), "name")?;
-        check_site_name(name)?;
+        catalog::check_site_name(name)?;
         let site = run::site()?;
         if catalog::site_name(&site)?.as_deref() != Some(name) {
             catalog::name_site(&site, name)?;
@@ -296,18 +253,6 @@ sql_function! {
 sql_function! {
     /// `hlc_now()`
     fn gundb_hlc_now(_call) { Ok(ret::hlc(run::next_stamp()?)) }
-}
-
-/// Locks all appenders out of all streams until the end of the transaction. Returns the streams. The system stream is
-/// locked last, because an appender that holds another stream may still have to read definitions.
-pub fn lock_all_streams() -> Result<Vec<catalog::StreamTable>> {
-    catalog::lock_streams()?;
-    let mut streams = crate::pg::spi::with_latest_snapshot(catalog::streams)?;
-    streams.sort_by_key(|stream| stream.name == SYSTEM_STREAM);
-    for stream in &streams {
-        catalog::lock_table(stream.table)?;
-    }
-    Ok(streams)
 }
 
 sql_function! {
@@ -322,9 +267,9 @@ sql_function! {
         }
         as_owner(|| {
             catalog::lock_applied()?;
-            let streams = lock_all_streams()?;
+            let streams = catalog::lock_all_streams()?;
             for stream in streams.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
-                as_table_owner(stream.table, || object_access::allowed(|| catalog::truncate(stream.table)))?;
+                as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
             }
             for view in catalog::views()? {
                 catalog::clear_view_states(view.number)?;
@@ -351,10 +296,10 @@ sql_function! {
         as_owner(|| {
             // The worker checks for a deadlock once, soon after it starts to wait. With locks that are taken one by
             // one, the cycle could close later, and the caller would be its victim.
-            let streams = lock_all_streams()?;
+            let streams = catalog::lock_all_streams()?;
             for view in catalog::views()? {
                 as_table_owner(view.relation, || {
-                    object_access::allowed(|| {
+                    drop_permission::allowed(|| {
                         if keep { catalog::detach_view(&view) } else { catalog::drop_table(view.relation) }
                     })
                 })?;
@@ -363,13 +308,15 @@ sql_function! {
             for (table, stream) in catalog::tracked_tables()? {
                 crate::tracking::table::find(table)?.map_or(Ok(()), |tracked| crate::tracking::keys::release(&tracked))?;
                 let stream_table = stream::table_by_name(&stream)?;
-                as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
+                as_table_owner(table, || {
+                    drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table))
+                })?;
             }
             for stream in streams {
                 catalog::set_maintained(stream.table, false)?;
                 shared::database()?.raise_lane_floor();
                 as_table_owner(stream.table, || {
-                    object_access::allowed(|| {
+                    drop_permission::allowed(|| {
                         if keep && stream.name != SYSTEM_STREAM {
                             catalog::detach_table(stream.table)
                         } else {
@@ -395,7 +342,7 @@ sql_function! {
         }
         as_owner(|| {
             // Another transaction may have opened a run without committing an append. Wait for it, and end the run.
-            lock_all_streams()
+            catalog::lock_all_streams()
         })?;
         if catalog::last_run()?.is_some() || transaction::with(|t| t.xact.is_some()) {
             return Err(Error::new(state::WRONG_STATE, "cannot begin a restore after this site has appended events")

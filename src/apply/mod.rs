@@ -45,7 +45,6 @@ pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_due, waiting_clock};
 
-use crate::admin::settings;
 use crate::apply::batch::Batch;
 use crate::apply::local_state::{LocalState, NotApplied};
 use crate::apply::staged_json::StagedTransaction;
@@ -54,6 +53,7 @@ use crate::error::Result;
 use crate::log::run;
 use crate::pg::advisory;
 use crate::pg::attempt::AttemptError;
+use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Verdict};

@@ -6,6 +6,7 @@ use crate::pg::boundary::try_pg;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::StreamId;
+use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -295,4 +296,16 @@ pub fn has_row_security(table: Oid) -> Result<bool> {
         let rows = spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?;
         Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(true))
     })
+}
+
+/// Locks all appenders out of all streams until the end of the transaction. Returns the streams. The system stream is
+/// locked last, because an appender that holds another stream may still have to read definitions.
+pub fn lock_all_streams() -> Result<Vec<StreamTable>> {
+    lock_streams()?;
+    let mut streams = spi::with_latest_snapshot(streams)?;
+    streams.sort_by_key(|stream| stream.name == SYSTEM_STREAM);
+    for stream in &streams {
+        lock_table(stream.table)?;
+    }
+    Ok(streams)
 }

@@ -1,12 +1,12 @@
 //! The tables of views: creating them, statements that read and write their rows, and checks of their structure.
 
-use crate::admin::object_access;
 use crate::catalog::table_label;
 use crate::catalog::tables::{hand_over, quote_identifier, quote_literal};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::guc::GucGuard;
 use crate::pg::spi::{self, Mode, arg, as_owner};
+use crate::state::drop_permission;
 use gundb_core::DatumType;
 use gundb_core::view::{ColumnType, View};
 use pgrx::pg_sys::{self, Oid};
@@ -96,7 +96,7 @@ pub fn set_maintained(stream: Oid, maintained: bool) -> Result<()> {
                 return spi.run_once(&always, Mode::Write).map(drop);
             }
             let trigger = found.unwrap_or_default();
-            object_access::allowed(|| {
+            drop_permission::allowed(|| {
                 spi.run_once(&format!("DROP TRIGGER {trigger} ON {label}"), Mode::Write).map(drop)
             })
         })

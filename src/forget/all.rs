@@ -5,7 +5,7 @@ use crate::forget::reach::{Action, Reach};
 use crate::forget::request::{Giver, new_id};
 use crate::pg::boundary::warning_with_hint;
 use crate::pg::call::{Call, ret};
-use crate::{sql_function, tracking};
+use crate::{catalog, sql_function, tracking};
 use gundb_core::StreamId;
 use gundb_core::forget::{ForgetError, Target};
 use std::collections::BTreeMap;
@@ -91,6 +91,6 @@ fn keep(text: &str) -> Result<BTreeMap<String, Vec<String>>> {
         Error::new(state::INVALID_PARAMETER, "invalid value for \"keep\"")
             .hint(r#"Give the paths that stay by stream, such as '{"visits": ["sku", "qty"]}'."#)
     })?;
-    keep.keys().try_for_each(|name| crate::admin::table_of(name).map(drop))?;
+    keep.keys().try_for_each(|name| catalog::table_of(name).map(drop))?;
     Ok(keep)
 }

@@ -3,10 +3,10 @@
 //! Unsafe: scans of streams.
 
 use crate::apply::in_replica_mode;
+use crate::catalog::lock_wait::Deadline;
 use crate::catalog::{self, DueEvent, StreamTable};
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{heads, run};
-use crate::monitoring::locks::Deadline;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::{advisory, spi};

@@ -1,6 +1,5 @@
 //! Acknowledgements, retired sites, and their effect as people see it: `gundb.forgotten` and two health checks.
 
-use crate::admin::{name_of_site, settings};
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::forget::referring;
@@ -11,7 +10,7 @@ use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::replication::peer::Options;
 use crate::trust::keyring::{self, Keys};
-use crate::{catalog, sql_function, tracking};
+use crate::{catalog, settings, sql_function, tracking};
 use gundb_core::SiteId;
 use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
 use gundb_core::health::{Commands, Finding, Status};
@@ -109,7 +108,7 @@ sql_function! {
         let mut name = |site: SiteId| -> Result<_> {
             Ok(Some(*match names.entry(site) {
                 Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(entry) => entry.insert(ret::text(&name_of_site(&site)?)),
+                Entry::Vacant(entry) => entry.insert(ret::text(&catalog::name_of_site(&site)?)),
             }))
         };
         for request in &requests(&log, &members)? {
@@ -152,7 +151,7 @@ sql_function! {
         for line in members.receipt(&log, &requests)? {
             let time = |ms: u64| ret::int8((ms.min(gundb_core::Hlc::MAX.millis()) as i64 - POSTGRES_EPOCH_MS) * 1_000);
             rows.push(&[
-                Some(ret::text(&name_of_site(&line.site)?)),
+                Some(ret::text(&catalog::name_of_site(&line.site)?)),
                 Some(ret::text(line.standing.state())),
                 line.events.map(|events| ret::int8(i64::try_from(events).unwrap_or(i64::MAX))),
                 line.destroyed_ms.map(time),
@@ -182,7 +181,8 @@ fn history(log: &Database) -> Result<Finding> {
         let advice = format!("End the transaction, or run SELECT pg_terminate_backend({pid});");
         return Ok(Finding::new("history", Status::Warning, message, &advice));
     }
-    let name = stability.and_then(|stability| stability.held_up_by).map(|site| name_of_site(&site)).transpose()?;
+    let name =
+        stability.and_then(|stability| stability.held_up_by).map(|site| catalog::name_of_site(&site)).transpose()?;
     Ok(Stability::finding(stability, |_| name.clone().unwrap_or_default()))
 }
 
@@ -192,6 +192,7 @@ fn forgotten(log: &Database) -> Result<Finding> {
     }
     let members = read(log)?;
     let requests = requests(log, &members)?;
-    let names = members.sites().map(|site| Ok((site, name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
+    let names =
+        members.sites().map(|site| Ok((site, catalog::name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
     Ok(members.finding(&requests, run::now_ms(), &Commands::SQL, |site| names.get(&site).cloned().unwrap_or_default()))
 }

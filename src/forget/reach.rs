@@ -7,11 +7,11 @@ use crate::error::{Error, Result, state};
 use crate::forget::claims::{Claims, FormerChild, Parent};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
+use crate::tracking;
 use crate::tracking::forget::{key_of, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
-use crate::{admin, tracking};
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Target};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Event, StreamId};
@@ -259,7 +259,7 @@ impl Reach {
 }
 
 pub fn stream_table(name: &str) -> Result<StreamTable> {
-    Ok(StreamTable { name: name.to_owned(), stream: StreamId::of_name(name), table: admin::table_of(name)? })
+    Ok(StreamTable { name: name.to_owned(), stream: StreamId::of_name(name), table: catalog::table_of(name)? })
 }
 
 /// Returns the table that a stream tracks here, or has tracked.

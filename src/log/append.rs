@@ -4,7 +4,6 @@
 //! The row is inserted as the caller, so privileges, row security and the user's triggers are those of a plain INSERT.
 //! The row's coordinates are taken from the stamp, not by RETURNING, which would need the right to read.
 
-use crate::admin::{self, settings};
 use crate::error::{Error, Failure, Result, state};
 use crate::log::{duplicate, run, stamp, version};
 use crate::pg::call::ret;
@@ -13,7 +12,7 @@ use crate::pg::spi::{self, Mode, arg, as_table_owner};
 use crate::pg::{datum, wal};
 use crate::state::stream;
 use crate::state::transaction::{self, Stamped};
-use crate::{catalog, sql_function, view};
+use crate::{catalog, settings, sql_function, view};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Dot, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -53,7 +52,7 @@ sql_function! {
     /// `append(stream, type, data, key, meta, id, expected_version, depends_on)`
     fn gundb_append(call) {
         let name = call.required(call.text(0), "stream")?;
-        let table = admin::table_of(name)?;
+        let table = catalog::table_of(name)?;
         if let Some(clock) = call.clock(7)? {
             check_dependencies(&clock)?;
         }
@@ -75,7 +74,7 @@ sql_function! {
     fn gundb_append_batch(call) {
         let name = call.required(call.text(0), "stream")?;
         let events = call.required(call.arg(1), "events")?;
-        let table = admin::table_of(name)?;
+        let table = catalog::table_of(name)?;
         if let Some(clock) = call.clock(2)? {
             check_dependencies(&clock)?;
         }
@@ -134,7 +133,7 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
     if let Some(expected) = event.expected_version {
         version::key(event.key, expected)?;
     }
-    let Some(stream) = stream::of_table(table)? else { return Err(admin::undefined(name)?) };
+    let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
     let args = [
         arg::text(event.kind),
         arg::text_or_null(event.key),

@@ -7,7 +7,7 @@ use crate::pg::call::{Call, ret};
 use crate::pg::datum::{stored_lane, uuid_bytes};
 use crate::pg::relation::primary_key;
 use crate::pg::scan::{Head, Scan, Visibility};
-use crate::{admin, sql_function};
+use crate::sql_function;
 use gundb_core::{Clock, Dot, Lane, Seen, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::HashMap;
@@ -255,7 +255,7 @@ pub fn missing(dot: &Dot) -> Result<String> {
     let stream = catalog::streams()?.into_iter().find(|table| table.stream == dot.stream);
     let stream =
         stream.map_or("a stream that does not exist here".to_owned(), |table| format!("stream \"{}\"", table.name));
-    Ok(format!("Events of site \"{}\" are missing in {stream}.", admin::name_of_site(&dot.site)?))
+    Ok(format!("Events of site \"{}\" are missing in {stream}.", catalog::name_of_site(&dot.site)?))
 }
 
 /// The error for a clock that covers an event which is not here.
@@ -295,7 +295,7 @@ sql_function! {
         let stream = match call.text(0) {
             None => None,
             Some(name) => Some(StreamTable {
-                table: admin::table_of(name)?,
+                table: catalog::table_of(name)?,
                 stream: StreamId::of_name(name),
                 name: name.to_owned(),
             }),

@@ -8,12 +8,11 @@
 
 use crate::catalog::StreamTable;
 use crate::error::{Result, internal};
-use crate::log::index;
 use crate::log::query::{FILTER, Query};
 use crate::pg::datum::uuid_bytes;
 use crate::pg::relation::{lacks_index, with_table};
-use crate::pg::scan;
 use crate::pg::spi::{self, Mode, Row, Spi, arg};
+use crate::pg::{index, scan};
 use crate::state::stream;
 use gundb_core::{Dot, SiteId};
 use pgrx::pg_sys::{self, Datum, Oid};

@@ -5,11 +5,11 @@
 //!
 //! Unsafe: relations.
 
-use crate::admin::settings;
 use crate::apply::rows::{self, Fires};
 use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::log::stamp::{Content, Writer, coordinates};
+use crate::settings;
 use crate::state::stream::Stream;
 use crate::state::writers::Target;
 use crate::view::fold_appended;

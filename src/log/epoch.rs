@@ -14,10 +14,10 @@
 
 use crate::catalog;
 use crate::catalog::OldEpochs;
+use crate::catalog::lock_wait::{Deadline, Parts, for_reading};
 use crate::error::{Error, Result, internal};
 use crate::log::causality::with_scan;
 use crate::log::{heads, run};
-use crate::monitoring::locks::{Deadline, Parts, for_reading};
 use crate::pg::advisory;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};

@@ -6,9 +6,9 @@
 //!
 //! Cost: an index lookup for each lane of more than a hundred events; shorter ones are scanned together.
 
+use crate::catalog::lock_wait::{Deadline, Parts, SESSION_WAIT_MS, for_reading, stream_label};
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
-use crate::monitoring::locks::{Deadline, Parts, SESSION_WAIT_MS, for_reading, stream_label};
 use crate::pg::relation;
 use crate::pg::scan::{Head, Scan, Visibility};
 use crate::replication::settings;

@@ -3,9 +3,8 @@
 //! | file | contents |
 //! |---|---|
 //! | `stamp`, `lane`, `duplicate` | the trigger that makes an event of a row; lanes; repeated ids |
-//! | `event_cache` | events that this transaction has just stamped |
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
-//! | `heads`, `index` | the events held; the indexes that find them |
+//! | `heads` | the events held |
 //! | `append`, `version`, `direct`, `revert`, `restore` | writing |
 //! | `query`, `transactions`, `read`, `consumer` | reading: the request, the order, pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
@@ -22,10 +21,8 @@ pub mod copies;
 pub mod direct;
 pub mod duplicate;
 pub mod epoch;
-pub mod event_cache;
 pub mod heads;
 pub mod hidden_orders;
-pub mod index;
 pub mod lane;
 pub mod multi_stream;
 pub mod query;

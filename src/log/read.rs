@@ -3,19 +3,19 @@
 //! Must hold: an event is left out if the position covers a copy of it that passes the filter. So whoever reads on from
 //! `next` gets each id once. Events that are left out do not count towards `max`, so only the last page is empty.
 
+use crate::catalog::lock_wait::Deadline;
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::log::query::Query;
 use crate::log::skip::{Fate, Outcome};
 use crate::log::transactions::{Fetched, Transaction, Transactions, at};
 use crate::log::{copies, heads, upcast};
-use crate::monitoring::locks::Deadline;
 use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Spi, arg};
+use crate::sql_function;
 use crate::state::stream;
-use crate::{admin, sql_function};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
 use gundb_core::{Clock, Dot, Hlc};
@@ -46,7 +46,7 @@ impl Found<'_> {
 pub fn streams(name: Option<&str>) -> Result<Vec<StreamTable>> {
     match name {
         Some(name) => {
-            let table = admin::table_of(name)?;
+            let table = catalog::table_of(name)?;
             if !catalog::has_privilege(table, "SELECT")? {
                 return Err(Error::new(state::PRIVILEGE, format!("permission denied for stream \"{name}\""))
                     .hint(format!("Reading a stream requires SELECT on its table {}.", stream::label(table)?))
@@ -308,5 +308,5 @@ sql_function! {
 
 sql_function! {
     /// `stream_regclass(stream)`
-    fn gundb_stream_regclass(call) { Ok(Datum::from(admin::table_of(call.required(call.text(0), "stream")?)?)) }
+    fn gundb_stream_regclass(call) { Ok(Datum::from(catalog::table_of(call.required(call.text(0), "stream")?)?)) }
 }

@@ -15,7 +15,7 @@ use crate::state::stream::{self, Stream};
 use crate::state::transaction;
 use crate::tracking::undo;
 use crate::view::reverts::Reverts;
-use crate::{admin, catalog, sql_function};
+use crate::{catalog, sql_function};
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::view::Revert;
@@ -45,7 +45,7 @@ sql_function! {
         });
         let ids = ids.collect::<Result<Vec<_>>>()?;
         let rows = call.rows();
-        for appended in revert(name, admin::table_of(name)?, ids)? {
+        for appended in revert(name, catalog::table_of(name)?, ids)? {
             let (id, reverts) = (ret::uuid(appended.id.as_bytes()), ret::uuid(appended.reverts.as_bytes()));
             rows.push(&[Some(ret::dot(&appended.dot)), Some(id), Some(reverts)]);
         }
@@ -107,7 +107,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
             .hint("Append a new definition, for example with gundb.define_event().")
             .into());
     }
-    let Some(stream) = stream::of_table(table)? else { return Err(admin::undefined(name)?) };
+    let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
     ids.sort_unstable();
     ids.dedup();
     let keys = keys_of(&stream, &ids)?;

@@ -10,7 +10,6 @@
 //!
 //! Unsafe: trigger data and tuples.
 
-use crate::admin::{object_access, settings};
 use crate::error::{Error, Result, internal, state};
 use crate::log::version::{self, Expectation};
 use crate::log::{duplicate, lane, restore, run};
@@ -21,11 +20,12 @@ use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::pg::scan::{Stored, column};
 use crate::state::appending::is_appending;
+use crate::state::drop_permission;
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane, Stamped};
 use crate::state::writers::Target;
-use crate::{apply, catalog};
+use crate::{apply, catalog, settings};
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::fold::EventPosition;
 use gundb_core::forget::FORGOTTEN;
@@ -80,7 +80,7 @@ crate::sql_function! {
             if !trigger.tg_newtuple.is_null() && apply::is_replicated_write((*trigger.tg_relation).rd_id) {
                 return Ok(Datum::from(trigger.tg_newtuple));
             }
-            if object_access::is_allowed() {
+            if drop_permission::is_allowed() {
                 // A statement trigger returns nothing; a row trigger returns the row to be deleted.
                 let is_of_row = trigger.tg_event & pg_sys::TRIGGER_EVENT_ROW != 0;
                 return Ok(if is_of_row { Datum::from(trigger.tg_trigtuple) } else { Datum::null() });

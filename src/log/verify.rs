@@ -1,6 +1,6 @@
 //! `verify`: recomputes the chains, to find events that were damaged or changed by hand.
 
-use crate::catalog::{self, StreamTable};
+use crate::catalog::{self, StreamTable, may_read};
 use crate::error::{Result, internal};
 use crate::forget::log::Database;
 use crate::log::{heads, read, stamp};
@@ -10,7 +10,6 @@ use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::pg::{boundary, datum};
 use crate::sql_function;
 use crate::state::stream;
-use crate::view::reading::may_read;
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::forget::{Log, NO_SALT, UNEXPLAINED, unexplained};
 use gundb_core::sync::filter::SYSTEM_STREAM;

@@ -1,12 +1,12 @@
 //! The id and the author of an event, for views that people read.
 
 use crate::catalog;
+use crate::catalog::lock_wait::{Deadline, Parts, for_reading};
 use crate::error::Result;
 use crate::log::causality::with_scan;
-use crate::monitoring::locks::{Deadline, Parts, for_reading};
 use crate::monitoring::tables::{reads_all_of, sees_all, why_unreadable};
 use crate::pg::call::ret;
-use crate::{admin, sql_function};
+use crate::sql_function;
 use gundb_core::Dot;
 
 sql_function! {
@@ -36,6 +36,6 @@ sql_function! {
         if why_unreadable(catalog::SITE_NAME_TABLES)?.is_some() {
             return Ok(call.null());
         }
-        Ok(ret::text(&admin::name_of_site(&dot.site)?))
+        Ok(ret::text(&catalog::name_of_site(&dot.site)?))
     }
 }

@@ -5,7 +5,6 @@
 
 mod events;
 mod health;
-pub mod locks;
 mod streams;
 mod tables;
 mod views;

@@ -1,16 +1,16 @@
 //! Statistics on streams and on the whole site, without long waits for locks.
 
+use crate::catalog::lock_wait::{Deadline, Parts, Readable, for_reading, stream_label};
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::log::{heads, run};
-use crate::monitoring::locks::{Deadline, Parts, Readable, for_reading, stream_label};
 use crate::monitoring::tables::{ensure_readable, why_unreadable};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
 use crate::pg::relation;
 use crate::pg::scan::{Scan, Visibility};
+use crate::sql_function;
 use crate::state::shared;
-use crate::{admin, sql_function};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Hlc, Run, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -54,7 +54,7 @@ sql_function! {
 
 /// Returns a stream whose heads can be read without waiting, whether or not the caller may read it.
 fn readable(name: &str) -> Result<(StreamTable, Readable)> {
-    let Some(table) = catalog::stream_table(name)? else { return Err(admin::undefined(name)?) };
+    let Some(table) = catalog::stream_table(name)? else { return Err(catalog::undefined_stream(name)?) };
     let table = StreamTable { name: name.to_owned(), stream: StreamId::of_name(name), table };
     match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
         Ok(readable) => Ok((table, readable)),
@@ -178,7 +178,7 @@ sql_function! {
         let site = gundb_core::SiteId(uuid::Uuid::from_bytes(site));
         let name = match catalog::site_name(&site)? {
             Some(name) => Some(name),
-            None if shared::database()?.site() == Some(site) => Some(admin::name_of_site(&site)?),
+            None if shared::database()?.site() == Some(site) => Some(catalog::name_of_site(&site)?),
             None => None,
         };
         Ok(name.map_or_else(|| call.null(), |name| ret::text(&name)))

@@ -1,8 +1,8 @@
 //! Monitoring functions that read gundb's own tables, to which their callers have no access.
 
+use crate::catalog::lock_wait::{Blocked, Deadline, Parts, Readable, SESSION_WAIT_MS, for_reading};
 use crate::catalog::{self, Monitored};
 use crate::error::{Result, internal};
-use crate::monitoring::locks::{Blocked, Deadline, Parts, Readable, SESSION_WAIT_MS, for_reading};
 use crate::pg::call::{self, Call, ret};
 use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
 use crate::sql_function;

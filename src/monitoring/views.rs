@@ -1,8 +1,8 @@
 //! Statistics on views, without long waits for locks.
 
 use crate::catalog;
+use crate::catalog::lock_wait::{Deadline, Parts, for_reading};
 use crate::error::Result;
-use crate::monitoring::locks::{Deadline, Parts, for_reading};
 use crate::monitoring::tables::{numbers, why_unreadable};
 use crate::pg::call::ret;
 use crate::pg::spi::arg;

@@ -5,7 +5,7 @@
 //! | `boundary` | the border to PostgreSQL's errors, in both directions |
 //! | `call`, `datum`, `jsonb`, `jsonb_builder` | arguments and results; values as bytes; documents read and built |
 //! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
-//! | `scan`, `relation`, `advisory` | scans of a stream's table; the relation cache; locks |
+//! | `scan`, `index`, `relation`, `advisory` | scans of a stream's table; its indexes; the relation cache; locks |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
@@ -20,6 +20,7 @@ pub mod datum;
 pub mod executor;
 pub mod generated;
 pub mod guc;
+pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;
 pub mod limit;

@@ -8,7 +8,6 @@
 //!
 //! Unsafe: relations, each closed before a function returns.
 
-use crate::admin::settings;
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, internal, state};
 use crate::log::consumer::interval_ms;
@@ -16,6 +15,7 @@ use crate::log::heads;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::{random, relation, spi, wal};
 use crate::replication::{peer, status, url};
+use crate::settings;
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::compare::{Answer, HeldDigest, Inventory, Question, ViewDefinition};

@@ -9,8 +9,8 @@ use crate::pg::{advisory, boundary, datum};
 use crate::replication::session::{failure, malformed};
 use crate::replication::store::Database;
 use crate::replication::{buffer, incoming};
+use crate::sql_function;
 use crate::trust::keyring;
-use crate::{admin, sql_function};
 use gundb_core::bundle::{Frame, From, WireError, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
@@ -48,7 +48,7 @@ fn exported(patterns: &[String]) -> Result<Filter> {
     let known = catalog::streams()?;
     for name in patterns.iter().filter(|pattern| !pattern.contains('*') && !pattern.starts_with('!')) {
         if !known.iter().any(|stream| stream.name == *name) {
-            return Err(admin::undefined(name)?);
+            return Err(catalog::undefined_stream(name)?);
         }
     }
     Filter::parse(patterns).map_err(|why| {

@@ -3,7 +3,6 @@
 //! Must hold: only the streams that the peer's row in `gundb.peer` allows are exchanged, and none while the peer is
 //! paused or `gundb.dial_peers` is off. Callers act as this site, so they need a grant from the extension's owner.
 
-use crate::admin::settings;
 use crate::catalog::{self, Peer, PeerFilters, PeerStatusUpdate};
 use crate::error::{Error, Result, state};
 use crate::log::run;
@@ -14,6 +13,7 @@ use crate::replication::link_configuration;
 use crate::replication::session::{self, malformed};
 use crate::replication::store::Database;
 use crate::replication::{copy_detection, incoming, peer as peers, url};
+use crate::settings;
 use crate::sql_function;
 use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;

@@ -6,10 +6,10 @@ use crate::log::run;
 use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
 use crate::replication::copy_detection;
+use crate::sql_function;
 use crate::state::shared::Running;
 use crate::state::transaction;
 use crate::trust::keyring;
-use crate::{admin, sql_function};
 use gundb_core::SiteId;
 use uuid::Uuid;
 
@@ -17,7 +17,7 @@ sql_function! {
     /// `new_identity(name)`
     fn gundb_new_identity(call) {
         let name = call.required(call.text(0), "name")?;
-        admin::check_site_name(name)?;
+        catalog::check_site_name(name)?;
         if transaction::with(|t| t.has_written()) {
             return Err(Error::new(state::WRONG_STATE, "cannot change the site's identity in a transaction that has \
                                                        appended events")
@@ -32,7 +32,7 @@ sql_function! {
 /// Draws the identity of the next run. The current run ends at commit, while the locks taken here still block all
 /// appenders. Until then, and after a rollback, nothing has changed.
 fn become_another(name: &str) -> Result<SiteId> {
-    admin::lock_all_streams()?;
+    catalog::lock_all_streams()?;
     let (_, before) = run::open()?;
     let site = run::random_site()?;
     // Recorded under the old identity, since the new one does not append yet.

@@ -13,7 +13,7 @@ use crate::pg::{spi, subtransaction};
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
 use crate::trust::{keyring, status};
-use crate::{admin, catalog, monitoring, self_check, sql_function};
+use crate::{catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
 use gundb_core::health::{Commands, Finding, Status};
@@ -73,7 +73,7 @@ fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
 
 /// Returns this site and its name; None if it is no site yet.
 fn site_and_name() -> Result<Option<(SiteId, String)>> {
-    let named = || catalog::site_if_any()?.map(|site| Ok((site, admin::name_of_site(&site)?))).transpose();
+    let named = || catalog::site_if_any()?.map(|site| Ok((site, catalog::name_of_site(&site)?))).transpose();
     spi::as_owner(|| spi::with_latest_snapshot(named))
 }
 

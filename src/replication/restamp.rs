@@ -4,7 +4,6 @@
 //! seen nothing from the future. The clock itself is set back even if the transaction fails, which is harmless: a new
 //! run begins after everything that the streams hold.
 
-use crate::admin::{self, object_access, settings};
 use crate::apply::{self, Delivery};
 use crate::catalog::{self, Ahead};
 use crate::error::{Error, Result, internal, state};
@@ -14,9 +13,10 @@ use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::replication::lanes;
+use crate::settings;
 use crate::sql_function;
 use crate::state::shared::{self, Running};
-use crate::state::transaction;
+use crate::state::{drop_permission, transaction};
 use gundb_core::apply::{Incoming, Verdict};
 use gundb_core::restamp::{restamp, transactions};
 use gundb_core::{Clock, Event, Hlc, Run, SiteId, Transaction};
@@ -47,7 +47,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     sites.insert(own);
     advisory::lock_origins(sites.iter().copied())?;
     catalog::lock_applied()?;
-    admin::lock_all_streams()?;
+    catalog::lock_all_streams()?;
     let ahead = catalog::events_ahead(bound)?;
     if ahead.iter().any(|ahead| !sites.contains(&ahead.lane.site)) {
         return Err(Error::new(b"40001", "events of another site arrived in the meantime")
@@ -93,7 +93,7 @@ fn restamp_all() -> Result<(usize, usize)> {
 fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     let read = || lanes::events(&ahead.table, &ahead.lane, ahead.first..=ahead.last, usize::MAX, u64::MAX);
     let events = spi::with_latest_snapshot(read)?;
-    let deleted = object_access::allowed(|| catalog::delete_events(ahead))?;
+    let deleted = drop_permission::allowed(|| catalog::delete_events(ahead))?;
     if deleted != events.len() {
         return Err(internal(format!("read {} events of a lane, but deleted {deleted}", events.len())));
     }

@@ -1,10 +1,10 @@
 //! Replication status: lag of peers, and functions that wait for events.
 
+use crate::catalog::lock_wait::{Deadline, Parts, for_reading, stream_label};
 use crate::catalog::{self, PeerFilters, PeerProgress, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
 use crate::log::{heads, run};
-use crate::monitoring::locks::{Deadline, Parts, for_reading, stream_label};
 use crate::pg::call::ret;
 use crate::pg::scan::{Scan, Visibility};
 use crate::pg::{boundary, relation, spi};

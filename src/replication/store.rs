@@ -3,7 +3,6 @@
 //! Must hold: events to send are read through the active snapshot, whoever calls. Received events are applied in the
 //! caller's transaction.
 
-use crate::admin;
 use crate::catalog::{self, StreamTable};
 use crate::error::{Failure, Result, internal};
 use crate::log::{heads, run};
@@ -59,7 +58,7 @@ impl Store for Database {
         as_owner(|| {
             spi::with_latest_snapshot(|| {
                 let (site, run) = own_run()?;
-                Ok(Identity { site, run, name: admin::name_of_site(&site)? })
+                Ok(Identity { site, run, name: catalog::name_of_site(&site)? })
             })
         })
     }

@@ -5,12 +5,12 @@
 //! from some peer or has imported events. A stream that was dropped here does not come back. A new table needs a lock
 //! that an open transaction may hold, so each attempt has a short timeout.
 
-use crate::admin::settings;
 use crate::catalog::{self, QualifiedName};
 use crate::error::Result;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
 use crate::replication::link_configuration;
+use crate::settings;
 use crate::state::transaction;
 use gundb_core::{StreamId, StreamName};
 

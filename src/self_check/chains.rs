@@ -9,7 +9,7 @@
 use crate::error::Result;
 use crate::log::stamp::canonical;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
-use crate::self_check::cursor::EVENTS_AT_ONCE;
+use crate::view::check_cursor::EVENTS_AT_ONCE;
 use crate::view::online_build::with_stream;
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::{Chain, Clock, Dot};

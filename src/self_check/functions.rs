@@ -3,12 +3,12 @@
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::{boundary, datum, spi};
-use crate::self_check::difference::{Difference, Key, Problem};
 use crate::self_check::relation::{Relation, differences_of, with_relation};
 use crate::self_check::results::{self, Listed};
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::tracking::refusal::refuse_stranger;
 use crate::view::batch::BETWEEN;
+use crate::view::difference::{Difference, Key, Problem};
 use crate::{catalog, sql_function, tracking, view};
 use gundb_core::self_check::{REPAIR, Record};
 use pgrx::pg_sys::{self, Oid};

@@ -7,16 +7,12 @@
 //! | file | contents |
 //! |---|---|
 //! | `chains` | the pass that finds events which are missing or were changed |
-//! | `cursor` | the position of a walk in a stream's keys and in a table's blocks |
-//! | `difference` | a row that differs from its events |
 //! | `relation` | a tracked table or a view, open for checking |
 //! | `walk` | a walk through one relation, step by step |
 //! | `results` | the last walks: which are due, health, and this site's report |
 //! | `functions` | SQL functions that check, list and mend |
 
 mod chains;
-pub mod cursor;
-pub mod difference;
 mod functions;
 mod relation;
 pub mod results;

@@ -2,10 +2,10 @@
 
 use crate::error::Result;
 use crate::pg::spi;
-use crate::self_check::difference::{Difference, Key, Scope};
 use crate::tracking::table::{self, Tracked};
+use crate::view::difference::{Difference, Key, Scope};
 use crate::view::table::ViewTable;
-use crate::{admin, catalog, tracking, view};
+use crate::{catalog, tracking, view};
 use gundb_core::self_check::Subject;
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
@@ -62,7 +62,7 @@ impl Relation {
     pub fn stream_table(&self) -> Result<Oid> {
         match self {
             Relation::Table(tracked) => tracked.stream_table(),
-            Relation::View(view) => admin::table_of(&view.record.stream),
+            Relation::View(view) => catalog::table_of(&view.record.stream),
         }
     }
 

@@ -1,12 +1,11 @@
 //! The results of the last walks: which walks are due, the health check, and what this site's report says of them.
 
-use crate::admin::settings;
 use crate::error::Result;
 use crate::log::{restore, run};
 use crate::monitoring::ensure_readable;
 use crate::pg::call::ret;
 use crate::view::batch::BETWEEN;
-use crate::{catalog, sql_function};
+use crate::{catalog, settings, sql_function};
 use gundb_core::health::Commands;
 use gundb_core::report::Alert;
 use gundb_core::self_check::{self, Check, Checked, Record, in_rotation};

@@ -6,8 +6,8 @@
 //! Must hold: stamps ascend. Of two stamps of a run, the greater never has the smaller epoch. A lane number below the
 //! floor is never assigned. Code under a spinlock neither allocates, raises errors nor waits.
 
-use crate::admin::settings;
 use crate::error::{Error, Result, state};
+use crate::settings;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::preload;

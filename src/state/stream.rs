@@ -2,10 +2,9 @@
 
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
-use crate::log::index;
 use crate::pg::relation::{attribute, lacks_index, primary_key, triggers};
 use crate::pg::scan::column;
-use crate::pg::spi;
+use crate::pg::{index, spi};
 use crate::view::table::ViewTable;
 use gundb_core::StreamId;
 use gundb_core::schema::Schema;

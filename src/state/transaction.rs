@@ -5,12 +5,12 @@
 //! there would take the server down; whatever can fail happens before commit.
 
 use crate::error::{Error, Failure, Result, state};
-use crate::log::event_cache::EventCache;
 use crate::pg::executor::{self, trigger_depth};
 use crate::pg::scan::Stored;
 use crate::pg::{advisory, boundary};
 use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
+use crate::state::event_cache::EventCache;
 use crate::state::shared::{self, Database};
 use crate::state::writers;
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};

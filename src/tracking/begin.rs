@@ -7,11 +7,11 @@
 //!
 //! Unsafe: snapshots, pages of a table.
 
-use crate::admin::settings;
 use crate::catalog::RowEvent;
 use crate::error::Result;
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::spi;
+use crate::settings;
 use crate::tracking::changes::write_moves;
 use crate::tracking::content::{Before, Content};
 use crate::tracking::events::Appender;

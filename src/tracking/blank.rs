@@ -4,7 +4,6 @@
 //! Must hold: a site writes no event of a row without having declared an origin. Other sites would take it for the
 //! event of an edge node, and let it replace their row of that key.
 
-use crate::admin::name_of_site;
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::run;
@@ -39,7 +38,7 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
         return Ok(());
     }
     if let Some(site) = awaited_site(tracked)? {
-        let (label, site) = (catalog::quoted_table(tracked.table)?, name_of_site(&site)?);
+        let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
         return Err(Error::new(state::SERIALIZATION, format!("table {label} has not joined the table of {site} yet"))
             .hint("Run the transaction again. If that keeps failing, gundb.health says why.")
             .into());

@@ -8,10 +8,10 @@
 //!
 //! Unsafe: trigger data, tuples.
 
-use crate::admin::settings;
 use crate::error::{Error, Result, internal, state};
 use crate::log::restore;
 use crate::pg::spi;
+use crate::settings;
 use crate::sql_function;
 use crate::state::changes::{First, TableChanges};
 use crate::state::transaction;

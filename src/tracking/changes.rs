@@ -5,10 +5,10 @@
 //!
 //! Unsafe: tuples.
 
-use crate::admin::settings;
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
+use crate::settings;
 use crate::state::changes::{First, TableChanges, Tid};
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;

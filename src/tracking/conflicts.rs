@@ -1,11 +1,11 @@
 //! The writes to a tracked table that lost, and the event by which a person accepts that.
 
-use crate::admin::settings;
-use crate::catalog::{self, RowEvent};
+use crate::catalog::{self, RowEvent, may_read};
 use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
+use crate::settings;
 use crate::sql_function;
 use crate::tracking::capture::write_all;
 use crate::tracking::events::Appender;
@@ -13,7 +13,6 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
 use crate::tracking::unfinished::refuse_unfinished;
-use crate::view::reading::may_read;
 use gundb_core::Json;
 use gundb_core::tracked::{CLOSES, Change, RowConflict, UPDATED};
 use pgrx::pg_sys::{self, Datum, Oid};

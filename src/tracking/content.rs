@@ -9,11 +9,11 @@
 //!
 //! Unsafe: datums.
 
-use crate::admin::settings;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, text_of};
 use crate::pg::jsonb;
+use crate::settings;
 use crate::tracking::column::{Column, Form};
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;

@@ -1,6 +1,5 @@
 //! `track_table`, `track_table_with` and `untrack_table`.
 
-use crate::admin::{name_of_site, object_access};
 use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
@@ -10,7 +9,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, as_table_owner};
 use crate::replication::link_configuration;
 use crate::sql_function;
-use crate::state::{stream, transaction};
+use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
@@ -266,7 +265,7 @@ fn declare(
     if let Some((site, other)) =
         layouts().rfind(|(site, _)| !own.contains(site)).filter(|(_, other)| other.key != layout.key)
     {
-        let (label, site) = (catalog::quoted_table(table)?, name_of_site(site)?);
+        let (label, site) = (catalog::quoted_table(table)?, catalog::name_of_site(site)?);
         return Err(Error::new(state::WRONG_OBJECT, format!("table {label} has another primary key than at {site}"))
             .hint(format!("Give it the primary key ({}).", other.key.join(", ")))
             .into());
@@ -334,7 +333,7 @@ fn history_of_table(table: Oid, name: &str) -> Result<Option<Oid>> {
         if is_on_its_way(name)? {
             return create_stream(table, name).map(Some);
         }
-        let site = name_of_site(&site)?;
+        let site = catalog::name_of_site(&site)?;
         return Err(Error::new(state::DUPLICATE_OBJECT, format!("stream \"{name}\" was begun at {site}"))
             .hint(format!(
                 "To share that table, get its stream first, by gundb.add_peer() and gundb.sync_now(). To keep this \
@@ -386,7 +385,7 @@ sql_function! {
         capture::write_all()?;
         keys::release(&tracked)?;
         let stream_table = stream::table_by_name(&tracked.stream)?;
-        as_table_owner(table, || object_access::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
+        as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::delete_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
         untracked::note(table, &tracked.stream)?;

@@ -2,10 +2,10 @@
 //!
 //! Unsafe: relations.
 
-use crate::admin::settings;
 use crate::catalog::{self, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::log::direct;
+use crate::settings;
 use crate::state::appending::appending;
 use crate::state::deferred::DeferredWork;
 use crate::state::stream::{self, Stream};

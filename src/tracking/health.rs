@@ -1,6 +1,5 @@
 //! The problems of tracked tables that `gundb.health` shows.
 
-use crate::admin::name_of_site;
 use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
@@ -48,11 +47,11 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         report("CRITICAL", format!("The worker cannot maintain table {label}: {failure}."), remedy.to_owned());
     }
     if let Some(site) = catalog::tracked_at(&tracked.stream)?.filter(|_| tracked.is_blank()) {
-        return blank_problem(tracked, &name_of_site(&site)?, report);
+        return blank_problem(tracked, &catalog::name_of_site(&site)?, report);
     }
     column_problems(tracked, report)?;
     if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
-        let (other, origin) = (name_of_site(&head.site)?, tracked.declarations.origin);
+        let (other, origin) = (catalog::name_of_site(&head.site)?, tracked.declarations.origin);
         let is_first = origin.is_some() && tracked.declarations.origins().next() == origin;
         let place = if is_first { format!("At {other}") } else { "Here".to_owned() };
         let message =
@@ -71,7 +70,7 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_swapped)) {
             let message = format!(
                 "Column \"{name}\" of {label} is another column than the one of that name at {}.",
-                name_of_site(site)?
+                catalog::name_of_site(site)?
             );
             report("WARNING", message, "Run the migration that renames these columns where it is missing.".to_owned());
         }
@@ -79,7 +78,7 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
             let message = format!(
                 "Column \"{name}\" of {label} was replaced at {}, so its values are not shared.",
-                name_of_site(site)?
+                catalog::name_of_site(site)?
             );
             let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
                           the values that you want to keep.";
@@ -163,7 +162,11 @@ fn column_problems(tracked: &Tracked, report: &mut impl FnMut(&str, String, Stri
             "Column \"{}\" of {label} has no agreed value for the rows that were written without it.",
             column.name
         );
-        report("WARNING", message, format!("At {}, run SELECT gundb.track_table({literal});", name_of_site(&site)?));
+        report(
+            "WARNING",
+            message,
+            format!("At {}, run SELECT gundb.track_table({literal});", catalog::name_of_site(&site)?),
+        );
     }
     Ok(())
 }

@@ -1,6 +1,5 @@
 //! Answers to an operator's questions about tracked tables: which there are, and whether they match their events.
 
-use crate::admin::name_of_site;
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
@@ -27,7 +26,7 @@ sql_function! {
                 let chosen = tracked.properties.values().filter(|(_, property)| properties.contains(property));
                 Some(datum::text_array(&chosen.map(|(name, _)| name.clone()).collect::<Vec<_>>()))
             };
-            let origin = tracked.declarations.origin.as_ref().map(name_of_site).transpose()?;
+            let origin = tracked.declarations.origin.as_ref().map(catalog::name_of_site).transpose()?;
             let (choices, origin) = (tracked.declarations.choices(), origin.as_deref().map(ret::text));
             rows.push(&[Some(table.into()), Some(ret::text(&stream)), names(&choices.sum), names(&choices.exclude), origin]);
         }

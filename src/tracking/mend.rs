@@ -1,10 +1,10 @@
 //! Ends differences between the rows of a tracked table and their events.
 
-use crate::admin::settings;
 use crate::catalog::{self, RowEvent};
 use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::settings;
 use crate::tracking::check::{differing_columns, row_of};
 use crate::tracking::content::Before;
 use crate::tracking::events::Appender;

@@ -6,7 +6,7 @@ use crate::error::{Error, state};
 use crate::pg::call::ret;
 use crate::pg::spi::{self, Mode};
 use crate::pg::{advisory, boundary};
-use crate::{admin, catalog, sql_function};
+use crate::{catalog, sql_function};
 
 const MIGRATION_RUN: &str = "MigrationRun";
 
@@ -23,7 +23,7 @@ sql_function! {
         tables.sort_by_key(|(table, _)| table.to_u32());
         tables.iter().try_for_each(|(table, _)| advisory::lock_rows(*table, pgrx::pg_sys::ShareLock))?;
         if let Some(run) = catalog::table_definitions(name, &[MIGRATION_RUN])?.first() {
-            let site = admin::name_of_site(&run.site)?;
+            let site = catalog::name_of_site(&run.site)?;
             boundary::notice(format!("migration \"{name}\" has already run at {site}, skipping"))?;
             return Ok(ret::bool(false));
         }

@@ -1,6 +1,6 @@
 //! Earlier states of a tracked table and of its rows, computed from the events that the snapshot shows.
 
-use crate::catalog;
+use crate::catalog::{self, may_read};
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
@@ -9,7 +9,6 @@ use crate::tracking::histories::with_histories;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{ExpectedRow, told};
 use crate::view::build::clock_up_to;
-use crate::view::reading::may_read;
 use gundb_core::{Clock, Json};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;

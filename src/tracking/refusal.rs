@@ -2,9 +2,9 @@
 //!
 //! Unsafe: trigger data.
 
-use crate::admin::settings;
 use crate::catalog::{self, AmbiguousColumn, Trackable};
 use crate::error::{Error, Result, state};
+use crate::settings;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{Constraint, Kind};
 use crate::tracking::content::{Before, Content, Row, is_same};

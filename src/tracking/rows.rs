@@ -2,11 +2,11 @@
 //!
 //! Unsafe: table scans.
 
-use crate::admin::settings;
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
 use crate::pg::spi;
+use crate::settings;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::events::Appender;

@@ -1,11 +1,11 @@
 //! Differences between a table and its history: changes while it was not tracked, and rows that ALTER TABLE changed
 //! without firing triggers.
 
-use crate::admin::settings;
 use crate::catalog::{self, RowEvent};
 use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
+use crate::settings;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::content::{Before, Content, Row};

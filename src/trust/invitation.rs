@@ -1,6 +1,5 @@
 //! `invite`, `join`, `recovery_code` and `site_key`.
 
-use crate::admin::{name_of_site, settings};
 use crate::catalog::{self, Peer};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
@@ -9,6 +8,7 @@ use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::replication::{peer, url};
+use crate::settings;
 use crate::sql_function;
 use crate::state::transaction;
 use crate::trust::keyring::{self, decide};
@@ -48,7 +48,7 @@ fn usual(name: &str, address: Option<&str>) -> Result<(Terms, Option<String>)> {
 }
 
 fn invite(terms: Terms, address: Option<String>, valid_ms: Option<u64>) -> Result<Invite> {
-    let own = name_of_site(&run::site()?)?;
+    let own = catalog::name_of_site(&run::site()?)?;
     if terms.name == own {
         return decide(|keys| gundb_trust::invite(keys, &own, &terms, None, None, Invitation::VALID_MS));
     }
@@ -127,7 +127,7 @@ sql_function! {
 
 /// Gives a restored site the passwords of the roles that invitations have made for it.
 fn restore_passwords() -> Result<()> {
-    let role = format!("gundb_{}", name_of_site(&run::site()?)?);
+    let role = format!("gundb_{}", catalog::name_of_site(&run::site()?)?);
     for Peer { name, url, .. } in catalog::peers()? {
         if let Ok(PeerUrl::Postgres(target)) = PeerUrl::parse(&url)
             && (target.user == role && target.passfile.is_none() && catalog::peer_secret(&name)?.is_none())

@@ -8,6 +8,7 @@ use crate::catalog::{self, ColumnChanges, ViewRecord};
 use crate::error::{Error, Failure, Result, state};
 use crate::log::closed;
 use crate::pg::spi::{Mode, as_table_owner};
+use crate::sql_function;
 use crate::view::build::ROWS_AT_ONCE;
 use crate::view::compare::{by_column, note_differences, row_of, write_rows_of};
 use crate::view::declare::{own_view, own_view_alone};
@@ -17,7 +18,6 @@ use crate::view::rebuild::{made_anew, take_place};
 use crate::view::table::ViewTable;
 use crate::view::write::not_as_meant;
 use crate::view::{guard, left_out, lock};
-use crate::{admin, sql_function};
 use gundb_core::view::{Alteration, AlterationError, example};
 
 sql_function! {
@@ -84,7 +84,7 @@ fn alter(view: &ViewTable, columns: String) -> Result<()> {
         return Ok(());
     }
     closed::tell_undefined(&view.record.stream, wanted.view.event_types())?;
-    let table = admin::table_of(&view.record.stream)?;
+    let table = catalog::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
     catalog::refuse_depended(view.relation, &changes.dropped)?;
     let mut online = made_anew(table, wanted.record.clone())?;

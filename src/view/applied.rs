@@ -1,7 +1,6 @@
 //! Folds events of other sites into the views of their stream, like a transaction's own, but defers those whose key is
 //! busy.
 
-use crate::admin;
 use crate::catalog::{self, LateEvent};
 use crate::error::Result;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
@@ -156,7 +155,7 @@ const WORKER_TRIES_FOR: Duration = Duration::from_millis(500);
 pub fn apply_deferred(view: &ViewTable, origin: Origin) -> Result<usize> {
     // Excludes those who build or drop the view. The worker skips the view instead of waiting for them.
     const LOCK: pg_sys::LOCKMODE = pg_sys::RowExclusiveLock as pg_sys::LOCKMODE;
-    let table = admin::table_of(&view.record.stream)?;
+    let table = catalog::table_of(&view.record.stream)?;
     // SAFETY: the relation is open while it is used; its lock is kept.
     unsafe {
         if origin == Origin::Applied && !pg_sys::ConditionalLockRelationOid(table, LOCK) {

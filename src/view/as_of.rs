@@ -4,26 +4,22 @@
 //! hold: exactly the events are folded that the clock covers and the transaction's snapshot shows, except those that
 //! the view leaves out because it could not fold them.
 
-use crate::catalog;
+use crate::catalog::{self, may_read};
 use crate::error::{Error, ErrorClass, Result, state};
-use crate::log::clock_at;
 use crate::pg::call::Call;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::spi::Mode;
 use crate::pg::subtransaction::attempt;
 use crate::state::stream::Stream;
-use crate::tracking::past;
 use crate::view::batch::{BETWEEN, key_text, read};
 use crate::view::build::{self, Events};
 use crate::view::duplicate_ids;
 use crate::view::fold::{self, Counted, Source};
 use crate::view::merge::{self, KeyEvents};
 use crate::view::online_build::with_stream;
-use crate::view::reading::may_read;
 use crate::view::reducer;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
-use crate::{admin, sql_function};
 use gundb_core::fold::{Appended, EventPosition, FoldEvent, FoldValue};
 use gundb_core::view::{Batch, Group, KeyPart, as_one, decode_key, encode_key, fold_events};
 use gundb_core::{Clock, Datum, DatumType, Dot, Json, Limits};
@@ -32,76 +28,42 @@ use std::collections::{BTreeSet, HashMap};
 use std::ops::ControlFlow;
 use uuid::Uuid;
 
-sql_function! {
-    /// `view_at(view, at, clock, key)`
-    fn gundb_view_at(call) {
-        let relation = relation_of_row(call)?;
-        let clock = match (call.int8(1), call.clock(2)?) {
-            (Some(_), Some(_)) => {
-                return Err(Error::new(state::INVALID_PARAMETER, "view_at accepts a time or a clock, not both")
-                    .hint("To convert a time to a clock, use gundb.clock_at(time).")
-                    .into());
-            }
-            (Some(at), None) => Some(clock_at::clock_at(at)?),
-            (None, clock) => clock,
-        };
-        if let Some(tracked) = past::tracked_or_view(relation)? {
-            return past::rows_at(call, &tracked, clock, call.text(3));
-        }
-        let view = ViewTable::of_table(relation)?;
-        may_read(view.relation)?;
-        reducer::refuse_uncallable(&view)?;
-        let wanted = call.text(3).map(|text| Wanted::of_text(&view, text)).transpose()?;
-        let table = admin::table_of(&view.record.stream)?;
-        let rows = call.rows();
-        let names = view.view.key.0.iter().map(|part| part.name.as_str());
-        let mut texts = rows.of_texts(names.chain(view.view.columns.0.iter().map(|column| column.name.as_str())))?;
-        let mut emit = |key: &[Datum], values: &[FoldValue]| {
-            let key = key.iter().map(|datum| Some(datum.to_string()));
-            texts.push(&key.chain(values.iter().map(FoldValue::sql_text)).collect::<Vec<_>>())
-        };
-        with_stream(table, |relation, stream| {
-            let past = AsOf::new(&view, stream, clock)?;
-            // SAFETY: the relation is open.
-            unsafe {
-                match &wanted {
-                    Some(wanted) => past.each_key(relation, Some(wanted), |key, events| {
-                        let events = KeyEvents::all(encode_key(key), key.to_vec(), events);
-                        let folded = merge::fold_keys(past.source(relation), vec![events])?.keys.pop();
-                        let values = folded.and_then(|folded| folded.values);
-                        values.map_or(Ok(()), |values| emit(key, &values))
-                    }),
-                    None => build::fold_all(past.events(relation), &view, |part| {
-                        part.iter().try_for_each(|built| match &built.values {
-                            Some(values) => emit(&built.key, values),
-                            None => Ok(()),
-                        })
+/// Returns the rows of `gundb.view_at` for a view: all, or those of a key.
+pub fn rows_at(call: Call, relation: Oid, clock: Option<Clock>, key: Option<&str>) -> Result<pg_sys::Datum> {
+    let view = ViewTable::of_table(relation)?;
+    may_read(view.relation)?;
+    reducer::refuse_uncallable(&view)?;
+    let wanted = key.map(|text| Wanted::of_text(&view, text)).transpose()?;
+    let table = catalog::table_of(&view.record.stream)?;
+    let rows = call.rows();
+    let names = view.view.key.0.iter().map(|part| part.name.as_str());
+    let mut texts = rows.of_texts(names.chain(view.view.columns.0.iter().map(|column| column.name.as_str())))?;
+    let mut emit = |key: &[Datum], values: &[FoldValue]| {
+        let key = key.iter().map(|datum| Some(datum.to_string()));
+        texts.push(&key.chain(values.iter().map(FoldValue::sql_text)).collect::<Vec<_>>())
+    };
+    with_stream(table, |relation, stream| {
+        let past = AsOf::new(&view, stream, clock)?;
+        // SAFETY: the relation is open.
+        unsafe {
+            match &wanted {
+                Some(wanted) => past.each_key(relation, Some(wanted), |key, events| {
+                    let events = KeyEvents::all(encode_key(key), key.to_vec(), events);
+                    let folded = merge::fold_keys(past.source(relation), vec![events])?.keys.pop();
+                    let values = folded.and_then(|folded| folded.values);
+                    values.map_or(Ok(()), |values| emit(key, &values))
+                }),
+                None => build::fold_all(past.events(relation), &view, |part| {
+                    part.iter().try_for_each(|built| match &built.values {
+                        Some(values) => emit(&built.key, values),
+                        None => Ok(()),
                     })
-                    .map(drop),
-                }
+                })
+                .map(drop),
             }
-        })?;
-        Ok(rows.done())
-    }
-}
-
-/// The table whose row type the first argument has.
-fn relation_of_row(call: Call) -> Result<Oid> {
-    let given = call.arg_type(0);
-    // SAFETY: reads the catalog; the name is a palloc'ed copy.
-    unsafe {
-        let relation = pg_sys::get_typ_typrelid(given);
-        if relation == Oid::INVALID {
-            let name = core::ffi::CStr::from_ptr(pg_sys::format_type_be(given)).to_string_lossy();
-            return Err(Error::new(b"42804", format!("type {name} is not the row type of a view"))
-                .hint(
-                    "Name the view by its row type, for example SELECT * FROM gundb.view_at(NULL::stock, at => \
-                     '...');",
-                )
-                .into());
         }
-        Ok(relation)
-    }
+    })?;
+    Ok(rows.done())
 }
 
 /// The key that is asked for.

@@ -3,14 +3,15 @@
 //!
 //! Unsafe: scans of the stream.
 
+use crate::catalog;
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
-use crate::self_check::cursor::{BlockCursor, EVENTS_AT_ONCE, KeyCursor, event_mark};
-use crate::self_check::difference::{Difference, DifferingValue, Key, Problem, Scope};
 use crate::state::stream::Stream;
 use crate::view::as_of::AsOf;
 use crate::view::batch::read;
 use crate::view::build::{clock_of, is_same_state, key_texts};
+use crate::view::check_cursor::{BlockCursor, EVENTS_AT_ONCE, KeyCursor, event_mark};
+use crate::view::difference::{Difference, DifferingValue, Key, Problem, Scope};
 use crate::view::fold::has_event_key;
 use crate::view::key_index::{KeyIndex, hash};
 use crate::view::merge::{self, FoldedKey, KeyEvents};
@@ -18,7 +19,6 @@ use crate::view::online_build::with_stream;
 use crate::view::reducer;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
-use crate::{admin, catalog};
 use gundb_core::self_check::{Contribution, EventMark, Subject, Tally, view_definition};
 use gundb_core::view::{Batch, Group, ReadEvent, encode_key};
 use gundb_core::{Clock, Datum, Json, StreamId};
@@ -53,7 +53,7 @@ pub fn subject(view: &ViewTable) -> Subject {
 /// Compares the next rows with their events, through the active snapshot. Returns true if there are more.
 pub fn step(view: &ViewTable, cursor: &mut Cursor, scope: Scope, found: &mut Vec<Difference>) -> Result<bool> {
     reducer::refuse_uncallable(view)?;
-    with_stream(admin::table_of(&view.record.stream)?, |relation, stream| {
+    with_stream(catalog::table_of(&view.record.stream)?, |relation, stream| {
         let step = Step { relation, stream, view, by_key: stream.by_key.filter(|_| has_event_key(view)) };
         let only = match scope {
             Scope::Keys(keys) => Some(keys.iter().filter_map(|key| step.hash_of(key)).collect()),

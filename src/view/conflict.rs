@@ -4,6 +4,7 @@
 //! They are found from the events whenever somebody asks: from those of the keys that merging has noted, or from the
 //! whole stream if the view's key has no index or its [review](crate::review) is still to come.
 
+use crate::catalog::may_read;
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::state::stream::Stream;
@@ -12,9 +13,8 @@ use crate::view::batch::key_text;
 use crate::view::contexts::{Contexts, contexts};
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
-use crate::view::reading::may_read;
 use crate::view::table::ViewTable;
-use crate::{admin, catalog, sql_function};
+use crate::{catalog, sql_function};
 use gundb_core::fold::{Fold, FoldEvent, conflicts, delete_conflicts, is_contested};
 use gundb_core::{Datum, StreamId};
 use pgrx::pg_sys::{self, Oid};
@@ -62,7 +62,7 @@ fn of_each_key(
 ) -> Result<pg_sys::Datum> {
     let relation = call.required(call.arg(0), "view")?;
     let view = ViewTable::of_table(Oid::from(relation.value() as u32))?;
-    let table = admin::table_of(&view.record.stream)?;
+    let table = catalog::table_of(&view.record.stream)?;
     may_read(view.relation)?;
     may_read(table)?;
     let wanted = call.text(1).map(|text| Wanted::of_text(&view, text)).transpose()?;

@@ -1,19 +1,19 @@
 //! SQL functions that create, drop and check views, and retry events that they leave out.
 
-use crate::admin::{self, object_access};
 use crate::catalog::{self, ReducerRecord, ViewRecord};
 use crate::error::{Error, Result, state};
 use crate::log::closed;
 use crate::pg::call::{Call, ret};
 use crate::pg::spi::{self, as_table_owner};
 use crate::pg::{advisory, boundary, jsonb};
+use crate::sql_function;
+use crate::state::drop_permission;
 use crate::view::applied::apply_deferred;
 use crate::view::maintain::is_at_work;
 use crate::view::merge::Origin;
 use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, cost, left_out, lock, reducer};
-use crate::{apply, sql_function, tracking};
 use gundb_core::Printer;
 use gundb_core::fold::REDUCED_BYTES_MAX;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -171,7 +171,7 @@ sql_function! {
     /// `drop_view(view)`
     fn gundb_drop_view(call) {
         let view = own_view_alone(call)?;
-        let table = admin::table_of(&view.record.stream)?;
+        let table = catalog::table_of(&view.record.stream)?;
         lock::briefly(&[lock::appenders(table), lock::readers(view.relation)], || Ok(()))?;
         // Delete the definition first: an event trigger that fires for the dropped table may append to the stream.
         catalog::delete_view(&view.record)?;
@@ -181,94 +181,64 @@ sql_function! {
         }
         // SAFETY: the table exists; it was looked up in this transaction.
         unsafe { pg_sys::CacheInvalidateRelcacheByRelid(table) };
-        as_table_owner(view.relation, || object_access::allowed(|| catalog::drop_table(view.relation)))?;
+        as_table_owner(view.relation, || drop_permission::allowed(|| catalog::drop_table(view.relation)))?;
         Ok(call.void())
     }
 }
 
-sql_function! {
-    /// `check_view(view)`
-    fn gundb_check_view(call) {
-        if let Some(tracked) = own_tracked_table(call)? {
-            tracking::capture::write_all()?;
-            return tracking::inspect::check(call, &tracked);
-        }
-        let view = own_view(call)?;
-        reducer::refuse_uncallable(&view)?;
-        let table = admin::table_of(&view.record.stream)?;
-        let rows = call.rows();
-        let check = |view: &ViewTable| {
-            let found = |key: &str, problem: &str| rows.push(&[Some(ret::text(key)), Some(ret::text(problem))]);
-            // SAFETY: the relation is open.
-            with_stream(table, |relation, stream| unsafe { build::check(relation, stream, view, found) })
-        };
-        if catalog::view_in_snapshot(view.relation)?.is_some_and(|seen| seen.number == view.number) {
-            check(&view)?;
-        } else {
-            // The view was built after this statement's snapshot, which has none of its states.
-            spi::with_latest_snapshot(|| match catalog::view_in_snapshot(view.relation)? {
-                Some(record) => check(&ViewTable::read(record)?),
-                None => Err(catalog::no_view(view.relation)?),
-            })?;
-        }
-        Ok(rows.done())
+/// Returns the rows of `gundb.check_view` for the view that a call names.
+pub fn check(call: Call) -> Result<Datum> {
+    let view = own_view(call)?;
+    reducer::refuse_uncallable(&view)?;
+    let table = catalog::table_of(&view.record.stream)?;
+    let rows = call.rows();
+    let check = |view: &ViewTable| {
+        let found = |key: &str, problem: &str| rows.push(&[Some(ret::text(key)), Some(ret::text(problem))]);
+        // SAFETY: the relation is open.
+        with_stream(table, |relation, stream| unsafe { build::check(relation, stream, view, found) })
+    };
+    if catalog::view_in_snapshot(view.relation)?.is_some_and(|seen| seen.number == view.number) {
+        check(&view)?;
+    } else {
+        // The view was built after this statement's snapshot, which has none of its states.
+        spi::with_latest_snapshot(|| match catalog::view_in_snapshot(view.relation)? {
+            Some(record) => check(&ViewTable::read(record)?),
+            None => Err(catalog::no_view(view.relation)?),
+        })?;
     }
+    Ok(rows.done())
 }
 
-sql_function! {
-    /// `retry_pending(view)`
-    fn gundb_retry_pending(call) {
-        if let Some(tracked) = own_tracked_table(call)? {
-            return Ok(ret::int8(retry_rows(tracked.table)?));
-        }
-        let views = match call.arg(0) {
-            Some(_) => vec![own_view(call)?],
-            None => {
-                let mut owned = Vec::new();
-                for record in catalog::views()? {
-                    if catalog::may_own(record.relation)? {
-                        owned.push(ViewTable::read(record)?);
-                    }
+/// Retries the events that are left out of the view that a call names, or of all views that the caller owns. Returns
+/// the number of events that were folded.
+pub fn retry(call: Call) -> Result<i64> {
+    let views = match call.arg(0) {
+        Some(_) => vec![own_view(call)?],
+        None => {
+            let mut owned = Vec::new();
+            for record in catalog::views()? {
+                if catalog::may_own(record.relation)? {
+                    owned.push(ViewTable::read(record)?);
                 }
-                owned
             }
-        };
-        let mut folded = 0;
-        for view in views {
-            refuse_at_work(&view)?;
-            let table = admin::table_of(&view.record.stream)?;
-            // Exclude rebuilds, which have already found out which rows are right. Lock the stream as an append does,
-            // so that whoever locks appenders out is alone with the view.
-            catalog::lock(view.relation, pg_sys::ShareUpdateExclusiveLock)?;
-            catalog::lock(table, pg_sys::RowExclusiveLock)?;
-            let Some(record) = catalog::view_of_table(view.relation)? else { continue };
-            let view = ViewTable::read(record)?;
-            // SAFETY: the relation is open.
-            folded += with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &view) })? as i64;
-            folded += apply_deferred(&view, Origin::Retried)? as i64;
+            owned
         }
-        if call.arg(0).is_none() && catalog::may_own(catalog::extension()?.event)? {
-            folded += apply::retry()?;
-        }
-        for (table, _) in if call.arg(0).is_none() { catalog::tracked_tables()? } else { Vec::new() } {
-            if catalog::may_own(table)? {
-                folded += retry_rows(table)?;
-            }
-        }
-        Ok(ret::int8(folded))
+    };
+    let mut folded = 0;
+    for view in views {
+        refuse_at_work(&view)?;
+        let table = catalog::table_of(&view.record.stream)?;
+        // Exclude rebuilds, which have already found out which rows are right. Lock the stream as an append does,
+        // so that whoever locks appenders out is alone with the view.
+        catalog::lock(view.relation, pg_sys::ShareUpdateExclusiveLock)?;
+        catalog::lock(table, pg_sys::RowExclusiveLock)?;
+        let Some(record) = catalog::view_of_table(view.relation)? else { continue };
+        let view = ViewTable::read(record)?;
+        // SAFETY: the relation is open.
+        folded += with_stream(table, |relation, stream| unsafe { build::retry(relation, stream, &view) })? as i64;
+        folded += apply_deferred(&view, Origin::Retried)? as i64;
     }
-}
-
-fn retry_rows(table: Oid) -> Result<i64> {
-    tracking::capture::write_all()?;
-    tracking::upkeep::finish(table)?;
-    Ok(tracking::merge::retry(table)? as i64)
-}
-
-/// Returns the tracked table that a call names in place of a view. The caller must own it.
-fn own_tracked_table(call: Call) -> Result<Option<std::rc::Rc<tracking::table::Tracked>>> {
-    let Some(table) = call.arg(0).map(|table| Oid::from(table.value() as u32)) else { return Ok(None) };
-    tracking::table::find(table)?.map(|tracked| tracking::refusal::refuse_stranger(table).map(|()| tracked)).transpose()
+    Ok(folded)
 }
 
 /// Raises an error if a table belongs to a view and no longer has the columns and key that maintenance needs.
@@ -304,7 +274,7 @@ pub fn own_view_alone(call: Call) -> Result<ViewTable> {
 /// Raises an error if a trigger on a view's table wants to work on the views of a stream while events are being folded
 /// into them: some of these views have the current events, others do not yet.
 pub fn refuse_at_work(view: &ViewTable) -> Result<()> {
-    if !is_at_work(admin::table_of(&view.record.stream)?) {
+    if !is_at_work(catalog::table_of(&view.record.stream)?) {
         return Ok(());
     }
     Err(Error::new(
@@ -332,7 +302,7 @@ pub fn own_stream(name: &str) -> Result<Oid> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(state::WRONG_OBJECT, "cannot create a view of the stream of definitions").into());
     }
-    let table = admin::table_of(name)?;
+    let table = catalog::table_of(name)?;
     // The statement's snapshot lacks a stream that the statement itself has created.
     if !spi::with_latest_snapshot(|| catalog::may_own(table))? {
         return Err(not_owner(format!("the table of stream \"{name}\""), table).into());

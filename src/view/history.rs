@@ -3,66 +3,56 @@
 //! Must hold: the history is a function of the events, so it is the same wherever the same events are held; its last
 //! state is the current row.
 
-use crate::catalog::ReducerRecord;
+use crate::catalog::{self, ReducerRecord, may_read};
 use crate::error::{Failure, Result};
-use crate::pg::call::ret;
+use crate::pg::call::{Call, ret};
 use crate::pg::spi::as_table_owner;
 use crate::state::stream::Stream;
-use crate::tracking::past;
 use crate::view::as_of::{AsOf, Labels, Wanted};
 use crate::view::contexts::contexts;
 use crate::view::online_build::with_stream;
-use crate::view::reading::may_read;
 use crate::view::reducer::{self, Reducer};
 use crate::view::reduction;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
-use crate::{admin, sql_function};
 use gundb_core::fold::{FoldEvent, FoldValue, Placed, REVERTED, Reduction, is_reverted};
 use gundb_core::view::{Group, PastEvent, Revert};
 use gundb_core::{Datum, Json};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashSet;
 
-sql_function! {
-    /// `view_history(view, key)`
-    fn gundb_view_history(call) {
-        let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
-        let key = call.required(call.text(1), "key")?;
-        if let Some(tracked) = past::tracked_or_view(relation)? {
-            return past::history(call, &tracked, key);
-        }
-        let view = ViewTable::of_table(relation)?;
-        let table = admin::table_of(&view.record.stream)?;
-        may_read(view.relation)?;
-        may_read(table)?;
-        reducer::refuse_uncallable(&view)?;
-        let wanted = Wanted::of_text(&view, key)?;
-        let rows = call.rows();
-        with_stream(table, |relation, stream| {
-            let past = AsOf::new(&view, stream, None)?;
-            // SAFETY: the relation is open.
-            unsafe {
-                let (batch, labels, reverts) = past.of_key(relation, &wanted)?;
-                for (bytes, Group { key, events, .. }) in batch.groups {
-                    let events = with_reverts(past.settled(relation, &bytes, events)?, &labels, &reverts)?;
-                    let found = |PastEvent { id, mark, .. }: &PastEvent, values: Option<&[FoldValue]>| {
-                        let row = values.map(|values| ret::jsonb(&row_json(&view, &key, values))).transpose()?;
-                        let kind = labels.get(mark).map_or(REVERTED, |(kind, _)| kind);
-                        let (dot, id) = (ret::dot(&mark.dot(stream.id)), ret::uuid(id.as_bytes()));
-                        rows.push(&[Some(dot), Some(ret::hlc(mark.hlc)), Some(ret::text(kind)), Some(id), row]);
-                        Ok(())
-                    };
-                    match &view.record.reducer {
-                        Some(reducer) => states_of_reducer(relation, &view, stream, reducer, events, found)?,
-                        None => states_of_row(&view, stream, events, found)?,
-                    }
+/// Returns the rows of `gundb.view_history` for a view.
+pub fn of_key(call: Call, relation: Oid, key: &str) -> Result<pg_sys::Datum> {
+    let view = ViewTable::of_table(relation)?;
+    let table = catalog::table_of(&view.record.stream)?;
+    may_read(view.relation)?;
+    may_read(table)?;
+    reducer::refuse_uncallable(&view)?;
+    let wanted = Wanted::of_text(&view, key)?;
+    let rows = call.rows();
+    with_stream(table, |relation, stream| {
+        let past = AsOf::new(&view, stream, None)?;
+        // SAFETY: the relation is open.
+        unsafe {
+            let (batch, labels, reverts) = past.of_key(relation, &wanted)?;
+            for (bytes, Group { key, events, .. }) in batch.groups {
+                let events = with_reverts(past.settled(relation, &bytes, events)?, &labels, &reverts)?;
+                let found = |PastEvent { id, mark, .. }: &PastEvent, values: Option<&[FoldValue]>| {
+                    let row = values.map(|values| ret::jsonb(&row_json(&view, &key, values))).transpose()?;
+                    let kind = labels.get(mark).map_or(REVERTED, |(kind, _)| kind);
+                    let (dot, id) = (ret::dot(&mark.dot(stream.id)), ret::uuid(id.as_bytes()));
+                    rows.push(&[Some(dot), Some(ret::hlc(mark.hlc)), Some(ret::text(kind)), Some(id), row]);
+                    Ok(())
+                };
+                match &view.record.reducer {
+                    Some(reducer) => states_of_reducer(relation, &view, stream, reducer, events, found)?,
+                    None => states_of_row(&view, stream, events, found)?,
                 }
-                Ok(())
             }
-        })?;
-        Ok(rows.done())
-    }
+            Ok(())
+        }
+    })?;
+    Ok(rows.done())
 }
 
 /// The events of a key and their reverts, in total order.

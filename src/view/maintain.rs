@@ -2,7 +2,7 @@
 //!
 //! It reads the events back from the transaction's lanes, from where it last stopped, rather than from a transition
 //! table. So an event that a user's trigger or function appended in between is taken in its turn, each event is taken
-//! once, and the stream pays no cost per row. A few events are kept from their stamping ([`crate::log::event_cache`])
+//! once, and the stream pays no cost per row. A few events are kept from their stamping ([`crate::state::event_cache`])
 //! and need not be read.
 //!
 //! Must hold: updates of a stream's views do not nest. Events that a trigger on a view's table appends are folded in

@@ -30,6 +30,7 @@
 //! | `online_build` | online build of new states |
 //! | `compare` | comparison of rows with states |
 //! | `check`, `key_index` | steps of the self-check; an index in memory for keys that the stream has none for |
+//! | `check_cursor`, `difference` | position and findings of a self-check, also of tracked tables |
 //! | `lock` | short exclusive locks |
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
@@ -39,28 +40,29 @@
 //! | `as_of` | a view as of an earlier time |
 //! | `history` | the history of a row |
 //! | `conflict` | conflicts between authors who had not seen each other's changes |
-//! | `reading` | the right to read a view; a hash of its rows |
 //! | `guard` | the trigger that protects a view's table from writes |
 
 mod alter;
 mod applied;
-mod as_of;
+pub mod as_of;
 pub mod batch;
 pub mod build;
 pub mod check;
+pub mod check_cursor;
 mod compare;
 pub mod conflict;
 mod constraint_errors;
 pub mod contexts;
 pub mod cost;
-mod declare;
+pub mod declare;
 mod deferred;
+pub mod difference;
 pub mod duplicate_ids;
 mod fast_path;
 pub mod fold;
 mod guard;
 mod heap_writer;
-mod history;
+pub mod history;
 mod key_index;
 mod key_locks;
 mod left_out;
@@ -70,7 +72,6 @@ mod merge;
 pub mod online_build;
 mod primary_key_table;
 mod progress;
-pub mod reading;
 pub mod rebuild;
 mod reducer;
 mod reducer_merge;

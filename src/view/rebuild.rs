@@ -10,13 +10,13 @@ use crate::error::{Error, Result, state};
 use crate::log::closed;
 use crate::pg::call::ret;
 use crate::pg::spi;
+use crate::sql_function;
 use crate::view::compare::{OrphanRows, note_differences, write_rows_of};
 use crate::view::declare::own_view_alone;
 use crate::view::maintain::in_turn;
 use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, left_out, reducer};
-use crate::{admin, sql_function};
 use pgrx::pg_sys::{self, Oid};
 
 sql_function! {
@@ -73,7 +73,7 @@ pub struct Rebuild {
 
 impl Rebuild {
     pub fn begin(view: &ViewTable, record: ViewRecord) -> Result<Rebuild> {
-        let table = admin::table_of(&view.record.stream)?;
+        let table = catalog::table_of(&view.record.stream)?;
         let mut online = made_anew(table, record)?;
         let all = (0..view.view.columns.0.len()).collect::<Vec<_>>();
         let orphans = note_differences(&mut online, table, view, &all)?;

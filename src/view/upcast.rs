@@ -15,7 +15,7 @@ use crate::view::declare::{own_stream, refuse_at_work};
 use crate::view::rebuild::Rebuild;
 use crate::view::reducer;
 use crate::view::table::ViewTable;
-use crate::{admin, monitoring, sql_function};
+use crate::{monitoring, settings, sql_function};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::{Upcast, UpcastError};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -26,7 +26,7 @@ sql_function! {
         let name = call.required(call.text(0), "stream")?;
         let kind = call.required(call.text(1), "type")?;
         let version = call.required(call.int4(2), "version")?;
-        let mapping = stamp::canonical(call.required(call.bytes(3), "mapping")?, admin::settings::max_event_bytes())?;
+        let mapping = stamp::canonical(call.required(call.bytes(3), "mapping")?, settings::max_event_bytes())?;
         let upcast = Upcast::new(kind, version, &mapping).map_err(refusal)?;
         // The statement's snapshot lacks a stream or view that the statement itself has created.
         spi::with_latest_snapshot(|| define(name, &upcast))?;
@@ -114,7 +114,7 @@ sql_function! {
         let (Some(name), Some(kind), Some(data)) = (call.text(0), call.arg(1), call.arg(2)) else {
             return Ok(call.null());
         };
-        let upcasts = stream::upcasts(admin::table_of(name)?, name)?;
+        let upcasts = stream::upcasts(catalog::table_of(name)?, name)?;
         // SAFETY: the declared types of the arguments.
         Ok(unsafe { new_form(&upcasts, kind, data)? }.unwrap_or(data))
     }
@@ -124,7 +124,7 @@ sql_function! {
     /// `upcasts(stream)`
     fn gundb_upcasts(call) {
         let name = call.required(call.text(0), "stream")?;
-        let (upcasts, rows) = (stream::upcasts(admin::table_of(name)?, name)?, call.rows());
+        let (upcasts, rows) = (stream::upcasts(catalog::table_of(name)?, name)?, call.rows());
         for upcast in upcasts.iter() {
             let mapping = ret::jsonb(&upcast.mapping.to_string())?;
             rows.push(&[ret::text(&upcast.kind), Datum::from(upcast.version), mapping].map(Some));

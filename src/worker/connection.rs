@@ -3,12 +3,12 @@
 //! Must hold: each read or import is a transaction of its own, and none is open while waiting for the network. A
 //! problem with this peer ends its session and is recorded in its status; it affects nothing else.
 
-use crate::admin::settings;
 use crate::catalog::{self, Peer, PeerFilters, PeerStatusUpdate};
 use crate::error::{Result, internal};
 use crate::log::run::now_ms;
 use crate::replication;
 use crate::replication::peer::Options;
+use crate::settings;
 use crate::worker::compare::Comparisons;
 use crate::worker::copy_detection::Inquiry;
 use crate::worker::event_loop;

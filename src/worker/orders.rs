@@ -3,13 +3,13 @@
 //! Must hold: each stream has its own transaction, and its failure stops nothing else. Looking takes at most a
 //! twentieth of the worker's time.
 
-use crate::admin::settings;
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::{arrival, members, referring};
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
+use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
 use crate::state::{shared, transaction};

@@ -3,13 +3,13 @@
 //! Must hold: the thread exists only while there are peers to connect to. Peer status is written at most once a second,
 //! unless somebody waits for it.
 
-use crate::admin::settings;
 use crate::catalog::{self, Peer};
 use crate::error::Result;
 use crate::pg::boundary;
 use crate::replication;
 use crate::replication::copy_detection;
 use crate::replication::peer::Options;
+use crate::settings;
 use crate::state::place::{Standing, standing};
 use crate::state::shared::Database;
 use crate::trust::keyring;

@@ -1,9 +1,9 @@
 //! Schedule for the [self-check](crate::self_check).
 
-use crate::admin::settings;
 use crate::error::Result;
 use crate::self_check::results;
 use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
+use crate::settings;
 use crate::worker::chore::chore;
 use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
 use pgrx::pg_sys::Oid;

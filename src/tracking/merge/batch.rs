@@ -224,7 +224,7 @@ impl<'a> Batch<'a> {
         match outcome {
             Outcome::Written { apart: Some(site), .. } => {
                 if let Entry::Vacant(entry) = self.apart.entry(site) {
-                    let name = crate::admin::name_of_site(&site)?;
+                    let name = catalog::name_of_site(&site)?;
                     let reason = format!("the table was begun separately here and at {name}; see gundb.health");
                     entry.insert(AttemptError::new(state::BEGUN_APART, reason));
                 }

@@ -4,7 +4,6 @@
 //!
 //! Unsafe: locks.
 
-use crate::admin::name_of_site;
 use crate::catalog::{self, quote_literal};
 use crate::error::{Result, sentence};
 use crate::pg::scan::Visibility;
@@ -156,7 +155,7 @@ fn missing_columns(tracked: &Tracked, report: Report) -> Result<()> {
         let missing = layout.columns.iter().filter(|(name, property)| !is_known(name, property));
         let names = missing.map(|(name, _)| catalog::quote_identifier(name)).collect::<Vec<_>>();
         if !names.is_empty() {
-            let (label, site) = (catalog::quoted_table(tracked.table)?, name_of_site(&site)?);
+            let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
             let message = format!("Table {label} lacks {}, which {site} has.", list(&names));
             report("WARNING", message, "Run the missing migration here; the values then appear.".to_owned());
             break;
@@ -174,7 +173,7 @@ fn writes_to_dropped_columns(tracked: &Tracked, report: Report) -> Result<()> {
             let stream_table = tracked.stream_table()?;
             let held = with_stream(stream_table, |_, stream| clock_of(stream, Visibility::Snapshot))?;
             if catalog::has_written(stream_table, &site, property, &held, &seen)? {
-                let (label, site) = (catalog::quoted_table(tracked.table)?, name_of_site(&site)?);
+                let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
                 let message =
                     format!("Column \"{name}\" of {label} was dropped here, but {site} has written to it since.");
                 let remedy = format!("at {site}, carry these values over if they matter, and drop the column too");

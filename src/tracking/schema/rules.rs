@@ -1,6 +1,5 @@
 //! The rules for a schema at this site: whether it begins tables, and which it leaves out.
 
-use crate::admin::name_of_site;
 use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
 use crate::log::run;
@@ -105,7 +104,9 @@ impl Rules {
     pub fn why_waiting(&self) -> Result<String> {
         Ok(match (self.all.beginner(), &self.doubt) {
             (Some((site, _)), _) if site == self.site => "its stream is arriving".to_owned(),
-            (Some((site, _)), _) => format!("{} begins tables, and this one has not come yet", name_of_site(&site)?),
+            (Some((site, _)), _) => {
+                format!("{} begins tables, and this one has not come yet", catalog::name_of_site(&site)?)
+            }
             (None, Some(doubt)) => format!("{doubt}; if this site is to begin tables, add begins => true"),
             (None, None) => "no site is known to begin tables".to_owned(),
         })
@@ -138,7 +139,7 @@ fn doubt_of_being_first(tables: &[SchemaTable]) -> Result<Option<String>> {
         }
     }
     if let Some(site) = other {
-        return Ok(Some(format!("{} has begun other tables of the schema", name_of_site(&site)?)));
+        return Ok(Some(format!("{} has begun other tables of the schema", catalog::name_of_site(&site)?)));
     }
     Ok(catalog::unheard_peer()?.map(|peer| format!("peer {peer} has not answered yet, and may have begun the table")))
 }
