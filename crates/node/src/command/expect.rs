@@ -8,7 +8,7 @@ use crate::command::Context;
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::{peer, report};
+use crate::peers::{peer, report};
 use crate::site::Site;
 use crate::site::postgres::Database;
 use crate::store::Edge;

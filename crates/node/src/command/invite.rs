@@ -10,8 +10,8 @@ use crate::command::forget::parse_duration;
 use crate::command::peers::file;
 use crate::command::{Context, warn};
 use crate::error::Result;
-use crate::peers::command::invite::{InviteOptions, invite};
-use crate::peers::command::peer;
+use crate::peers::invite::{InviteOptions, invite};
+use crate::peers::peer;
 use crate::site::postgres::connection::{Connection, Value};
 use crate::site::trust::Trust;
 

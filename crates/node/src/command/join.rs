@@ -11,15 +11,16 @@ use gundb_transport::url::{PeerUrl, escaped};
 use gundb_trust::{Code, Expected, Invite, Joining};
 use serde_json::json;
 
-use crate::command::Context;
 use crate::command::peers::file;
+use crate::command::{Context, gateway};
 use crate::durable::write_private;
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::peer::{self, Existing, NewPeer};
-use crate::peers::command::sync::Outcome;
-use crate::peers::command::{CommandError, site, sync};
 use crate::peers::config::{Config, ConfigError};
+use crate::peers::error::CommandError;
 use crate::peers::gateway::daemon::GatewayError;
+use crate::peers::peer::{self, Existing, NewPeer};
+use crate::peers::sync;
+use crate::peers::sync::Outcome;
 use crate::site::postgres::connection::{Connection, Value};
 use crate::store::Edge;
 
@@ -81,7 +82,7 @@ impl Join {
         let Some((Invite { inviter_name: name, .. }, address)) = peer else { return Ok(None) };
         if !address.starts_with("postgres") {
             let (mut outcome, names) = (None, [name.clone()]);
-            match site::sync_once(url, Edge::limits(), &names, self.timeout(), |one| outcome = Some(one.clone())) {
+            match gateway::sync_once(url, Edge::limits(), &names, self.timeout(), |one| outcome = Some(one.clone())) {
                 // The running daemon serves the peer.
                 Err(CommandError::Gateway(GatewayError::Busy)) => {}
                 Ok(()) | Err(CommandError::Unsynced { .. }) => return Ok(outcome),

@@ -4,14 +4,17 @@
 //! error with a hint, and the exit code is that of their kind ([`crate::error::KINDS`]).
 
 mod append;
+pub mod ask;
 mod bundle;
 mod compact;
 mod compare;
 mod completions;
 mod consume;
+mod context;
 mod event;
 mod expect;
 mod forget;
+pub mod gateway;
 mod health;
 mod help;
 mod init;
@@ -27,6 +30,7 @@ mod progress;
 mod read;
 mod restamp;
 mod revert;
+pub mod run;
 mod self_check;
 mod status;
 mod stream;
@@ -38,20 +42,17 @@ mod words;
 
 use std::ffi::OsString;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
-use gundb_core::Hlc;
-use gundb_core::restamp::{ahead_ms, duration_text};
 
+pub use crate::command::context::Context;
+use crate::command::context::{parse_clock, warn, warn_if_ahead};
 use crate::command::output::Output;
 use crate::error::{Error, Kind, Result};
-use crate::site::Site;
-use crate::site::postgres::Database;
 use crate::store::corruption::catch_corruption;
-use crate::store::transaction::now_ms;
-use crate::store::{Durability, Edge, Options};
+use crate::store::{Durability, Options};
 
 /// Always locally writable event sourcing, in one file or in a PostgreSQL database.
 #[derive(Debug, Parser)]
@@ -160,13 +161,6 @@ enum Command {
     Manual(manual::Manual),
 }
 
-/// Parameters that all commands share.
-pub struct Context {
-    store: PathBuf,
-    options: Options,
-    out: Output,
-}
-
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
     // Silence the panic message, because the store turns panics into errors that are reported. The daemon keeps it for
@@ -253,67 +247,6 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
     }
 }
 
-impl Context {
-    /// Opens the edge store for writing.
-    fn open(&self) -> Result<Edge> {
-        Edge::open(&self.store, self.options)
-    }
-
-    /// Opens the edge store for writing, or for reading if another process has it.
-    fn open_beside_daemon(&self) -> Result<Edge> {
-        match self.open() {
-            Err(error) if error.kind == Kind::Busy => Edge::open_to_read(&self.store, self.options),
-            opened => opened,
-        }
-    }
-
-    /// Returns the store's URL if it is a PostgreSQL site.
-    fn url(&self) -> Option<&str> {
-        self.store.to_str().filter(|store| store.contains("://"))
-    }
-
-    /// Prints a warning about a successful command whose result may surprise the user.
-    fn warn(&self, warning: &str) {
-        let text = match self.out.is_json() {
-            true => serde_json::json!({ "warning": warning }).to_string(),
-            false => format!("gundb: warning: {warning}"),
-        };
-        // Ignore errors: there is no other place to report them.
-        let _ = writeln!(std::io::stderr(), "{text}");
-    }
-
-    /// Prints an informational message on standard error.
-    fn note(&self, note: &str) {
-        let text = match self.out.is_json() {
-            true => serde_json::json!({ "note": note }).to_string(),
-            false => format!("gundb: note: {note}"),
-        };
-        // Ignore errors: there is no other place to report them.
-        let _ = writeln!(std::io::stderr(), "{text}");
-    }
-
-    /// Opens the store for writing.
-    fn site(&self) -> Result<Box<dyn Site>> {
-        match self.url() {
-            Some(url) => Ok(Box::new(Database::open(url)?)),
-            None => Ok(Box::new(self.open()?)),
-        }
-    }
-
-    /// Opens the store for reading, also while another process writes to it.
-    fn read(&self) -> Result<Box<dyn Site>> {
-        self.read_other(&self.store)
-    }
-
-    /// Opens another store for reading.
-    fn read_other(&self, store: &Path) -> Result<Box<dyn Site>> {
-        match store.to_str().filter(|store| store.contains("://")) {
-            Some(url) => Ok(Box::new(Database::open(url)?)),
-            None => Ok(Box::new(Edge::open_to_read(store, self.options)?)),
-        }
-    }
-}
-
 fn complain(error: &Error, json: bool) {
     let text = if json {
         let document = serde_json::json!({
@@ -328,35 +261,4 @@ fn complain(error: &Error, json: bool) {
     };
     // Ignore errors: there is no other place to report them.
     let _ = writeln!(std::io::stderr(), "{text}");
-}
-
-/// Prints a warning with a hint on standard error. The command continues.
-fn warn(context: &Context, message: &str, hint: &str) {
-    let text = match context.out.is_json() {
-        true => serde_json::json!({ "warning": message, "hint": hint }).to_string(),
-        false => format!("gundb: warning: {message}\nhint: {hint}"),
-    };
-    // Ignore errors: there is no other place to report them.
-    let _ = writeln!(std::io::stderr(), "{text}");
-}
-
-/// Warns if the site's stamps are so far ahead of the local clock that its peers hold back its events.
-fn warn_if_ahead(context: &Context, stamp: Hlc) {
-    let ahead_ms = ahead_ms(stamp, now_ms());
-    if u128::from(ahead_ms) > Edge::DRIFT_MAX.as_millis() {
-        let command = if context.url().is_some() { "SELECT gundb.restamp();" } else { "gundb restamp" };
-        let message = format!(
-            "this site's clock is {} ahead of the system clock, so its new events wait that long at its peers",
-            duration_text(ahead_ms)
-        );
-        warn(
-            context,
-            &message,
-            &format!("If the system clock is correct now, give the events correct times: {command}"),
-        );
-    }
-}
-
-fn parse_clock(text: &str) -> Result<gundb_core::Clock, String> {
-    text.parse().map_err(|why: gundb_core::ClockTextError| why.to_string())
 }

@@ -10,8 +10,8 @@ use crate::command::Context;
 use crate::command::expect::{expect, parse_interval};
 use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::peer::{Existing, NewPeer};
-use crate::peers::command::{nudge, peer, report};
+use crate::peers::peer::{Existing, NewPeer};
+use crate::peers::{nudge, peer, report};
 use crate::site::Site;
 use crate::site::postgres::Database;
 

@@ -8,12 +8,13 @@ use std::time::Duration;
 use gundb_core::restamp::duration_text;
 use gundb_replication::SharedStore;
 
-use crate::command::{Context, output::Output, warn, warn_if_ahead};
+use crate::command::{Context, gateway, output::Output, run, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Result};
 use crate::peers::application::Counter;
-use crate::peers::command::{CommandError, report, run, site, sync};
 use crate::peers::config::{self, Config};
+use crate::peers::error::CommandError;
 use crate::peers::gateway::daemon::GatewayError;
+use crate::peers::{report, sync};
 use crate::store::Edge;
 use crate::web::{Console, People, Settings, Source};
 
@@ -66,7 +67,7 @@ impl Run {
             };
             let configuration = self.config.clone().unwrap_or_default();
             let _console = self.console(context, &configuration, Source::Database { url: url.clone(), role: None })?;
-            return Ok(site::run(&url, Edge::limits(), self.config.as_deref(), ready)?);
+            return Ok(gateway::run(&url, Edge::limits(), self.config.as_deref(), ready)?);
         }
         let edge = Arc::new(context.open()?);
         warn_if_ahead(context, edge.shown().hlc);
@@ -114,7 +115,7 @@ impl Sync {
         let timeout = Duration::from_secs(self.timeout);
         let mut told = Ok(());
         if let Some(url) = database(context) {
-            let synced = site::sync_once(&url, Edge::limits(), &self.peers, timeout, |outcome| {
+            let synced = gateway::sync_once(&url, Edge::limits(), &self.peers, timeout, |outcome| {
                 tell(&mut context.out, &mut told, outcome);
             });
             told?;

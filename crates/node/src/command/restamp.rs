@@ -9,9 +9,9 @@ use gundb_core::restamp::duration_text;
 use gundb_replication::SharedStore;
 use serde_json::json;
 
+use crate::command::ask::{Answer, ask};
 use crate::command::{Context, peers, warn};
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::ask::{Answer, ask};
 use crate::peers::config::Config;
 use crate::site::postgres::Database;
 use crate::store::{Edge, Restamped};
@@ -57,7 +57,7 @@ impl Restamp {
         let edge = Arc::new(context.open()?);
         let first = edge.to_restamp()?;
         let configuration = Config::read(&peers::file(context, self.config.clone()));
-        let configuration = configuration.map_err(crate::peers::command::CommandError::from)?;
+        let configuration = configuration.map_err(crate::peers::error::CommandError::from)?;
         if !first.is_empty() && !configuration.peers.is_empty() {
             let store: SharedStore = edge.clone();
             let answers = ask(&store, Edge::limits(), &configuration, Duration::from_secs(self.timeout))?;

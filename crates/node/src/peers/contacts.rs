@@ -63,7 +63,7 @@ pub fn read(report: &Path) -> BTreeMap<String, Contact> {
 }
 
 /// The contacts of a running daemon.
-pub(super) struct Contacts {
+pub(crate) struct Contacts {
     path: PathBuf,
     known: BTreeMap<String, Contact>,
     saved: BTreeMap<String, Contact>,
@@ -71,13 +71,13 @@ pub(super) struct Contacts {
 }
 
 impl Contacts {
-    pub(super) fn open(report: &Path) -> Contacts {
+    pub(crate) fn open(report: &Path) -> Contacts {
         let known = read(report);
         Contacts { path: report.with_file_name(FILE_NAME), saved: known.clone(), known, probed_ms: 0 }
     }
 
     /// Updates the contacts and the daemon's states from each other, and asks idle sessions for a sign of life.
-    pub(super) fn update(&mut self, daemon: &Daemon) {
+    pub(crate) fn update(&mut self, daemon: &Daemon) {
         let (now_ms, config, states) = (now_ms(), daemon.config(), daemon.states().all());
         let names: BTreeSet<String> =
             self.known.keys().chain(states.keys()).chain(config.expect.keys()).cloned().collect();
@@ -111,7 +111,7 @@ impl Contacts {
     }
 
     /// Writes the file if it is too far behind, or with `exactly` if it differs at all.
-    pub(super) fn save(&mut self, exactly: bool) -> io::Result<()> {
+    pub(crate) fn save(&mut self, exactly: bool) -> io::Result<()> {
         let rounded = |all: &BTreeMap<String, Contact>| -> Vec<_> {
             all.iter().map(|(name, contact)| (name.clone(), contact.rounded())).collect()
         };

@@ -3,11 +3,11 @@
 //! Invariants: a peer's thread ends with the daemon; no peer delays another; an invalid configuration leaves the
 //! previous one in force.
 
-use crate::peers::command::report;
 use crate::peers::config::{Config, ConfigError, Listen, Peer};
 use crate::peers::courier_sync::CourierSync;
 use crate::peers::courier_worker::CourierWorker;
 use crate::peers::inbox::{Event, Slot, inbox};
+use crate::peers::report;
 use crate::peers::server::PeerServer;
 use crate::peers::session_worker::SessionWorker;
 use crate::peers::state::{PeerState, Phase, States};
@@ -359,7 +359,7 @@ pub(super) fn courier(peer: &Peer, url: PeerUrl, own: &str, limits: &WireLimits)
     }
 }
 
-pub(super) fn server_settings(listen: &Listen, config: &Config, limits: &WireLimits) -> ServerSettings {
+pub(crate) fn server_settings(listen: &Listen, config: &Config, limits: &WireLimits) -> ServerSettings {
     let usual = ServerSettings::default();
     let tls = listen.certificate.clone().zip(listen.key.clone()).map(|(certificate, key)| ServerTls {
         certificate,

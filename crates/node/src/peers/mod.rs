@@ -25,10 +25,14 @@
 //! | `courier_worker` | the thread of a courier peer |
 //! | [`state`] | status of each peer |
 //! | [`contacts`] | last signs of life, which outlast the daemon |
-//! | [`command`] | the commands about peers |
+//! | [`peer`] | adds, lists, pauses and drops peers |
+//! | [`invite`] | invites a device |
+//! | [`sync`] | a single sync |
+//! | [`nudge`] | asks the daemon to try a peer at once |
+//! | [`report`] | the status of peers as a file |
+//! | [`error`] | errors of these operations |
 
 pub mod application;
-pub mod command;
 pub mod config;
 mod connection;
 pub mod contacts;
@@ -37,16 +41,30 @@ pub mod courier_sync;
 mod courier_worker;
 pub mod daemon;
 pub mod edit;
+pub mod error;
 mod findings;
 pub mod gateway;
 pub mod grants;
 mod import_result;
 mod in_flight;
 mod inbox;
+pub mod invite;
+pub mod nudge;
+pub mod peer;
 pub mod reading;
+pub mod report;
 pub mod server;
 pub mod session_proxy;
 mod session_worker;
 pub mod state;
+pub mod sync;
 
 use crate::store::transaction::now_ms;
+
+// Paths up to version 0.3.4.
+#[doc(hidden)]
+pub mod command {
+    pub use crate::command::{ask, gateway as site, run};
+    pub use crate::peers::error::CommandError;
+    pub use crate::peers::{invite, nudge, peer, report, sync};
+}

@@ -132,7 +132,7 @@ impl States {
     }
 
     /// Turns off the log of failed sessions, for callers that report errors themselves.
-    pub(super) fn quiet(&self) {
+    pub(crate) fn quiet(&self) {
         self.is_quiet.store(true, Ordering::Relaxed);
     }
 

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use gundb_transport::grpc::{Credentials, Token};
 
 use crate::error::Result;
-use crate::peers::command::CommandError;
 use crate::peers::config::Config;
+use crate::peers::error::CommandError;
 use crate::peers::grants::Grants;
 use crate::web::login::Person;
 use crate::web::reader::Readers;

@@ -9,7 +9,7 @@ use gundb_core::fold::revert_id;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::invite::InviteOptions;
+use crate::peers::invite::InviteOptions;
 use crate::site::ReadEvent;
 use crate::site::inspect::{Inspect, VALUE_CHARS_MAX};
 use crate::web::action::Action;

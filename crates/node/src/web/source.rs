@@ -4,8 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::error::Result;
-use crate::peers::command::{peer, report};
-use crate::peers::config;
+use crate::peers::{config, peer, report};
 use crate::site::Site;
 use crate::site::inspect::Inspect;
 use crate::site::postgres::Database;

@@ -9,8 +9,8 @@ use gundb_core::quantity;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::invite::{InviteOptions, invite};
-use crate::peers::command::{nudge, peer};
+use crate::peers::invite::{InviteOptions, invite};
+use crate::peers::{nudge, peer};
 use crate::site::Site;
 use crate::site::postgres::connection::{Connection, quoted};
 use crate::site::trust::Trust;

@@ -1,13 +1,13 @@
 //! A single sync with served peers, like `gundb sync --once` for an edge store.
 
-use crate::peers::command::CommandError;
-use crate::peers::command::sync::{LOOKS_EVERY, Outcome, carried, exchanged};
 use crate::peers::config::ConfigError;
+use crate::peers::error::CommandError;
 use crate::peers::gateway::courier_store::DatabaseCourierStore;
 use crate::peers::gateway::daemon::{Gateway, GatewayError, configured};
 use crate::peers::gateway::{Database, database_error};
 use crate::peers::now_ms;
 use crate::peers::state::PeerState;
+use crate::peers::sync::{LOOKS_EVERY, Outcome, carried, exchanged};
 use gundb_core::bundle::encode_hello;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};

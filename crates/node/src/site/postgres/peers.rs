@@ -6,7 +6,7 @@ use gundb_trust::Expected;
 use serde_json::{Value as Json, json};
 
 use crate::error::Result;
-use crate::peers::command::peer::{NewPeer, moved_url};
+use crate::peers::peer::{NewPeer, moved_url};
 use crate::site::postgres::Database;
 use crate::site::postgres::connection::{Record, Value};
 use crate::site::postgres::figures::millis;

@@ -1,9 +1,9 @@
 //! Asks peers what they hold, without sending them anything but definitions.
 
-use crate::peers::command::CommandError;
-use crate::peers::command::sync::LOOKS_EVERY;
 use crate::peers::config::{Config, Peer};
 use crate::peers::daemon::Daemon;
+use crate::peers::error::CommandError;
+use crate::peers::sync::LOOKS_EVERY;
 use gundb_core::Clock;
 use gundb_core::bundle::WireLimits;
 use gundb_replication::SharedStore;

@@ -1,24 +1,4 @@
-//! The commands about peers: `run`, `sync`, `peer`, and the questions of `restamp` to peers.
-//!
-//! | file | contents |
-//! |---|---|
-//! | [`run`] | the daemon |
-//! | [`site`] | the daemon of a PostgreSQL site |
-//! | [`sync`] | a single sync |
-//! | [`ask`] | asks peers what they hold |
-//! | [`peer`] | adds, lists, pauses and drops peers |
-//! | [`invite`] | invites a device |
-//! | [`nudge`] | asks the daemon to try a peer at once |
-//! | [`report`] | the status of peers as a file |
-
-pub mod ask;
-pub mod invite;
-pub mod nudge;
-pub mod peer;
-pub mod report;
-pub mod run;
-pub mod site;
-pub mod sync;
+//! Errors of the operations on peers that the commands and the console call.
 
 use crate::peers::config::ConfigError;
 use crate::peers::daemon::DaemonError;

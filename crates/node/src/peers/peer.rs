@@ -1,11 +1,11 @@
 //! Adds, lists, moves, pauses and drops peers. The commands change the configuration file, which a running daemon
 //! reloads by itself.
 
-use crate::peers::command::{CommandError, report};
 use crate::peers::config::{Config, ConfigError, check_name};
-use crate::peers::contacts;
 use crate::peers::edit::Edit;
+use crate::peers::error::CommandError;
 use crate::peers::state::Phase;
+use crate::peers::{contacts, report};
 use gundb_core::sync::filter::Filter;
 use gundb_transport::file::prepare;
 use gundb_transport::url::{PeerUrl, with_user};

@@ -1,14 +1,14 @@
 //! The daemon of a PostgreSQL site: serves the peers whose URLs the server does not dial, and forwards inbound gRPC
 //! sessions to the database.
 
-use crate::peers::command::CommandError;
-use crate::peers::command::run::{Signals, Woken};
-use crate::peers::command::sync::Outcome;
+use crate::command::run::{Signals, Woken};
 use crate::peers::config::{Config, ConfigError};
 use crate::peers::daemon::{DaemonError, server_settings};
+use crate::peers::error::CommandError;
 use crate::peers::gateway::daemon::{Gateway, GatewayError};
 use crate::peers::gateway::{Database, once};
 use crate::peers::session_proxy::SessionProxy;
+use crate::peers::sync::Outcome;
 use gundb_core::bundle::WireLimits;
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc::serve;

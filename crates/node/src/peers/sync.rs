@@ -3,11 +3,11 @@
 //!
 //! Invariant: when it reports that a medium is safe to remove, everything written to it has been flushed.
 
-use crate::peers::command::CommandError;
 use crate::peers::config::{Config, ConfigError, Peer};
 use crate::peers::courier_sync::{CourierSync, CourierSyncError, Round};
 use crate::peers::courier_worker::sentence;
 use crate::peers::daemon::{Daemon, courier};
+use crate::peers::error::CommandError;
 use crate::peers::now_ms;
 use crate::peers::state::PeerState;
 use gundb_core::bundle::WireLimits;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Interval at which the progress of sessions is checked.
-pub(in crate::peers) const LOOKS_EVERY: Duration = Duration::from_millis(20);
+pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 /// Maximum rounds of one courier.
 const ROUNDS_MAX: usize = 10_000;
 
@@ -89,7 +89,7 @@ fn chosen<'a>(config: &'a Config, names: &[String]) -> Result<Vec<&'a Peer>, Con
 }
 
 /// Runs courier rounds until there is nothing more to write.
-pub(in crate::peers) fn carried(
+pub(super) fn carried(
     peer: &str,
     is_medium: bool,
     mut one_more: impl FnMut() -> Result<Round, CourierSyncError>,
@@ -208,7 +208,7 @@ fn sessions(
 }
 
 /// Returns the result of a session.
-pub(in crate::peers) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Outcome {
+pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Outcome {
     let said = match (&state.error, state.synced) {
         (_, true) => "everything was exchanged".to_owned(),
         (Some(error), _) => error.clone(),

@@ -3,10 +3,11 @@
 //! SIGTERM and SIGINT stop it after it has closed all sessions. SIGHUP, or a change of the configuration file, makes it
 //! reload the file. If the new configuration is invalid, it reports that and keeps the previous one.
 
-use crate::peers::command::{CommandError, nudge, report};
 use crate::peers::config::Config;
 use crate::peers::contacts::Contacts;
 use crate::peers::daemon::{Daemon, DaemonError};
+use crate::peers::error::CommandError;
+use crate::peers::{nudge, report};
 use gundb_core::bundle::WireLimits;
 use gundb_replication::SharedStore;
 use gundb_transport::grpc::Application;

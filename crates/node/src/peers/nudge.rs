@@ -5,8 +5,9 @@ use std::io::Write;
 use std::path::Path;
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::{CommandError, report};
 use crate::peers::config::Config;
+use crate::peers::error::CommandError;
+use crate::peers::report;
 
 const FILE_NAME: &str = "try-now";
 
@@ -30,7 +31,7 @@ pub fn leave(store: &Path, configuration: &Path, name: &str) -> Result<()> {
 }
 
 /// Removes the requests, and returns their names. One that is lost only delays its peer until the next regular try.
-pub(super) fn take(store: &Path) -> Vec<String> {
+pub(crate) fn take(store: &Path) -> Vec<String> {
     let path = store.join(FILE_NAME);
     let names = fs::read_to_string(&path).ok().filter(|_| fs::remove_file(&path).is_ok());
     names.unwrap_or_default().lines().map(str::to_owned).collect()

@@ -7,9 +7,9 @@ use gundb_transport::url::PeerUrl;
 use gundb_trust::{Code, Expected, Invitation, Terms};
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::command::CommandError;
-use crate::peers::command::peer::{self, Existing, NewPeer};
 use crate::peers::config::{Accepts, Config, ConfigError, Peer};
+use crate::peers::error::CommandError;
+use crate::peers::peer::{self, Existing, NewPeer};
 use crate::store::Edge;
 
 /// The arguments of `gundb invite`. None means the default.

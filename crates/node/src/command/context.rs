@@ -1,0 +1,113 @@
+//! The parts that all commands share: the store, the output, warnings, and clocks as arguments.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use gundb_core::Hlc;
+use gundb_core::restamp::{ahead_ms, duration_text};
+
+use crate::command::output::Output;
+use crate::error::{Kind, Result};
+use crate::site::Site;
+use crate::site::postgres::Database;
+use crate::store::transaction::now_ms;
+use crate::store::{Edge, Options};
+
+/// Parameters that all commands share.
+pub struct Context {
+    pub(super) store: PathBuf,
+    pub(super) options: Options,
+    pub(super) out: Output,
+}
+
+impl Context {
+    /// Opens the edge store for writing.
+    pub(super) fn open(&self) -> Result<Edge> {
+        Edge::open(&self.store, self.options)
+    }
+
+    /// Opens the edge store for writing, or for reading if another process has it.
+    pub(super) fn open_beside_daemon(&self) -> Result<Edge> {
+        match self.open() {
+            Err(error) if error.kind == Kind::Busy => Edge::open_to_read(&self.store, self.options),
+            opened => opened,
+        }
+    }
+
+    /// Returns the store's URL if it is a PostgreSQL site.
+    pub(super) fn url(&self) -> Option<&str> {
+        self.store.to_str().filter(|store| store.contains("://"))
+    }
+
+    /// Prints a warning about a successful command whose result may surprise the user.
+    pub(super) fn warn(&self, warning: &str) {
+        let text = match self.out.is_json() {
+            true => serde_json::json!({ "warning": warning }).to_string(),
+            false => format!("gundb: warning: {warning}"),
+        };
+        // Ignore errors: there is no other place to report them.
+        let _ = writeln!(std::io::stderr(), "{text}");
+    }
+
+    /// Prints an informational message on standard error.
+    pub(super) fn note(&self, note: &str) {
+        let text = match self.out.is_json() {
+            true => serde_json::json!({ "note": note }).to_string(),
+            false => format!("gundb: note: {note}"),
+        };
+        // Ignore errors: there is no other place to report them.
+        let _ = writeln!(std::io::stderr(), "{text}");
+    }
+
+    /// Opens the store for writing.
+    pub(super) fn site(&self) -> Result<Box<dyn Site>> {
+        match self.url() {
+            Some(url) => Ok(Box::new(Database::open(url)?)),
+            None => Ok(Box::new(self.open()?)),
+        }
+    }
+
+    /// Opens the store for reading, also while another process writes to it.
+    pub(super) fn read(&self) -> Result<Box<dyn Site>> {
+        self.read_other(&self.store)
+    }
+
+    /// Opens another store for reading.
+    pub(super) fn read_other(&self, store: &Path) -> Result<Box<dyn Site>> {
+        match store.to_str().filter(|store| store.contains("://")) {
+            Some(url) => Ok(Box::new(Database::open(url)?)),
+            None => Ok(Box::new(Edge::open_to_read(store, self.options)?)),
+        }
+    }
+}
+
+/// Prints a warning with a hint on standard error. The command continues.
+pub(super) fn warn(context: &Context, message: &str, hint: &str) {
+    let text = match context.out.is_json() {
+        true => serde_json::json!({ "warning": message, "hint": hint }).to_string(),
+        false => format!("gundb: warning: {message}\nhint: {hint}"),
+    };
+    // Ignore errors: there is no other place to report them.
+    let _ = writeln!(std::io::stderr(), "{text}");
+}
+
+/// Warns if the site's stamps are so far ahead of the local clock that its peers hold back its events.
+pub(super) fn warn_if_ahead(context: &Context, stamp: Hlc) {
+    let ahead_ms = ahead_ms(stamp, now_ms());
+    if u128::from(ahead_ms) > Edge::DRIFT_MAX.as_millis() {
+        let command = if context.url().is_some() { "SELECT gundb.restamp();" } else { "gundb restamp" };
+        let message = format!(
+            "this site's clock is {} ahead of the system clock, so its new events wait that long at its peers",
+            duration_text(ahead_ms)
+        );
+        warn(
+            context,
+            &message,
+            &format!("If the system clock is correct now, give the events correct times: {command}"),
+        );
+    }
+}
+
+pub(super) fn parse_clock(text: &str) -> Result<gundb_core::Clock, String> {
+    text.parse().map_err(|why: gundb_core::ClockTextError| why.to_string())
+}
