@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Refuses large cycles of imports among the files of src/, and imports from lower to higher folders.
+"""Refuses large cycles of imports among the files of a crate, and imports from lower to higher folders of src/.
 
-Files that import each other in a cycle can only be understood together. At most FILES_MAX files may. For a larger cycle,
-this script prints the imports to remove.
+Files that import each other in a cycle can only be understood together. FILES_MAX says how many may, by crate. For a
+larger cycle, this script prints the imports to remove.
 
-The lowest folders must not depend on those above them: ROOMS lists the other folders that their files may import from.
+ORDER lists the folders and files of src/, the lowest first. At most UPWARDS_MAX imports may run against that order, and
+those of the lowest folders only to the folders that ROOMS lists. All imports of one file from another count as one.
 
 An import counts for the file that defines the item, not for a mod.rs that re-exports it. The source must be formatted by
 `cargo fmt`, so that the items of a module begin in the first column.
@@ -16,9 +17,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[2] / "src"
-FILES_MAX = 6
-ROOMS = {"pg": {"error", "catalog"}, "catalog": {"error", "pg", "state", "admin"}}
+ROOT = Path(__file__).resolve().parents[2]
+FILES_MAX = {"src": 6, "crates/core/src": 17, "crates/node/src": 26}
+ORDER = """
+    error pg settings state catalog log monitoring view apply replication types tracking trust forget review self_check
+    view_or_table admin worker
+""".split()
+UPWARDS_MAX = 40
+ROOMS = {"pg": {"error", "catalog"}, "catalog": {"error", "pg", "settings", "state"}}
 
 Name = tuple[str, ...]
 """Segments of the path of a module, or of an item in one, relative to the crate."""
@@ -159,8 +165,8 @@ def circles(graph: Graph) -> list[set[Name]]:
     return sorted((circle for circle in found if len(circle) > 1), key=len, reverse=True)
 
 
-def to_remove(graph: Graph, circle: set[Name]) -> list[tuple[Name, Name]]:
-    """Returns a few imports whose removal leaves no cycle of more than FILES_MAX files."""
+def to_remove(graph: Graph, circle: set[Name], files_max: int) -> list[tuple[Name, Name]]:
+    """Returns a few imports whose removal leaves no cycle of more than `files_max` files."""
     graph = {name: graph[name] & circle for name in circle}
     removed: list[tuple[Name, Name]] = []
 
@@ -169,7 +175,7 @@ def to_remove(graph: Graph, circle: set[Name]) -> list[tuple[Name, Name]]:
         rest = circles({**graph, name: graph[name] - {other}})
         return sum(len(part) ** 2 for part in rest)
 
-    while (rest := circles(graph)) and len(rest[0]) > FILES_MAX:
+    while (rest := circles(graph)) and len(rest[0]) > files_max:
         edges = sorted((name, other) for name in rest[0] for other in graph[name] & rest[0])
         name, other = min(edges, key=remaining)
         graph[name] = graph[name] - {other}
@@ -177,30 +183,49 @@ def to_remove(graph: Graph, circle: set[Name]) -> list[tuple[Name, Name]]:
     return removed
 
 
-def main() -> int:
-    crate = Crate(SOURCE)
-    imports = crate.imports()
+def has_small_circles(source: str, crate: Crate, imports: Imports) -> bool:
+    files_max = FILES_MAX[source]
     graph = {name: set(others) for name, others in imports.items()}
     found = circles(graph)
-    too_large = [circle for circle in found if len(circle) > FILES_MAX]
+    too_large = [circle for circle in found if len(circle) > files_max]
     for circle in too_large:
-        print(
-            f"{len(circle)} files of src/ import each other in a circle; at most {FILES_MAX} may. To break it, remove:"
-        )
-        for name, other in to_remove(graph, circle):
-            items = ", ".join(sorted(imports[name][other]))
-            print(f"    {crate.modules[name].file} -> {crate.modules[other].file} ({items})")
-    upwards = [
-        (name, other)
-        for name, others in graph.items()
-        for other in others
-        if name and name[0] in ROOMS and other and other[0] not in ROOMS[name[0]] | {name[0]}
-    ]
-    for name, other in upwards:
-        print(f"{crate.modules[name].file} imports {crate.modules[other].file}, which stands above {name[0]}/")
+        print(f"{len(circle)} files of {source}/ import each other in a circle; at most {files_max} may. Remove:")
+        for name, other in to_remove(graph, circle, files_max):
+            print(f"    {describe(crate, imports, name, other)}")
     if not too_large:
-        print(f"the largest circle of imports in src/ has {len(found[0]) if found else 0} files")
-    return 1 if too_large or upwards else 0
+        print(f"the largest circle of imports in {source}/ has {len(found[0]) if found else 0} files")
+    return not too_large
+
+
+def keeps_order(crate: Crate, imports: Imports) -> bool:
+    if differing := {name[0] for name in imports if name} ^ set(ORDER):
+        print(f"ORDER must list exactly the modules of src/lib.rs; it differs in: {', '.join(sorted(differing))}")
+        return False
+    edges = sorted((name, other) for name, others in imports.items() for other in others if name and other)
+    refused = [(name, other) for name, other in edges if name[0] in ROOMS and other[0] not in ROOMS[name[0]] | {name[0]}]
+    for name, other in refused:
+        print(f"{crate.modules[name].file} imports {crate.modules[other].file}, which stands above {name[0]}/")
+    upwards = [(name, other) for name, other in edges if ORDER.index(name[0]) < ORDER.index(other[0])]
+    print(f"{len(upwards)} imports run against the order of the folders of src/; at most {UPWARDS_MAX} may")
+    if len(upwards) > UPWARDS_MAX:
+        for name, other in upwards:
+            print(f"    {describe(crate, imports, name, other)}")
+    return not refused and len(upwards) <= UPWARDS_MAX
+
+
+def describe(crate: Crate, imports: Imports, name: Name, other: Name) -> str:
+    return f"{crate.modules[name].file} -> {crate.modules[other].file} ({', '.join(sorted(imports[name][other]))})"
+
+
+def main() -> int:
+    passed = []
+    for source in FILES_MAX:
+        crate = Crate(ROOT / source)
+        imports = crate.imports()
+        passed.append(has_small_circles(source, crate, imports))
+        if source == "src":
+            passed.append(keeps_order(crate, imports))
+    return 0 if all(passed) else 1
 
 
 if __name__ == "__main__":
