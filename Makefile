@@ -6,7 +6,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
-# The versions that are tested. The extension builds for 16 and 17 too (make install), untested.
+# The versions that `make test` runs on. `make test-versions` adds 16 and 17.
 VERSIONS := 15 18
 
 # `make test` gives all tiers the same packages to build: another selection has other features, and compiles dependencies anew.
@@ -53,6 +53,10 @@ PG_CONFIG ?= pg_config
 
 build: ## Build for release against the PostgreSQL of PG_CONFIG=…
 	@tests/extension.sh build $(PG_CONFIG) release
+
+# `pgxn install` calls this.
+.PHONY: all
+all: build
 
 install: ## Build and install into the PostgreSQL of PG_CONFIG=… (DESTDIR=… is honoured)
 	@tests/extension.sh install $(PG_CONFIG) release
@@ -119,7 +123,14 @@ sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10
 sim-forget: ## Seeds of the simulator for forgetting, on all cores (SEEDS=20000)
 	@cargo run --release -p gundb-sim -- --forget --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going
 
-storm: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables, on real servers (LIVES=1000, or SEEDS=7,20-29)
+storm: ## Random lives on real servers: KIND=tables, fleet, or by default both (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet))
+
+storm-%:
+	@echo "unknown KIND=$*; choose tables or fleet" >&2; exit 2
+
+.PHONY: storm-tables
+storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
 	@$(PROGRAM)
 	@tests/storm.sh --seeds $(or $(SEEDS),1-$(or $(LIVES),1000))
 
@@ -130,6 +141,7 @@ storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
+	@JOBS=2 tests/storm.sh fleet --seeds 1-4 --shrink 20
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 

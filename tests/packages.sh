@@ -29,7 +29,7 @@ else
 fi
 tar --extract --file=$bare_tar --directory=$root
 cp $work/deb/*.deb $root/tmp/
-awk '/^```/ { is_sql = $0 == "```sql"; next } is_sql' README.md >$root/tmp/readme.sql
+awk '/^```/ { is_sql = $0 == "```sql"; next } is_sql' docs/how-to/install.md >$root/tmp/readme.sql
 
 if command -v systemd-analyze >/dev/null; then
     mkdir $work/unit
@@ -85,7 +85,7 @@ sql -c 'CREATE EXTENSION gundb' -c "SELECT gundb.set_site_name('shore')" -c "SEL
 as_postgres createdb shop
 [[ $(sql -d shop -f readme.sql | tail -n 1) == '1|Lamp' ]]
 sql -c 'DROP DATABASE branch' -c 'DROP DATABASE shop WITH (FORCE)'
-echo "the extension works, and so do the README's two sites"
+echo "the extension works, and so do the manual's two sites"
 
 gundb --store /tmp/boat init --name boat
 gundb --store /tmp/boat stream create orders

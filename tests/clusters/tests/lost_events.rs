@@ -1,5 +1,5 @@
 //! A hub that is restored, and whose devices hold revocations and orders that it has lost. Cases 39 to 42 of
-//! `docs/trust.md`.
+//! `docs/proof.md`.
 
 mod nodes;
 #[allow(dead_code, reason = "only its ways to wait are used")]

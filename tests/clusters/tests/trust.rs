@@ -1,4 +1,4 @@
-//! Keys, codes and revocations at PostgreSQL sites. Cases are those of `docs/trust.md`.
+//! Keys, codes and revocations at PostgreSQL sites. Cases are those of `docs/proof.md`.
 
 mod nodes;
 #[allow(dead_code, reason = "only its ways to wait and to carry are used")]
