@@ -21,10 +21,11 @@ fi
 source tests/cluster.sh
 GUNDB_PG15=$(cluster_tree 15)
 export GUNDB_PG15 GUNDB_PREVIOUS=$source/target
+(($#)) || set -- mixed::
 # Releases from 0.3.3 on have keys, and read forgotten events.
 if printf '%s\n' 0.3.3 "$release" | sort --check=quiet --version-sort; then
     export GUNDB_PREVIOUS_HAS_KEYS=1
     set -- "$@" --skip forgotten_events
 fi
 # shellcheck disable=SC2086 # several words
-cargo test ${GUNDB_PACKAGES:--p gundb-clusters} --test mixed -- --ignored "$@"
+cargo test ${GUNDB_PACKAGES:--p gundb-clusters} --test clusters -- --ignored "$@"

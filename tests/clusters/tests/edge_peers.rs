@@ -1,11 +1,9 @@
 //! Edge nodes that connect to PostgreSQL, and to each other through it.
 
-mod nodes;
-
+use crate::nodes::{Node, PATIENCE, free_port, start, stop, token, until_same};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_node::peers::config::Config;
-use nodes::{Node, PATIENCE, free_port, start, stop, token, until_same};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,14 +1,11 @@
 //! A hub that is restored, and whose devices hold revocations and orders that it has lost. Cases 39 to 42 of
 //! `docs/proof.md`.
 
-mod nodes;
-#[allow(dead_code, reason = "only its ways to wait are used")]
-mod scripted;
-
+use crate::nodes;
+use crate::scripted::{eventually, until};
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
-use scripted::{eventually, until};
 use std::path::Path;
 
 const KEYS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'keys'";

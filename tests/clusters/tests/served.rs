@@ -1,12 +1,10 @@
 //! Peers of a PostgreSQL site that `gundb run` serves by gRPC and by directory. They are configured in SQL while the
 //! daemon runs; daemons and servers are killed and restarted, and a second daemon is refused.
 
-mod nodes;
-
+use crate::nodes::{PATIENCE, free_port, start, stop, token, until_same};
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
-use nodes::{PATIENCE, free_port, start, stop, token, until_same};
 use std::path::Path;
 use std::time::{Duration, Instant};
 

@@ -1,12 +1,10 @@
 //! Couriers of a PostgreSQL site that `gundb run` serves: through a command, from a peer that may send only its own
 //! events, and with a role that may not serve peers.
 
-mod nodes;
-
+use crate::nodes::{PATIENCE, start, stop, until_same};
 use gundb_clusters::daemon::{Daemon, command, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
-use nodes::{PATIENCE, start, stop, until_same};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Stdio;

@@ -1,14 +1,11 @@
 //! Keys, codes and revocations at PostgreSQL sites. Cases are those of `docs/proof.md`.
 
-mod nodes;
-#[allow(dead_code, reason = "only its ways to wait and to carry are used")]
-mod scripted;
-
+use crate::nodes;
+use crate::scripted::{carry, eventually, until};
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
 use gundb_trust::Code;
-use scripted::{carry, eventually, until};
 use std::path::Path;
 use std::time::Instant;
 

@@ -1,13 +1,11 @@
 //! Upcasts across two PostgreSQL sites and an edge node.
 
-mod nodes;
-
+use crate::nodes::{PATIENCE, start, stop, until_same};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
 use gundb_core::Clock;
 use gundb_node::view::Definition;
 use gundb_node::{Edge, New, Options};
-use nodes::{PATIENCE, start, stop, until_same};
 use std::time::{Duration, Instant};
 
 const COLUMNS: &str = r#"{"total": {"fold": "sum", "value": "quantity"}, "unit": {"fold": "lww", "value": "unit"}}"#;

@@ -1,6 +1,6 @@
 //! Faults that are injected into sites, one after the other.
 
-use crate::SMALL;
+use super::SMALL;
 use gundb_clusters::cluster::kill;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::postgres::run;

@@ -1,8 +1,8 @@
 //! The console over a PostgreSQL site. `make test-console` uses all its buttons in a browser.
 
-use crate::Store;
-use crate::browser::{Browser, button};
-use crate::postgres::Going;
+use super::Store;
+use super::browser::{Browser, button};
+use super::postgres::Going;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::proxy::until;
 use gundb_clusters::sites::url;

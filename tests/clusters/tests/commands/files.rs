@@ -1,6 +1,6 @@
 //! Files as written by people and spreadsheets, appended to a store in a file and to a PostgreSQL site.
 
-use crate::Store;
+use super::Store;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_node::New;

@@ -1,7 +1,7 @@
 //! Features that only exist with PostgreSQL: creating a site, exchange with stores in files, notifications, privileges,
 //! and lost servers.
 
-use crate::Store;
+use super::Store;
 use gundb_clusters::cluster::Stop;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};

@@ -1,6 +1,6 @@
 //! A script of commands that must give the same output over both kinds of store.
 
-use crate::{Store, masked};
+use super::{Store, masked};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Sites that are silent for longer than expected. Health, the list of sites, the console and the metrics agree.
 
-use crate::Store;
-use crate::console::log_in;
+use super::Store;
+use super::console::log_in;
 use gundb_clusters::daemon::Daemon;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::postgres::run;

@@ -6,8 +6,8 @@
 //!       ─ well
 //! ```
 
-use crate::Store;
-use crate::console::log_in;
+use super::Store;
+use super::console::log_in;
 use gundb_clusters::daemon::Daemon;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::sites::url;

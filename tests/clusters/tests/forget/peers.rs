@@ -1,6 +1,6 @@
 //! Peers that are not trusted, not honest or lost, and writers beside an order.
 
-use crate::disks::gundb;
+use super::disks::gundb;
 use crate::scripted::{carry, until};
 use gundb_clusters::machine::Machine;
 use gundb_clusters::sites::url;

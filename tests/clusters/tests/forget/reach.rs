@@ -1,6 +1,6 @@
 //! Sites that an order does not reach by itself: behind filters, back from a backup, or not joined yet.
 
-use crate::disks::gundb;
+use super::disks::gundb;
 use crate::scripted::{carry, eventually, until};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};

@@ -1,5 +1,4 @@
 //! Edge nodes in the test's own process, each with its daemon.
-#![allow(dead_code, reason = "each test uses its part")]
 
 use gundb_clusters::Session;
 use gundb_node::peers::application::Counter;

@@ -1,6 +1,6 @@
 //! Sites that are made from `pg_dump --schema-only`.
 
-use crate::{carry, meet, meet_for_keys, until};
+use super::{carry, meet, meet_for_keys, until};
 use gundb_clusters::postgres::run;
 use gundb_clusters::{Cluster, Postgres, Session};
 

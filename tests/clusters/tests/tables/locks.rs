@@ -1,6 +1,6 @@
 //! The worker beside a transaction that changes how a table is tracked.
 
-use crate::{carry, until};
+use super::{carry, until};
 use gundb_clusters::{Cluster, Postgres};
 
 /// A worker that has the table and waits for its keys would deadlock with a transaction that has the keys and goes on

@@ -1,7 +1,7 @@
 //! Three connected sites with a random schema and random writers, while cables are cut and servers killed.
 //! `GUNDB_TABLE_SECONDS` says for how long.
 
-use crate::{eventually, until};
+use super::{eventually, until};
 use gundb_clusters::sites::{Topology, World};
 use gundb_clusters::{Postgres, seed};
 use std::sync::Arc;

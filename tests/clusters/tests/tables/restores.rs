@@ -1,6 +1,6 @@
 //! Sites with tracked tables that are restored or copied.
 
-use crate::{carry, meet, meet_for_keys, until};
+use super::{carry, meet, meet_for_keys, until};
 use gundb_clusters::{Cluster, Postgres, Session};
 
 const TABLE: &str = "SELECT gundb.set_site_name(current_database()); CREATE TABLE t (id serial PRIMARY KEY, name text)";

@@ -1,6 +1,6 @@
 //! The worker's review of contested keys, on a machine whose timers skip the pauses.
 
-use crate::{carry, eventually, meet};
+use super::{carry, eventually, meet};
 use gundb_clusters::machine::Machine;
 use gundb_clusters::{Cluster, Postgres};
 use std::sync::Arc;

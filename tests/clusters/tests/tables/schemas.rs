@@ -1,7 +1,7 @@
 //! Whole schemas. In their cases, `RESULTS` opens a call of `track_schema`, and `HEALTH` is the check of tables.
 
+use super::{carry, until};
 use crate::scripted::Script;
-use crate::{carry, until};
 use gundb_clusters::{Cluster, Postgres};
 
 const SCRIPT: Script = Script {

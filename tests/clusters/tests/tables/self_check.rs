@@ -1,7 +1,7 @@
 //! The self-check: what a walk finds, and how that reaches other sites.
 
+use super::{carry, eventually, meet, until};
 use crate::scripted::Script;
-use crate::{carry, eventually, meet, until};
 use gundb_clusters::daemon::output;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};

@@ -1,6 +1,7 @@
 //! Changes that reach a tracked table by other ways than a site's SQL.
 
-use crate::{nodes, until};
+use super::until;
+use crate::nodes;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_node::New;

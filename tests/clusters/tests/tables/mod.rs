@@ -2,16 +2,12 @@
 
 mod blank_copies;
 mod locks;
-#[path = "../nodes/mod.rs"]
-mod nodes;
 mod random;
 mod restores;
 mod reviews;
 mod schemas;
 mod script;
-#[path = "../scripted/mod.rs"]
-mod scripted;
 mod self_check;
 mod sources;
 
-use scripted::{carry, eventually, meet, meet_for_keys, until};
+use crate::scripted::{carry, eventually, meet, meet_for_keys, until};

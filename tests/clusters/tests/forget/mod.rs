@@ -3,11 +3,9 @@
 mod disks;
 mod peers;
 mod reach;
-#[path = "../scripted/mod.rs"]
-mod scripted;
 
+use crate::scripted::Script;
 use gundb_clusters::Postgres;
-use scripted::Script;
 
 /// Each case has a stream, whose table is `s`, with two events of ann and one of bob. Its view `person` has the key of
 /// the events, `stock` their sku.

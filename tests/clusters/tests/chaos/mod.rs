@@ -7,8 +7,6 @@
 
 mod edges;
 mod faults;
-#[path = "../nodes/mod.rs"]
-mod nodes;
 
 use faults::{Chaos, Counts, Disk};
 use gundb_clusters::machine::Machine;
