@@ -49,12 +49,20 @@ class Device:
         self.is_stopped = False
         # Serial numbers of its own events.
         self.written: set[object] = set()
+        # Outputs of commands that only read. No daemon has the store, so they hold until another command has run.
+        self.readings: dict[tuple[str, ...], str] = {}
 
     def note(self, what: str) -> None:
         self.tell(f"{self.name} ({self.store.parent.name}): {what}")
 
     def ask(self, *arguments: str) -> str:
+        self.readings.clear()
         return run_program([*self.command, *arguments])
+
+    def read(self, *arguments: str) -> str:
+        if arguments not in self.readings:
+            self.readings[arguments] = run_program([*self.command, "--json", *arguments])
+        return self.readings[arguments]
 
     def run(self, *arguments: str) -> None:
         self.note(f"gundb {' '.join(arguments)}")
@@ -62,6 +70,7 @@ class Device:
 
     def attempt(self, command: list[str]) -> bool:
         """Runs a command that the other end may refuse. Returns whether it succeeded."""
+        self.readings.clear()
         done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
         if done.returncode != 0:
             self.note(f"-- {' '.join((done.stdout + done.stderr).split())}")
@@ -96,7 +105,7 @@ class Device:
         else:
             has_succeeded = self.attempt(command)
         if has_succeeded and not self.site:
-            self.site = json.loads(self.ask("--json", "status"))["site"]
+            self.site = json.loads(self.read("status"))["site"]
             self.ask("forgotten", "after", "0s")
             for stream in ("visits", "prices"):
                 self.ask("stream", "create", stream)
@@ -114,20 +123,20 @@ class Device:
         configuration.write_text(text.replace("[[peer]]\n", '[[peer]]\npull = ["prices"]\n'))
 
     def places_with(self, marker: str) -> list[str]:
-        streams = [json.loads(line)["stream"] for line in self.ask("--json", "stream", "list").splitlines()]
+        streams = [json.loads(line)["stream"] for line in self.read("stream", "list").splitlines()]
         readings = {stream: ["read", stream] for stream in streams} | {"chart": ["view", "show", "chart"]}
-        return [place for place, arguments in readings.items() if marker in self.ask("--json", *arguments)]
+        return [place for place, arguments in readings.items() if marker in self.read(*arguments)]
 
     def serials(self) -> set[int]:
         """Returns the serial numbers of all events in the store."""
-        events = "".join(self.ask("--json", "read", stream) for stream in ("visits", "prices"))
+        events = "".join(self.read("read", stream) for stream in ("visits", "prices"))
         return {int(serial) for serial in re.findall(r'"serial": ?(\d+)', events)}
 
     def orders(self) -> set[str]:
-        return {json.loads(line)["id"] for line in self.ask("--json", "forgotten").splitlines()}
+        return {json.loads(line)["id"] for line in self.read("forgotten").splitlines()}
 
     def has_heard_of_revocation(self, site: str) -> bool:
-        return site in self.ask("--json", "revoked")
+        return site in self.read("revoked")
 
     def back_up(self) -> None:
         self.note("-- its directory is copied")
@@ -136,5 +145,6 @@ class Device:
 
     def restore(self) -> None:
         self.note("-- its directory is replaced by the copy")
+        self.readings.clear()
         shutil.rmtree(self.store)
         shutil.copytree(self.backup, self.store)

@@ -22,6 +22,7 @@ OCCASIONAL = {
     "expect": 2,
     "back_up": 2,
     "restore": 2,
+    "lose_revocation": 1,
     "settle": 1,
 }
 

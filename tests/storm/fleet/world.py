@@ -277,6 +277,22 @@ class World:
             if member is self.hub:
                 self.after_restore_of_hub(repeats_revocations=dice.chance("repeat", 50))
 
+    def lose_revocation(self, dice: Dice) -> None:
+        """Restores the hub from a backup that lacks a revocation. Then a device that has it calls, and the thief."""
+        devices = [device for device in self.admitted() if not device.is_stopped and device not in self.revocations]
+        if len(devices) < 2:
+            return
+        stolen, witness = (devices[at] for at in dice.shuffled("devices", range(len(devices)))[:2])
+        self.back_up(dice)
+        self.shut_out(stolen)
+        self.exchange_with(witness)
+        assert self.hub.backup
+        self.hub.restore(self.hub.backup)
+        self.after_restore_of_hub(repeats_revocations=False)
+        self.exchange_with(witness)
+        self.write(dice, copies=len(self.members()))
+        self.exchange_with(stolen)
+
     def after_restore_of_hub(self, repeats_revocations: bool) -> None:
         self.unseen = {self.north, *self.devices}
         self.knowledge = self.backed_up
