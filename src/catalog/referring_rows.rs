@@ -145,10 +145,12 @@ pub fn values_of_row(label: &str, columns: &[NamingColumn], key: &Values) -> Res
 }
 
 /// Returns the keys of the events in a history that have one of these texts as a property. The property is part of the
-/// statement, so that an index on it can be used.
-pub fn keys_with(history: Oid, property: &str, values: &BTreeSet<&str>) -> Result<Vec<String>> {
+/// statement, so that an index on it can be used. With `or_without`, events that lack the property count too.
+pub fn keys_with(history: Oid, property: &str, values: &BTreeSet<&str>, or_without: bool) -> Result<Vec<String>> {
     let (label, property) = (table_label(history)?, quote_literal(property));
-    let statement = format!("SELECT DISTINCT key FROM ONLY {label} WHERE data->>{property} = ANY ($1) ORDER BY 1");
+    let without = if or_without { format!(" OR NOT data ? {property}") } else { String::new() };
+    let statement =
+        format!("SELECT DISTINCT key FROM ONLY {label} WHERE data->>{property} = ANY ($1){without} ORDER BY 1");
     let args = [texts(values.iter().copied().map(Some))];
     spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect()))
 }
@@ -174,7 +176,8 @@ impl ForeignKey {
     }
 
     /// Returns the indexes of those missing parents to which rows refer. Of the parents only some values are known. If
-    /// the foreign key needs others too, any row without a parent that agrees in the known ones counts.
+    /// the foreign key needs others too, any row without a parent that agrees in the known ones counts. Call it
+    /// as the owner of the referring table.
     pub fn referred(&self, parents: &[Values]) -> Result<Vec<usize>> {
         let is_known = |pair: &&ColumnPair| parents.iter().all(|values| values.contains_key(&pair.parent_place));
         let known: Vec<ColumnPair> = self.pairs.iter().filter(is_known).cloned().collect();
@@ -189,7 +192,7 @@ impl ForeignKey {
         }
         let statement =
             format!("SELECT v.n FROM {source} WHERE EXISTS (SELECT FROM {} c WHERE {condition})", self.child_label);
-        indexes(&statement, &args)
+        spi::without_forced_row_security(|| indexes(&statement, &args))
     }
 
     /// Returns the indexes of those values that no row of the parent table has.

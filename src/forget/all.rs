@@ -82,7 +82,14 @@ sql_function! {
 }
 
 fn reach(call: Call) -> Result<Reach> {
-    Reach::of(call.required(call.text(0), "key")?, call.text_array(1)?)
+    let reach = Reach::of(call.required(call.text(0), "key")?, call.text_array(1)?)?;
+    for (table, foreign_key) in &reach.unsearchable {
+        warning_with_hint(
+            format!("cannot search the deleted rows of {table} by foreign key \"{foreign_key}\""),
+            "Its events lack a generated or excluded column. Forget such rows by their own keys.",
+        )?;
+    }
+    Ok(reach)
 }
 
 /// Parses the paths that stay, by the names of streams.

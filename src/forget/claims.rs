@@ -9,7 +9,7 @@ use crate::catalog::{self, ForeignKey, Values};
 use crate::error::Result;
 use crate::forget::lives::{Life, Lives, events_of_key};
 use crate::forget::log::Database;
-use crate::tracking::forget::{are_readable, property_at, texts_of, values_of_key};
+use crate::tracking::forget::{are_readable, first_text, property_at, texts_of, values_of_key};
 use crate::tracking::table::Tracked;
 use gundb_core::fold::REVERTED;
 use gundb_core::tracked::{DELETED, INSERTED};
@@ -98,9 +98,10 @@ impl<'a> Claims<'a> {
         for key in self.keys_with(child, properties.iter().copied().enumerate())? {
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
             for life in reader.of_key(&key)? {
-                let parent = life.last_values(&properties).filter(|_| !life.has_moved).and_then(|(texts, written)| {
-                    if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
-                });
+                let parent =
+                    life.last_values(child, &properties).filter(|_| !life.has_moved).and_then(|(texts, written)| {
+                        if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
+                    });
                 is_last = parent.is_some();
                 is_taken |= parent.is_none() && life.is_alive;
                 lives.extend(parent.map(|parent| (life, parent)));
@@ -213,7 +214,10 @@ impl<'a> Claims<'a> {
         let own = || self.claims.iter().filter(|(_, claims)| claims.iter().any(|claim| claim.parent.is_some()));
         let texts = |number: usize| own().map(|(texts, _)| texts[number].as_str()).collect::<BTreeSet<_>>();
         match properties.map(|(number, property)| (property, texts(number))).max_by_key(|(_, texts)| texts.len()) {
-            Some((property, texts)) if !texts.is_empty() => catalog::keys_with(table.stream_table()?, property, &texts),
+            Some((property, texts)) if !texts.is_empty() => {
+                let is_first = first_text(table, property).is_some_and(|first| texts.contains(first.as_str()));
+                catalog::keys_with(table.stream_table()?, property, &texts, is_first)
+            }
             _ => Ok(Vec::new()),
         }
     }

@@ -4,7 +4,8 @@
 
 use crate::error::Result;
 use crate::forget::log::Database;
-use crate::tracking::forget::texts_of;
+use crate::tracking::forget::{first_text, texts_of};
+use crate::tracking::table::Tracked;
 use gundb_core::fold::{REVERTED, is_reverted, revert_id};
 use gundb_core::forget::{Log, is_order};
 use gundb_core::tracked::{BECAME, DELETED, INSERTED, SEEN, WAS};
@@ -31,8 +32,9 @@ impl Life {
     }
 
     /// Returns the last values of these properties, unless one is NULL, with the stamp of their last write.
-    pub fn last_values(&self, properties: &[&str]) -> Option<(Vec<String>, Hlc)> {
-        let (mut values, mut written) = (BTreeMap::new(), Hlc::MIN);
+    pub fn last_values(&self, table: &Tracked, properties: &[&str]) -> Option<(Vec<String>, Hlc)> {
+        let first = properties.iter().map(|property| ((*property).to_owned(), first_text(table, property)));
+        let (mut values, mut written) = (first.collect::<BTreeMap<_, _>>(), Hlc::MIN);
         for (event, _) in self.events.iter().filter(|(event, stands)| *stands || event.kind == INSERTED) {
             for (property, text) in texts_of(&event.data).into_iter().filter(|one| properties.contains(&&*one.0)) {
                 values.insert(property, text);

@@ -8,11 +8,11 @@ use crate::forget::claims::{Claims, FormerChild, Parent};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
 use crate::tracking;
-use crate::tracking::forget::{key_of, tracked_by, values_of_key};
+use crate::tracking::forget::{key_of, property_at, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
-use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Target};
+use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
@@ -53,6 +53,8 @@ pub struct Reach {
     pub references: Vec<(ForeignKey, Vec<Values>)>,
     /// Tracked tables that have the key, if no single one of them leads to all the others.
     pub unrelated: Vec<String>,
+    /// Tables whose deleted rows cannot be searched, each with its foreign key, whose values are not in the events.
+    pub unsearchable: BTreeSet<(String, String)>,
     /// Keys that the rows with the key have had before, and no other rows.
     former_keys: Vec<String>,
     /// Table and key, or table and identity, of the rows that were found.
@@ -63,7 +65,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// Searches these streams, or all that have the key.
+    /// Searches these streams, or all that have the key; if none has, the tables with an order for the key.
     pub fn of(key: &str, names: Option<Vec<String>>) -> Result<Reach> {
         let (log, _settings) = (Database::for_reading()?, Settings::pin());
         let (mut reach, mut roots) = (Reach::default(), Vec::new());
@@ -73,6 +75,14 @@ impl Reach {
             tracking::refusal::refuse_stranger(stream.table)?;
             if is_chosen || !log.events_of_key(stream.stream, key, 1)?.is_empty() {
                 roots.push((table_of_stream(&stream.name)?, stream));
+            }
+        }
+        // An earlier order may have taken the events, and left the rows that refer to them.
+        let orders = if roots.is_empty() { log.records()? } else { Vec::new() };
+        for stream in &streams {
+            let is_given = |order: &Record| order.dot.stream == stream.stream && order.with.is_none();
+            if orders.iter().any(|order| is_given(order) && order.key.as_deref() == Some(key)) {
+                roots.extend(table_of_stream(&stream.name)?.map(|tracked| (Some(tracked), stream)));
             }
         }
         let tables: Vec<&Tracked> = roots.iter().filter_map(|(tracked, _)| tracked.as_deref()).collect();
@@ -129,6 +139,9 @@ impl Reach {
             }
         } else {
             added = self.add_untracked(foreign_key, &parents, name)?;
+        }
+        if foreign_key.pairs.iter().any(|pair| property_at(&child, pair.child_place).is_none()) {
+            self.unsearchable.insert((catalog::quoted_table(table)?, foreign_key.name.clone()));
         }
         for former in claims.former_children(&child)? {
             added.extend(self.add_former_child(log, &child, former, name)?);

@@ -450,6 +450,19 @@ pub fn as_table_owner<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T>
     as_role(owner_of(table)?, f)
 }
 
+/// Runs `f` so that FORCE ROW LEVEL SECURITY does not restrict a table's owner, as in PostgreSQL's checks of foreign
+/// keys. Plans do not depend on this, so the statements of `f` must run in no other way.
+pub fn without_forced_row_security<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {
+    let (mut user, mut context) = (Oid::INVALID, 0);
+    // SAFETY: the saved values are restored when the guard drops.
+    unsafe {
+        pg_sys::GetUserIdAndSecContext(&mut user, &mut context);
+        pg_sys::SetUserIdAndSecContext(user, context | pg_sys::SECURITY_NOFORCE_RLS as i32);
+    }
+    let _restores = RoleGuard(user, context);
+    f()
+}
+
 fn owner_of(table: Oid) -> Result<Oid> {
     // SAFETY: a tuple of pg_class, released once it has been read.
     unsafe {

@@ -106,6 +106,11 @@ pub fn property_at(tracked: &Tracked, place: usize) -> Option<&str> {
     tracked.columns.iter().find(|column| column.place == place).map(|column| column.property.as_str())
 }
 
+/// Returns the value of a property in rows that are older than its column, unless that is NULL.
+pub fn first_text(tracked: &Tracked, property: &str) -> Option<String> {
+    tracked.first_values.get(property).and_then(text_for).map(Cow::into_owned)
+}
+
 /// Returns the members of an event's data or meta, each as the text that a column reads. None stands for null.
 pub fn texts_of(document: &str) -> BTreeMap<String, Option<String>> {
     members(document).into_iter().map(|(name, json)| (name, text_for(&json).map(Cow::into_owned))).collect()

@@ -85,4 +85,7 @@ def awaited_sites(world: World) -> list[str]:
     awaited = (
         "SELECT concat_ws(', ', site, state, reason) FROM gundb.forgotten WHERE state NOT IN ('destroyed', 'retired')"
     )
-    return world.hub.session.ask(awaited) if world.hub.health("forgotten")[0] == "OK" else []
+    lines: list[str] = world.hub.session.ask(awaited) if world.hub.health("forgotten")[0] == "OK" else []
+    # A restore may undo an invitation and leave its peer. That device cannot answer, so its stick rightly stays open.
+    uninvited = [device.name for device in world.devices if device not in world.knowledge.invited]
+    return [line for line in lines if not ("has never answered" in line and any(name in line for name in uninvited))]

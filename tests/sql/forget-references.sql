@@ -1,0 +1,36 @@
+-- Rows that refer to a forgotten row and are hard to find.
+CREATE ROLE regress_clinic;
+CREATE TABLE patient (id integer PRIMARY KEY, name text);
+CREATE TABLE note (id integer PRIMARY KEY, patient integer REFERENCES patient);
+ALTER TABLE note OWNER TO regress_clinic;
+SELECT FROM gundb.track_table('patient');
+INSERT INTO patient VALUES (1, 'first'), (2, 'second'), (3, 'third');
+
+-- A policy that also restricts the table's owner hides no referring row.
+INSERT INTO note VALUES (10, 1);
+ALTER TABLE note ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+SELECT events FROM gundb.forget('patient', key => '1');
+SELECT state, reason FROM gundb.forgotten;
+
+-- The key has no events any more, but forget_all finds the table by the order.
+SELECT row_key, action, reason FROM gundb.forget_preview('1');
+SELECT count(*) FROM gundb.forget_all('1');
+TABLE note;
+
+-- A deleted row that has its parent from the default of a new column.
+CREATE TABLE letter (id integer PRIMARY KEY, body text);
+SELECT FROM gundb.track_table('letter');
+INSERT INTO letter VALUES (20, 'to the second'), (21, 'to the third');
+ALTER TABLE letter ADD patient integer DEFAULT 2 REFERENCES patient;
+UPDATE letter SET patient = 3 WHERE id = 21;
+DELETE FROM letter;
+SELECT stream, row_key, action FROM gundb.forget_preview('2');
+
+-- Events lack a generated column.
+CREATE TABLE form (id integer PRIMARY KEY, fields jsonb,
+                   patient integer GENERATED ALWAYS AS ((fields->>'patient')::integer) STORED REFERENCES patient);
+SELECT FROM gundb.track_table('form');
+SELECT stream, row_key, action FROM gundb.forget_preview('3');
+
+DROP TABLE note;
+DROP ROLE regress_clinic;
