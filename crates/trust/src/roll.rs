@@ -11,7 +11,10 @@ pub fn roll<K: Keyring>(keyring: &K) -> Result<KnownSites, K::Error> {
     let register = Register::read(keyring)?;
     let counting = register.revocations.iter().filter(|revocation| revocation.counts);
     let revoked = counting.map(|revocation| revocation.data.site).collect();
-    let met = register.known.keys().copied().filter(|site| !register.is_self(*site)).collect();
+    // A restored site may have got its admissions back, but not its notes of those sites.
+    let admitted = register.admitted().filter(|admission| register.is_self(admission.dot.site));
+    let met = register.known.keys().copied().chain(admitted.map(|admission| admission.data.site));
+    let met = met.filter(|site| !register.is_self(*site)).collect();
     Ok(KnownSites { met, authorities: &register.authorities() - &revoked, revoked, ..KnownSites::default() })
 }
 

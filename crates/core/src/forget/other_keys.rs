@@ -27,11 +27,12 @@ pub struct OtherKey {
 /// The changes of keys to follow.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Follow {
+    /// To the former keys, and from these to the keys that other sites have given the same row at the same time.
     Earlier,
     EarlierAndLater,
 }
 
-/// Returns the keys that the rows with a key had before.
+/// Returns the keys that the rows with a key had before, and those that other sites have given them meanwhile.
 pub fn former_keys<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Vec<OtherKey>, L::Error> {
     other_keys(log, events_of(log, stream, key)?, Follow::Earlier)
 }
@@ -47,10 +48,8 @@ pub fn later_key<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Option<
 pub(super) fn other_keys<L: Log>(log: &L, mut events: Vec<Event>, follow: Follow) -> Result<Vec<OtherKey>, L::Error> {
     let mut visited: BTreeSet<_> = events.iter().map(|event| event.dot).collect();
     let mut found = Vec::new();
+    events.retain(|event| event.kind != DELETED || follow == Follow::EarlierAndLater);
     while let Some(event) = events.pop() {
-        if event.kind == DELETED && follow == Follow::Earlier {
-            continue;
-        }
         let Some((end, of_key)) = other_end(log, &event)?.filter(|(end, _)| !visited.contains(&end.dot)) else {
             continue;
         };
