@@ -97,6 +97,18 @@ test-arm64: binary-arm64 extension-15 ## The program for 64-bit ARM under qemu
 
 # --- prove it ---------------------------------------------------------------------------------------------------------
 
+.PHONY: check check-crates check-sql
+check: setup ## The quick tests: formatting, the crates core, replication and trust, and tests/sql on PostgreSQL 15
+	@GUNDB_PACKAGES="--workspace --exclude gundb" $(MAKE) --no-print-directory --jobs=2 lint-format check-crates check-sql
+
+check-crates:
+	@if command -v cargo-nextest >/dev/null; then \
+	    cargo nextest run $(GUNDB_PACKAGES) -E 'package(gundb-core) + package(gundb-replication) + package(gundb-trust)'; \
+	else cargo test -p gundb-core -p gundb-replication -p gundb-trust --all-targets; fi
+
+check-sql: extension-15
+	@tests/regress.sh 15 $(basename $(notdir $(wildcard tests/sql/*.sql)))
+
 test: setup ## Every tier of tests, with the minutes of each
 	@GUNDB_PACKAGES="--workspace --exclude gundb" tests/tiers.sh test-core extensions test-sql test-clusters test-use
 
@@ -141,7 +153,7 @@ storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
-	@JOBS=2 tests/storm.sh fleet --seeds 1-4 --shrink 20
+	@JOBS=2 tests/storm.sh fleet --seeds 1,2018,2071,2094 --shrink 20
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
