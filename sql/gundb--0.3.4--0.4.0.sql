@@ -7,15 +7,15 @@
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
 
--- include 025-hlc-time.sql
+-- include 030-hlc-time.sql
 
--- replace 062-history.sql
+-- replace 130-history.sql
 
--- include 063-version.sql
+-- include 140-version.sql
 
--- include 064-consume-next.sql
+-- include 150-consume-next.sql
 
--- include 133-flush.sql
+-- include 630-flush.sql
 
 COMMENT ON FUNCTION gundb.sync_now(text, interval) IS
     'Connects to a peer at once, and waits until nothing is left to send or receive, and none of the exchanged events '
@@ -86,7 +86,7 @@ COMMENT ON FUNCTION gundb.subtract(gundb.bcounter, bigint) IS
     'Subtracts an amount from the counter. Same as -. Error 23514 if this site may not subtract so much '
     '(gundb.remaining), even if the counter''s value is larger; 22023 if the amount is negative.';
 
--- include 168-tracked-schemas.sql
+-- include 420-tracked-schemas.sql
 
 CREATE OR REPLACE FUNCTION gundb.grant_admin(role name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -123,7 +123,7 @@ BEGIN
 END
 $$;
 
--- include 165-table-upkeep.sql
+-- include 430-table-upkeep.sql
 
 -- The histories of tables that have row security get it too.
 DO $$
@@ -143,9 +143,9 @@ BEGIN
 END
 $$;
 
--- include 260-self-check.sql
+-- include 960-self-check.sql
 
--- include 132-contacts.sql
+-- include 620-contacts.sql
 
 -- The last contact of a courier's peer was only this site's own look into the directory.
 UPDATE gundb.peer_state s SET last_contact = NULL
@@ -158,17 +158,17 @@ COMMENT ON COLUMN gundb.site_status.state IS
     'refused or not taken, or its open session is silent. paused. away: status says whether for longer than expected. '
     'unknown: it was never heard of, or no chain of sessions and reports of the last 15 minutes leads to its hub.';
 
--- include 205-site-checks.sql
+-- include 920-site-checks.sql
 
--- replace 140-health.sql
+-- replace 930-health.sql
 
--- include 106-clashes.sql
+-- include 450-clashes.sql
 
--- replace 107-orphans.sql
+-- replace 460-orphans.sql
 
--- include 108-setval.sql
+-- include 440-setval.sql
 
--- include 150-columns.sql
+-- include 990-columns.sql
 
 COMMENT ON FUNCTION gundb.revoke_site(text, boolean) IS
     'Shuts a site out wherever the word arrives, and reverts its events that reach this site afterwards. name: its '
@@ -179,9 +179,9 @@ COMMENT ON FUNCTION gundb.courier_addressing(text) IS
     'go, withholding if that is because this site has lost events, invited if the peer has not used its code yet. '
     'denial: why nothing can go. For roles that may call gundb.session_greet.';
 
--- include 191-lost-events.sql
+-- include 710-lost-events.sql
 
--- include 192-secrets.sql
+-- include 720-secrets.sql
 
 CREATE FUNCTION gundb.encrypt_secrets() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_encrypt_secrets';
@@ -190,7 +190,7 @@ DROP FUNCTION gundb.encrypt_secrets();
 -- The statistics of the catalog may have the secrets in clear.
 ANALYZE pg_catalog.pg_user_mapping;
 
--- include 181-forget-all.sql
+-- include 810-forget-all.sql
 
 COMMENT ON COLUMN gundb.forgotten.state IS
     'open: the site may still show content. hidden: it will destroy the content. stopped: it waits for its owner. '

@@ -1,4 +1,4 @@
-//! This site's own database, as used by `gundb run` for the peers that it serves. `sql/130-peers.sql` documents the
+//! This site's own database, as used by `gundb run` for the peers that it serves. `sql/610-peers.sql` documents the
 //! functions.
 //!
 //! Invariants: these calls may share a connection with those of a session, and run in the order in which they are made.
@@ -79,7 +79,7 @@ pub enum EnvelopeStep<'a> {
     Reopen(&'a [u8]),
 }
 
-/// Result of an [`EnvelopeStep`]. `sql/190-trust.sql` says what each one returns.
+/// Result of an [`EnvelopeStep`]. `sql/700-trust.sql` says what each one returns.
 #[derive(Debug, Clone, Default)]
 pub struct Enveloped {
     pub result: Option<Vec<u8>>,

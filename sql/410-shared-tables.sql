@@ -1,7 +1,7 @@
 -- ====================================================================================================================
 -- gundb: tracked tables that several sites write to
 --
--- The triggers and gundb.track_table are in 160-tracked-tables.sql. What sites say about a table is in gundb.definition.
+-- The triggers and gundb.track_table are in 400-tracked-tables.sql. What sites say about a table is in gundb.definition.
 -- ====================================================================================================================
 
 CREATE FUNCTION gundb.track_table_with(
