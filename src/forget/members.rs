@@ -53,15 +53,18 @@ pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
     Ok(requests)
 }
 
-/// Returns the peers by courier from which no hello has come, each with the streams that it is sent.
+/// Returns the peers by courier from which no hello has come, each with the streams that it is sent or may send. A device
+/// can join and write long before its first parcel arrives.
 fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
     let mut found = Vec::new();
     for peer in if catalog::keeps_keys()? { catalog::peers()? } else { Vec::new() } {
         let has_answered =
             |keys: &Keys| gundb_trust::has_answered(keys, &peer.name, Options::parse(&peer.options)?.key);
         if PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) && !keyring::read(has_answered)? {
-            let push = Filter::parse(&peer.push).unwrap_or_else(|_| Filter::all());
-            let streams = catalog::streams()?.into_iter().filter(|table| push.matches(&table.name));
+            let filters =
+                [&peer.push, &peer.pull].map(|filter| Filter::parse(filter).unwrap_or_else(|_| Filter::all()));
+            let streams = catalog::streams()?.into_iter();
+            let streams = streams.filter(|table| filters.iter().any(|filter| filter.matches(&table.name)));
             found.push((peer.name, streams.map(|table| table.stream).collect()));
         }
     }

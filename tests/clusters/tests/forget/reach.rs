@@ -172,6 +172,25 @@ async fn site_is_open_while_a_stick_is_under_way_to_a_device_that_has_not_joined
 }
 
 #[tokio::test]
+async fn invited_device_that_only_sends_by_stick_is_awaited_before_its_first_parcel() {
+    let fleet = Fleet::start().await;
+    let (hub, ship) = (PathBuf::from(url(fleet.server.home(), "postgres", "hub")), fleet.directory.path().join("ship"));
+    let stick = tempfile::tempdir().expect("a stick");
+    let address = format!("file://{}", stick.path().display());
+    fleet.hub.run(ANN).await;
+    let code = gundb(&hub, &["invite", "ship", "--address", &address, "--pull", "news"]);
+    gundb(&hub, &["sync", "--once", "ship"]);
+    gundb(&ship, &["join", &code, "--address", &address]);
+    gundb(&ship, &["forgotten", "after", "0s"]);
+    write(&ship, "ann", "Anna");
+
+    fleet.hub.run("SELECT gundb.forget('s', 'ann')").await;
+    until(&fleet.hub, "SELECT state = 'open' AND reason ~ 'to ship, which has never' FROM gundb.forgotten").await;
+    fleet.sync_until(&[&ship, &hub], STATES, "hub destroyed, ship destroyed").await;
+    assert!(!shows(&ship, "Ann"));
+}
+
+#[tokio::test]
 async fn edge_node_waits_for_its_consumer_and_for_a_device_that_only_sends_by_stick() {
     let (directory, stick) = (tempfile::tempdir().expect("a directory"), tempfile::tempdir().expect("a stick"));
     let (depot, ship) = (directory.path().join("depot"), directory.path().join("ship"));
