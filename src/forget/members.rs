@@ -53,8 +53,8 @@ pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
     Ok(requests)
 }
 
-/// Returns the peers by courier from which no hello has come, each with the streams that it is sent or may send. A device
-/// can join and write long before its first parcel arrives.
+/// Returns the peers by courier from which no hello has come, each with the streams that it is sent or may send. A
+/// device can join and write long before its first parcel arrives.
 fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
     let mut found = Vec::new();
     for peer in if catalog::keeps_keys()? { catalog::peers()? } else { Vec::new() } {

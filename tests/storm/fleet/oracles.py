@@ -3,11 +3,14 @@
 import time
 from enum import Enum
 
-from storm.fleet.world import EXPECTED_SECONDS, World
+from storm.fleet.world import EXPECTED_SECONDS, Member, World
+from storm.server import holds_within
 from storm.verdict import Finding
 
 # Seconds by which health may be late, since peers' states are written about once a second.
 SLACK_SECONDS = 1.5
+# Seconds in which the worker of a busy site looks at an order that has arrived.
+WORKER_SECONDS = 15
 
 
 class Breach(Enum):
@@ -34,11 +37,19 @@ def destroyed_texts_show_nowhere(world: World) -> None:
         for member in world.members():
             # A site that is listed as retired may still have the content.
             is_retired = [member.name, "retired"] in states and member not in world.admitted()
-            if member in world.unseen or is_retired or not (places := member.places_with(marker)):
+            if member in world.unseen or is_retired or not (places := lasting_places(member, marker)):
                 continue
             if world.hub.health("forgotten")[0] == "OK":
                 details = f"{member.name} shows {marker} in {', '.join(places)}; the hub says {states}"
                 raise Finding(Breach.NOT_DESTROYED, details)
+
+
+def lasting_places(member: Member, marker: str) -> list[str]:
+    """Returns the places with a text. A restored site hides it as the order arrives, and its worker destroys it."""
+    places = member.places_with(marker)
+    if places == ["gundb.forget_original"] and holds_within(lambda: not member.places_with(marker), WORKER_SECONDS):
+        return []
+    return places
 
 
 def revoked_devices_get_nothing(world: World) -> None:

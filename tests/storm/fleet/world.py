@@ -87,8 +87,15 @@ class World:
     # --- The application ----------------------------------------------------------------------------------------------
 
     def may_write(self, member: Member, marker: str) -> bool:
-        """A site that holds an order writes no more about the person, so the order covers each such text."""
-        return marker not in self.orders or self.orders[marker] not in member.orders()
+        """A site writes no more about a person once it holds the order, or has reported that it has nothing to forget.
+
+        So the order covers each such text. A restored site has lost both, and may write again.
+        """
+        if marker not in self.orders:
+            return True
+        done = "SELECT site FROM gundb.forgotten WHERE id = %s AND state = 'destroyed'"
+        has_reported = member not in self.unseen and member.name in self.hub.session.ask(done, self.orders[marker])
+        return not has_reported and self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
         self.serial += 1
