@@ -26,6 +26,14 @@ pub fn tables_of_schema(schema: &str) -> Result<Vec<SchemaTable>> {
     tables_where("n.nspname = $1", arg::text(schema))
 }
 
+/// Returns the child and the parent of each foreign key between two tables of a schema.
+pub fn references_in_schema(schema: &str) -> Result<Vec<(Oid, Oid)>> {
+    let statement = "
+        SELECT k.conrelid, k.confrelid FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
+         WHERE k.contype = 'f' AND k.conrelid <> k.confrelid AND n.nspname = $1 ORDER BY k.conname";
+    select(statement, &[arg::text(schema)], |row| Some((row.oid(1)?, row.oid(2)?)))
+}
+
 /// Returns a table, unless it was dropped.
 pub fn schema_table(table: Oid) -> Result<Option<SchemaTable>> {
     Ok(tables_where("c.oid = $1", arg::oid(table))?.pop())

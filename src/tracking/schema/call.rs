@@ -10,6 +10,7 @@ use crate::state::transaction;
 use crate::tracking::schema::arrival::await_histories;
 use crate::tracking::schema::lock_budget::LockBudget;
 use crate::tracking::schema::outcome::{Outcome, Plan, Refusal};
+use crate::tracking::schema::parents::Parents;
 use crate::tracking::schema::request::{Request, TableOptions, parse_options};
 use crate::tracking::schema::rules::{self, Rules};
 use crate::tracking::schema::surprises;
@@ -70,19 +71,27 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     }
     // The result says what the notices of each table would.
     let _quiet = GucGuard::new(c"client_min_messages", c"warning");
-    let (mut budget, mut attempts) = (LockBudget::default(), Vec::new());
-    for table in &tables {
+    let (mut budget, parents) = (LockBudget::default(), Parents::read(schema)?);
+    let (mut attempts, mut differing) = (BTreeMap::new(), Vec::new());
+    for at in parents.order(&tables) {
+        let table = &tables[at];
         let Some(request) = arguments.request_for(table) else { continue };
         let plan = Plan::of(table, &request, &rules)?;
-        let outcome = match plan.predict()? {
-            predicted if dry_run => predicted,
-            Outcome::Tracked | Outcome::Joined if !budget.take()? => Outcome::Waits(
+        let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
+        let outcome = match (plan.predict()?, differing_parent) {
+            (predicted, _) if dry_run => predicted,
+            (Outcome::Joined, Some(&parent)) => Outcome::Refused(Refusal::for_parent(parent)?),
+            (Outcome::Tracked | Outcome::Joined, _) if !budget.take()? => Outcome::Waits(
                 "this transaction has no room for more locks; the worker tracks it after the commit".to_owned(),
             ),
-            predicted => plan.carry_out(predicted)?,
+            (predicted, _) => plan.carry_out(predicted)?,
         };
-        attempts.push(Attempt { table: table.oid, request, outcome });
+        if matches!(&outcome, Outcome::Refused(refusal) if refusal.sqlstate == *state::BEGUN_APART) {
+            differing.push(table.oid);
+        }
+        attempts.insert(at, Attempt { table: table.oid, request, outcome });
     }
+    let attempts: Vec<Attempt> = attempts.into_values().collect();
     if !dry_run {
         hand_to_worker(&attempts)?;
     }
@@ -178,7 +187,7 @@ impl Attempt {
             Outcome::Already => ("already", Vec::new(), Vec::new()),
         };
         if matches!(self.outcome, Outcome::Joined) && !is_dry_run && self.lacks_keys()? {
-            why.push("it has no keys until another site has answered".to_owned());
+            why.push("its sequence gives no new keys until another site has answered".to_owned());
         }
         let tracked = table::find(self.table)?;
         let [sum, exclude] = self.request.choices(tracked.as_deref());

@@ -10,6 +10,7 @@
 //! | `rules` | the site that begins tables, and the tables that stay local |
 //! | `request` | the options for one table |
 //! | `outcome` | the attempt to track one table, and its result |
+//! | `parents` | the order of the attempts, by foreign keys |
 //! | `lock_budget` | the number of tables that fit into a transaction |
 //! | `waiting` | tables that the worker tracks later |
 //! | `surprises` | warnings of columns that behave otherwise at several sites |
@@ -20,6 +21,7 @@ mod call;
 pub mod drift;
 mod lock_budget;
 mod outcome;
+mod parents;
 mod request;
 mod rules;
 pub mod surprises;

@@ -12,6 +12,7 @@ use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{declare, keys, refusal};
 use gundb_core::tracked::schema::{Step, TableFacts, Tracking};
+use pgrx::pg_sys::Oid;
 use std::rc::Rc;
 
 /// The result for a table, with its reason.
@@ -31,6 +32,15 @@ pub struct Refusal {
     pub why: String,
     /// Statements that remove the reason.
     pub fix: Vec<String>,
+}
+
+impl Refusal {
+    /// Returns the refusal of a table whose parent could not join.
+    pub fn for_parent(parent: Oid) -> Result<Refusal> {
+        let parent = catalog::quoted_table(parent)?;
+        let why = format!("it refers to table {parent}, which was refused. Mend that, then call track_schema again.");
+        Ok(Refusal { sqlstate: *state::BEGUN_APART, why, fix: Vec::new() })
+    }
 }
 
 /// A table, with the step that is next for it.
