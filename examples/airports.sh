@@ -169,7 +169,7 @@ agree() {
                 { echo "$to does not get what $from holds." >&2; at "$to" -c 'SELECT * FROM gundb.peer_status' >&2; exit 1; }
         done
     done
-    proven "$(awk -v a="$begun" -v b="$EPOCHREALTIME" 'BEGIN { printf "All three hold the same %.1f s later: digest ", b - a }')$(value ewr 'SELECT gundb.digest()')" \
+    proven "$(awk -v a="$begun" -v b="$EPOCHREALTIME" 'BEGIN { printf "All three have the same events %.1f s later: digest ", b - a }')$(value ewr 'SELECT gundb.digest()')" \
         "$(everywhere 'SELECT gundb.digest()')" 1
 }
 
