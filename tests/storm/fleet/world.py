@@ -59,6 +59,8 @@ class World:
         self.knowledge = self.backed_up = HubKnowledge()
         # Members of which the hub cannot know what they hold, since one of the two was restored.
         self.unseen: set[Member] = set()
+        # Those of them that were restored themselves.
+        self.restored: set[Member] = set()
         # The latest time at which the hub may have had a sign of life, and devices with one that is still on a stick.
         self.last_contact: dict[Device, float] = {}
         self.on_the_way: set[Device] = set()
@@ -94,7 +96,7 @@ class World:
         if marker not in self.orders:
             return True
         done = "SELECT site FROM gundb.forgotten WHERE id = %s AND state = 'destroyed'"
-        has_reported = member not in self.unseen and member.name in self.hub.session.ask(done, self.orders[marker])
+        has_reported = member not in self.restored and member.name in self.hub.session.ask(done, self.orders[marker])
         return not has_reported and self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
@@ -242,6 +244,7 @@ class World:
         """Notes what the hub can know now, and does what its health asks for."""
         if has_succeeded:
             self.unseen.discard(member)
+            self.restored.discard(member)
         is_trusted = member is self.north or (member in self.admitted() and member not in self.revocations)
         for device, revocation in self.revocations.items():
             if revocation.after is None and is_trusted and member.has_heard_of_revocation(device.site):
@@ -278,9 +281,11 @@ class World:
         if isinstance(member, Device):
             member.restore()
             self.unseen.add(member)
+            self.restored.add(member)
         elif member.backup:
             member.restore(member.backup)
             self.unseen.add(member)
+            self.restored.add(member)
             if member is self.hub:
                 self.after_restore_of_hub(repeats_revocations=dice.chance("repeat", 50))
 
