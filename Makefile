@@ -9,8 +9,9 @@ SHELL := /bin/bash
 # The versions that `make test` runs on. `make test-versions` adds 16 and 17.
 VERSIONS := 15 18
 
-# `make test` gives all tiers the same packages to build: another selection has other features, and compiles dependencies anew.
-PROGRAM = cargo build $(if $(GUNDB_PACKAGES),$(GUNDB_PACKAGES) --tests,-p gundb-node)
+# All tests build the same packages: another selection has other features, and compiles dependencies anew.
+export GUNDB_PACKAGES := --workspace --exclude gundb
+PROGRAM = cargo build $(GUNDB_PACKAGES) --tests
 
 # The targets that `make` lists, below their headings: at most 25.
 LISTED := Try: try demo example \
@@ -99,7 +100,7 @@ test-arm64: binary-arm64 extension-15 ## The program for 64-bit ARM under qemu
 
 .PHONY: check check-crates check-sql
 check: setup ## The quick tests: formatting, the crates core, replication and trust, and tests/sql on PostgreSQL 15
-	@GUNDB_PACKAGES="--workspace --exclude gundb" $(MAKE) --no-print-directory --jobs=2 lint-format check-crates check-sql
+	@$(MAKE) --no-print-directory --jobs=2 lint-format check-crates check-sql
 
 check-crates:
 	@if command -v cargo-nextest >/dev/null; then \
@@ -110,10 +111,11 @@ check-sql: extension-15
 	@tests/regress.sh 15 $(basename $(notdir $(wildcard tests/sql/*.sql)))
 
 test: setup ## Every tier of tests, with the minutes of each
-	@GUNDB_PACKAGES="--workspace --exclude gundb" tests/tiers.sh test-core extensions test-sql test-clusters test-use
+	@tests/tiers.sh test-core extensions test-sql test-clusters test-use
 
-# These mostly wait for servers, so they run side by side.
-test-use: test-python test-docs test-lifecycle test-demo test-storm
+# These often wait for servers, so two run on each core, the longest first.
+test-use:
+	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-docs test-python test-storm test-lifecycle test-demo
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)'; else cargo test --all-targets; fi
@@ -153,12 +155,13 @@ storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
-	@JOBS=2 tests/storm.sh fleet --seeds 1,2018,2071,2094 --shrink 20
+	@JOBS=2 tests/storm.sh fleet --seeds 2018,2071,2094,3080 --shrink 20
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
+# Unless tests are named, only 15 runs the specs at every isolation level. test-long runs them all on 18.
 $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
-	@tests/regress.sh $* $(TESTS)
+	@$(if $(filter-out 15,$*),$(if $(TESTS),,LEVELS=read-committed)) tests/regress.sh $* $(TESTS)
 
 test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings and goings, upgrades from each release
 
@@ -236,7 +239,9 @@ fuzz: $(VERSIONS:%=extension-%) ## Random and mutated input, fifty times what CI
 	@fuzz/run.sh
 
 # By the names of their tests: CI runs a slice of each.
-test-long: $(VERSIONS:%=extension-%) ## The long runs: 1,000 kills, a power cut at each write of 1,000 operations, 1 M events, 40,000 streams, 100 orders of arrival, 20 restores of each kind, 12 histories, 300 devices
+test-long: $(VERSIONS:%=extension-%) ## What make test leaves out, and the long runs: 1,000 kills, a power cut at each write of 1,000 operations, 1 M events, 40,000 streams, 100 orders of arrival, 20 restores of each kind, 12 histories, 300 devices
+	@tests/regress.sh 18
+	@NEXTEST_PROFILE=long GUNDB_EVERY_VERSION=1 tests/clusters.sh
 	@NEXTEST_PROFILE=long GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
 	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 \
 	    tests/clusters.sh --nocapture kills streams first_append order_of_arrival lost not_received come_back until_they \

@@ -10,14 +10,23 @@
 #   cluster_tree VERSION                             prints the path of the private PostgreSQL tree
 #   cluster_keep FILE, cluster_stop_kept FILE        keeps all servers running and records them; stops them
 #
-# Invariants: everything is in one new directory, cluster_home, in /tmp or in cluster_under. However the script ends,
-# its servers are stopped and the directory is removed. Nothing else is changed, and no other process is signalled. As
-# root the servers run as the user postgres, because PostgreSQL refuses root. A cluster listens on a socket in its
-# directory and on a free port of 127.0.0.1.
+# Invariants: everything is in one new directory, cluster_home. It is in /tmp, or in /dev/shm if the script has set
+# cluster_in_memory and there is room. However the script ends, its servers are stopped and the directory is removed.
+# Nothing else is changed, and no other process is signalled. As root the servers run as the user postgres, because
+# PostgreSQL refuses root. A cluster listens on a socket in its directory and on a free port of 127.0.0.1.
 
 cluster_top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+
+# Succeeds if /dev/shm has 6 GB free, and programs in it may run.
+cluster_has_memory() {
+    local free_mb
+    free_mb=$(df --output=avail --block-size=1M /dev/shm 2>/dev/null | tail -n 1)
+    ((${free_mb:-0} > 6000)) && ! grep -q ' /dev/shm .*noexec' /proc/mounts
+}
+cluster_under=/tmp
+if [[ ${cluster_in_memory-} ]] && cluster_has_memory; then cluster_under=/dev/shm; fi
 # A short name, because the path of a socket may have only 107 bytes.
-cluster_home=$(mktemp -d "${cluster_under-/tmp}/gundb.XXXXXX")
+cluster_home=$(mktemp -d "$cluster_under/gundb.XXXXXX")
 ((EUID != 0)) || chown postgres "$cluster_home"
 
 cluster_stop_all() {

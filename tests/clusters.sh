@@ -1,20 +1,33 @@
 #!/usr/bin/env bash
 # Runs the tests that start their own servers: the crate tests/clusters, with the private PostgreSQL trees in GUNDB_PG15
-# and GUNDB_PG18 (programs in bin/, gundb installed). Arguments select tests by name.
+# and GUNDB_PG18 (programs in bin/, gundb installed). Arguments select tests by name. Without any, the tests of large
+# sizes are left out, unless NEXTEST_PROFILE is long.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# The long runs need more room.
+[[ ${NEXTEST_PROFILE-} == long ]] || cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 GUNDB_PG15=$(cluster_tree 15)
 GUNDB_PG18=$(cluster_tree 18)
 GUNDB_TEMPLATES=$cluster_home/templates
 cluster_as_server mkdir "$GUNDB_TEMPLATES"
-export GUNDB_PG15 GUNDB_PG18 GUNDB_TEMPLATES
+export GUNDB_PG15 GUNDB_PG18 GUNDB_TEMPLATES GUNDB_HOMES=$cluster_under
+# The selection of the Makefile, so that nothing is compiled twice.
+export GUNDB_PACKAGES='--workspace --exclude gundb'
+
+large=(a_thousand_streams ten_thousand_savepoints more_streams_than_the_lock_table clock_with_a_million_entries)
+skipped=()
+if [[ $# == 0 && ${NEXTEST_PROFILE-} != long ]]; then
+    for name in "${large[@]}"; do skipped+=(--skip "$name"); done
+fi
+
 if command -v cargo-nextest >/dev/null; then
-    # Servers and clients mostly wait for each other, so run 1.5 tests per core.
+    # Servers and clients mostly wait for each other, so run two tests per core.
     # shellcheck disable=SC2086 # several words
-    cargo nextest run ${GUNDB_PACKAGES:--p gundb-clusters} -E 'package(gundb-clusters)' --no-fail-fast --test-threads "$((($(nproc) * 3 + 1) / 2))" "$@"
+    cargo nextest run $GUNDB_PACKAGES -E 'package(gundb-clusters)' --no-fail-fast --test-threads "$(($(nproc) * 2))" \
+        "$@" ${skipped:+--} "${skipped[@]}"
 else
-    cargo test -p gundb-clusters --no-fail-fast -- "$@"
+    cargo test -p gundb-clusters --no-fail-fast -- "$@" "${skipped[@]}"
 fi

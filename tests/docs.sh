@@ -24,9 +24,7 @@ all=(README.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/README.md)
 documents=("$@")
 ((${#documents[@]})) || documents=("${all[@]}")
 
-# Dozens of small servers that need not survive a power failure, so keep them in memory if there is room.
-shm_mb=$(df --output=avail --block-size=1M /dev/shm 2>/dev/null | tail -n 1)
-cluster_under=$( ((${shm_mb:-0} > 1000)) && echo /dev/shm || echo /tmp)
+cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 

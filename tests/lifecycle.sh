@@ -9,6 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 version=$1
+cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 unset RUST_BACKTRACE

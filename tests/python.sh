@@ -19,6 +19,7 @@ exec 8>&-
 "$venv/bin/ruff" format --no-cache --check --quiet "$package" tests/console tests/storm benches/console.py
 "$venv/bin/mypy" --config-file "$package/pyproject.toml" --cache-dir "$venv/mypy" "$package/src" "$package/tests" tests/storm
 
+cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 cluster_start python 15 fsync=off synchronous_commit=off max_connections=50 max_worker_processes=16

@@ -9,6 +9,9 @@
 # COMMITTED, and in either with -VERSION before .out if a version of PostgreSQL differs. Each test has a new database
 # with the extension. The clients are those of PostgreSQL 15, or of the tree GUNDB_CLIENTS, so only the server affects
 # the output. If a server crashes, the run fails even if all outputs match.
+#
+#   JOBS=N          tests at a time, each on a server of its own, since roles are shared; by default one for each core
+#   LEVELS='A B'    only these of read-committed, repeatable-read and serializable
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,17 +27,17 @@ for name; do
     [[ -e tests/sql/$name.sql || -e tests/isolation/specs/$name.spec ]] || { echo "There is no test named $name." >&2; exit 1; }
 done
 
+cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 
 results=$PWD/target/regress/$version
 rm -rf "$results"
 mkdir -p "$results"/{sql,isolation}
-cluster_start "pg$version" "$version" fsync=off max_prepared_transactions=10 log_checkpoints=off
-cluster_use "pg$version"
 clients=$(cluster_tree "${GUNDB_CLIENTS-15}")
 pgxs=$("$clients/bin/pg_config" --pgxs)
-PATH=$clients/bin:${pgxs%/makefiles/*}/test/isolation:$PATH
+# The jobs must not copy a tree at the same time.
+cluster_tree "$version" >/dev/null
 export PGTZ=UTC PGDATESTYLE=ISO PGAPPNAME=regress LC_ALL=C.UTF-8
 unset RUST_BACKTRACE
 
@@ -76,7 +79,7 @@ accept() {
     cmp -s "$(expected "$@")" "$result" || cp "$result" "$own.out"
 }
 
-passed=0 failed=()
+# check KIND NAME LEVEL: runs a test in a new database, and adds its title to the file passed or failed.
 check() {
     local level=$3 title=$1/$2 result want start_us=${EPOCHREALTIME/[^0-9]/} outcome=ok
     [[ $level == read-committed ]] || title+=.$level
@@ -96,34 +99,57 @@ check() {
     fi
     printf '%6d ms  %s: %s  %s\n' $(((${EPOCHREALTIME/[^0-9]/} - start_us) / 1000)) "$version" "$title" "$outcome"
     if [[ $outcome == ok ]]; then
-        passed=$((passed + 1))
+        echo "$title" >>"$results/passed"
     else
-        failed+=("$title")
+        echo "$title" >>"$results/failed"
         head -n 100 "$result.diff" 2>/dev/null || true
     fi
 }
 
-wanted() { [[ $# == 1 || " ${*:2} " == *" $1 "* ]]; }
+# job NUMBER FILE ...: starts a server, and runs those of the tests on it that no other job has taken.
+job() {
+    local server=pg$version-$1 file name level
+    shift
+    cluster_start "$server" "$version" fsync=off max_prepared_transactions=10 log_checkpoints=off
+    cluster_use "$server"
+    PATH=$clients/bin:${pgxs%/makefiles/*}/test/isolation:$PATH
+    for file; do
+        mkdir "$cluster_home/taken-${file##*/}" 2>/dev/null || continue
+        name=$(basename "${file%.*}")
+        if [[ $file == *.sql ]]; then
+            check sql "$name" read-committed
+            continue
+        fi
+        for level in ${LEVELS:-read-committed repeatable-read serializable}; do
+            # If two SERIALIZABLE sessions define one type, sometimes one of them gets 40001.
+            [[ $name/$level == define-event/serializable ]] || check isolation "$name" "$level"
+        done
+    done
+    cat "$(cluster_log "$server")" >>"$results/server.log"
+}
+
+files=()
 for file in tests/sql/*.sql tests/isolation/specs/*.spec; do
-    [[ -e $file ]] || continue
-    name=$(basename "${file%.*}")
-    wanted "$name" "$@" || continue
-    case $file in
-        tests/sql/*) check sql "$name" read-committed ;;
-        # If two SERIALIZABLE sessions define one type, sometimes one of them gets 40001.
-        */define-event.spec) for level in read-committed repeatable-read; do check isolation "$name" "$level"; done ;;
-        *) for level in read-committed repeatable-read serializable; do check isolation "$name" "$level"; done ;;
-    esac
+    name=${file##*/}
+    [[ $# != 0 && " $* " != *" ${name%.*} "* ]] || files+=("$file")
 done
 
-cp "$(cluster_log "pg$version")" "$results/server.log"
+touch "$results"/{passed,failed,server.log}
+pids=()
+for ((number = 1; number <= ${JOBS:-$(nproc)} && number <= ${#files[@]}; number++)); do
+    job "$number" "${files[@]}" &
+    pids+=($!)
+done
+for pid in "${pids[@]}"; do
+    wait "$pid" || echo 'a job ended early' >>"$results/failed"
+done
+
 if grep -E -A1 'was terminated by signal|PANIC|TRAP:' "$results/server.log"; then
-    failed+=('the server crashed')
+    echo 'a server crashed' >>"$results/failed"
 fi
-if ((${#failed[@]})); then
-    echo "--- the end of the server's log, $results/server.log ---"
-    tail -n 30 "$results/server.log"
-    printf 'failed: %s\n' "${failed[@]}"
+if [[ -s $results/failed ]]; then
+    echo "The servers' log is $results/server.log."
+    sed 's/^/failed: /' "$results/failed"
 fi
-echo "$version: $passed passed, ${#failed[@]} failed"
-((${#failed[@]} == 0))
+echo "$version: $(wc -l <"$results/passed") passed, $(wc -l <"$results/failed") failed"
+[[ ! -s $results/failed ]]

@@ -13,7 +13,7 @@ majors=("$@")
 
 tests/setup.sh
 [[ ${majors[*]} != *1[67]* ]] || tests/setup.sh conda
-cargo build --workspace --exclude gundb --bin gundb
+cargo build --workspace --exclude gundb --tests
 
 build() {
     # The versions share most dependencies, so a first build starts from a copy of that for 15.

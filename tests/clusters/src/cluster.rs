@@ -71,9 +71,10 @@ impl Cluster {
         self
     }
 
-    /// Creates the temporary directory without a data directory.
+    /// Creates the temporary directory without a data directory, in `GUNDB_HOMES` if that is set.
     fn empty(postgres: &Postgres) -> Cluster {
-        let home = tempfile::Builder::new().prefix("gundb-").tempdir().expect("a temporary directory");
+        let homes = std::env::var_os("GUNDB_HOMES").map_or_else(std::env::temp_dir, PathBuf::from);
+        let home = tempfile::Builder::new().prefix("gundb-").tempdir_in(homes).expect("a temporary directory");
         give_to_server_user(home.path());
         Cluster { postgres: postgres.clone(), home, port: None, machine: None }
     }

@@ -32,6 +32,11 @@ impl Postgres {
         all
     }
 
+    /// Returns the versions on which a test repeats itself: 15, or all if `GUNDB_EVERY_VERSION` is set.
+    pub fn repeated() -> Vec<Postgres> {
+        if env::var_os("GUNDB_EVERY_VERSION").is_some() { Postgres::all() } else { vec![Postgres::fifteen()] }
+    }
+
     fn find(version: u32) -> Option<Postgres> {
         let private = || Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../target/pg/{version}"));
         let tree = env::var_os(format!("GUNDB_PG{version}")).map_or_else(private, PathBuf::from);

@@ -89,7 +89,7 @@ const CRDTS: [&str; 11] =
 
 #[tokio::test]
 async fn binary_values_are_rejected_or_valid() {
-    let rounds = seed::count("GUNDB_BINARY_VALUES", 1_000);
+    let rounds = seed::count("GUNDB_BINARY_VALUES", 250);
     let mut random = seed::generator();
     let subject = Subject::new(&[]).await;
     let session = &subject.session;

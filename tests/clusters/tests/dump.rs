@@ -238,13 +238,10 @@ async fn empty(cluster: &Cluster, name: &str) -> String {
     name.to_owned()
 }
 
-/// Returns every pair of versions where the second is the same or later.
+/// Returns the pairs of versions for a dump and its restore: from each repeated version to itself, and from 15 to 18.
 fn pairs() -> Vec<(Postgres, Postgres)> {
-    let all = Postgres::all();
-    let pair = |from: &Postgres| {
-        all.iter().filter(|to| to.version() >= from.version()).map(|to| (from.clone(), to.clone())).collect::<Vec<_>>()
-    };
-    all.iter().flat_map(pair).collect()
+    let same = Postgres::repeated().into_iter().map(|postgres| (postgres.clone(), postgres));
+    same.chain(Postgres::all().into_iter().skip(1).map(|later| (Postgres::fifteen(), later))).collect()
 }
 
 #[tokio::test]

@@ -203,7 +203,7 @@ async fn dependents_of_a_rejected_event_are_not_sent() {
 
 #[tokio::test]
 async fn two_databases_converge_and_streams_become_tables() {
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let (here, there) = (Cluster::start(&Postgres::fifteen(), &[]), Cluster::start(&postgres, &[]));
         let (paris, tokyo) = (site(&here, "paris", "any").await, site(&there, "tokyo", "any").await);
         paris.run("SELECT gundb.create_stream('moves'), gundb.create_stream('paid', closed => true)").await;

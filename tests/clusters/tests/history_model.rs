@@ -15,7 +15,7 @@ const TRANSACTIONS: usize = 4_000;
 fn sound_histories_are_accepted() {
     let mut random = seed::generator();
     let mut longest = Duration::ZERO;
-    for number in 0..seed::count("GUNDB_HISTORIES", 2) {
+    for number in 0..seed::count("GUNDB_HISTORIES", 1) {
         for stamps in [Arbitration::Transactions, Arbitration::Writes] {
             let model = Model { stamps, sites: 2 + number % 4, ..Model::new(TRANSACTIONS, Fault::None) };
             let history = model.tell(&mut random);
@@ -52,7 +52,7 @@ fn every_history_with_a_planted_fault_is_refused() {
     ];
     for fault in faults {
         let mut found: BTreeMap<Kind, usize> = BTreeMap::new();
-        for _ in 0..seed::count("GUNDB_HISTORIES", 2) {
+        for _ in 0..seed::count("GUNDB_HISTORIES", 1) {
             let history = Model::new(TRANSACTIONS, fault).tell(&mut random);
             for arbitration in [Arbitration::Transactions, Arbitration::Writes] {
                 match check(&history, arbitration) {
@@ -68,7 +68,7 @@ fn every_history_with_a_planted_fault_is_refused() {
 #[test]
 fn measure_history_length_needed_to_detect_a_fault() {
     let mut random = seed::generator();
-    let histories = 30 * seed::count("GUNDB_HISTORIES", 2);
+    let histories = 30 * seed::count("GUNDB_HISTORIES", 1);
     for transactions in [50, 100, 200, 400, 1000] {
         let mut missed = 0;
         for _ in 0..histories {

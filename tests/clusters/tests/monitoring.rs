@@ -100,7 +100,7 @@ async fn ask_all(holder: &Session, watcher: &Session, lock: &str) -> Vec<String>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn monitoring_answers_within_a_second_under_any_lock() {
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let (_world, holder, watcher) = watched(&postgres).await;
         let own = "SELECT format('LOCK TABLE ONLY %s', oid::regclass) FROM pg_class
                     WHERE relnamespace = 'gundb'::regnamespace AND relkind = 'r' ORDER BY relname";

@@ -50,7 +50,7 @@ async fn password_of_a_peer_is_nowhere_in_clear() {
         ("track_activities", "on"),
         ("wal_level", "logical"),
     ];
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let (paris, tokyo) = (Cluster::start(&postgres, &talkative), Cluster::listening(&postgres, &talkative));
         let access = "host all peer 127.0.0.1/32 scram-sha-256\nlocal all all trust\n";
         std::fs::write(tokyo.data().join("pg_hba.conf"), access).expect("pg_hba.conf");

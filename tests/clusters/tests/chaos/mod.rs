@@ -25,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_site_has_each_acknowledged_event_once_after_chaos() {
-    let seconds = seed::count("GUNDB_CHAOS_SECONDS", 45);
+    let seconds = seed::count("GUNDB_CHAOS_SECONDS", 25);
     let mut random = seed::generator();
     let root = tempfile::tempdir().expect("a directory");
     let disk = if seed::count("GUNDB_CHAOS_DISK", 0) > 0 { Disk::mount() } else { None };

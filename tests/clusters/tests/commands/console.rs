@@ -24,7 +24,7 @@ pub fn log_in(cluster: &Cluster, role: &str) -> (Going, Browser, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_and_buttons_have_the_rights_of_their_role() {
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let cluster = Cluster::start(&postgres, &[]);
         let session = cluster.database("shop").await;
         let table = r#""<img> ""a'\""#;

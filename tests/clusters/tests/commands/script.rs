@@ -233,7 +233,7 @@ fn wrong(store: &Store, same: &mut BTreeMap<Vec<&'static str>, String>) -> Vec<S
 async fn commands_print_the_same_output_for_a_file_and_postgresql() {
     let directory = tempfile::tempdir().expect("a directory");
     let (mut told, mut same) = (String::new(), BTreeMap::new());
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let cluster = Cluster::start(&postgres, &[]);
         cluster.connect("postgres").await.run("CREATE DATABASE shop").await;
         let file = directory.path().join(format!("boat-{}", postgres.version())).display().to_string();

@@ -243,7 +243,7 @@ async fn forgetting_is_made_up_for_after_an_update() {
 
 #[tokio::test]
 async fn forgetting_beside_eight_writers_of_the_key_and_rebuilds_leaves_only_later_events() {
-    for postgres in Postgres::all() {
+    for postgres in Postgres::repeated() {
         let server = Cluster::start(&postgres, &[]);
         let (paris, is_over) = (site(&server, "paris").await, AtomicBool::new(false));
         let repeat = async |sql: &str| {
