@@ -233,7 +233,8 @@ SELECT a.state, a.answer, a.detail, a.hint FROM unnest(ARRAY[$$SELECT gundb.add(
     $$SELECT gundb.add(gundb.add('{}'::gundb.set, repeat('x', 40 << 20)), repeat('y', 40 << 20))$$]) AS s, pg_temp.attempt(s) AS a;
 SELECT octet_length(gundb.value(gundb.set('{}'::gundb.lww, (repeat('[', 999) || repeat(']', 999))::jsonb))::text) AS deep, pg_column_size(gundb.add('{}'::gundb.gset, repeat('x', 60 << 20))) > 1000000 AS large;
 -- The support functions of aggregates cannot be called directly.
-SELECT a.state FROM unnest(ARRAY[$$SELECT gundb.crdt_merge_step(NULL, '{}'::gundb.set)$$, $$SELECT gundb.crdt_sum_step(NULL, '{}'::gundb.gcounter)$$, $$SELECT gundb.crdt_merge_final(NULL, '{}'::gundb.set)$$]) AS s, pg_temp.attempt(s) AS a;
+-- The code depends on PostgreSQL's minor version.
+SELECT a.state IN ('42883', '0A000') AS refused FROM unnest(ARRAY[$$SELECT gundb.crdt_merge_step(NULL, '{}'::gundb.set)$$, $$SELECT gundb.crdt_sum_step(NULL, '{}'::gundb.gcounter)$$, $$SELECT gundb.crdt_merge_final(NULL, '{}'::gundb.set)$$]) AS s, pg_temp.attempt(s) AS a;
 -- A read-only transaction can read and merge values, and change them if no stamp is needed.
 BEGIN READ ONLY;
 SELECT gundb.value(hits + 1) FROM page WHERE url = '/copy';
