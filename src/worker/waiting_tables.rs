@@ -4,7 +4,7 @@
 
 use crate::catalog;
 use crate::error::Result;
-use crate::tracking::schema::waiting::{Refusals, try_to_track};
+use crate::tracking::schema::waiting::{Refusals, in_order, try_to_track};
 use crate::worker::chore::chore;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::Oid;
@@ -19,7 +19,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 pub struct WaitingTables {
     /// Time at which all waiting tables are looked at again.
     due: Option<Instant>,
-    /// Tables whose turn has not come since then.
+    /// Tables whose turn has not come since then; the next one is last.
     queue: Vec<Oid>,
     peers_generation: u32,
     refusals: Refusals,
@@ -41,7 +41,7 @@ impl WaitingTables {
         }
         if self.queue.is_empty() && self.due.take_if(|due| *due <= started).is_some() {
             match chore("list the tables that wait to be tracked", list)?.flatten() {
-                Some(tables) => self.queue = tables,
+                Some(tables) => self.queue = tables.into_iter().rev().collect(),
                 None => self.retry_later(),
             }
         }
@@ -64,7 +64,7 @@ impl WaitingTables {
 
 /// Returns the waiting tables, or None while a restore has yet to give them their rows and keys.
 fn list() -> Result<Option<Vec<Oid>>> {
-    let tables = catalog::waiting_tables()?.into_iter().map(|waiting| waiting.table).collect::<Vec<_>>();
+    let tables = in_order()?;
     let is_restoring = !tables.is_empty() && (crate::log::restore::is_open() || catalog::is_being_restored()?);
     Ok((!is_restoring).then_some(tables))
 }

@@ -1,12 +1,12 @@
 //! The foreign keys among the tables of a schema.
 //!
-//! Must hold: a call joins no table after it has found that a parent's rows differ from those of the other sites. The
-//! arriving rows would refer to this site's rows of the same keys, and keep these from getting new keys.
+//! Must hold: no table joins while a parent's rows differ from those of the other sites, unless the two are in a
+//! circle. The arriving rows would refer to this site's rows of the same keys, and keep these from getting new keys.
 
 use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
 use pgrx::pg_sys::Oid;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 /// The tables to which each table refers.
 pub struct Parents(HashMap<Oid, Vec<Oid>>);
@@ -22,6 +22,19 @@ impl Parents {
 
     pub fn of(&self, table: Oid) -> &[Oid] {
         self.0.get(&table).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the parents of a table that do not refer back to it, directly or through other tables.
+    pub fn outside_circles(&self, table: Oid) -> impl Iterator<Item = Oid> {
+        self.of(table).iter().copied().filter(move |parent| !self.leads(*parent, table))
+    }
+
+    fn leads(&self, from: Oid, to: Oid) -> bool {
+        let (mut seen, mut open) = (HashSet::new(), vec![from]);
+        while let Some(table) = open.pop() {
+            open.extend(self.of(table).iter().filter(|parent| seen.insert(**parent)));
+        }
+        seen.contains(&to)
     }
 
     /// Returns the indexes of the tables, each after those of its parents, except in circles.

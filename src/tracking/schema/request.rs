@@ -18,7 +18,7 @@ pub struct TableOptions {
 }
 
 /// The way in which a table is to be tracked. `gundb.table_waiting` keeps it for the worker.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, Default)]
 pub struct Request {
     pub options: TableOptions,
     pub theirs: bool,

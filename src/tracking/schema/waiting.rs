@@ -1,19 +1,35 @@
 //! Tables for which `track_schema` has said `waits`, as the worker tracks them.
 
-use crate::catalog::{self, WaitingTable};
+use crate::catalog::{self, SchemaTable, WaitingTable};
 use crate::error::Result;
 use crate::pg::spi;
 use crate::tracking::schema::outcome::{Outcome, Plan};
+use crate::tracking::schema::parents::Parents;
 use crate::tracking::schema::request::Request;
 use crate::tracking::schema::rules::{self, Rules};
 use gundb_core::tracked::TABLE_TRACKED;
 use pgrx::pg_sys::Oid;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// Tables that were refused, each with the number of layouts that its history had. An attempt may read all rows, so
 /// there is no other until a site's table has changed.
 #[derive(Default)]
 pub struct Refusals(HashMap<Oid, usize>);
+
+/// Returns the waiting tables, each after its parents.
+pub fn in_order() -> Result<Vec<Oid>> {
+    let (mut order, mut by_schema) = (Vec::new(), BTreeMap::<String, Vec<SchemaTable>>::new());
+    for waiting in catalog::waiting_tables()? {
+        match catalog::schema_table(waiting.table)? {
+            Some(table) => by_schema.entry(table.schema.clone()).or_default().push(table),
+            None => order.push(waiting.table),
+        }
+    }
+    for (schema, tables) in by_schema {
+        order.extend(Parents::read(&schema)?.order(&tables).into_iter().map(|at| tables[at].oid));
+    }
+    Ok(order)
+}
 
 /// Tracks a waiting table if its time has come. Returns true if a lock was in the way.
 pub fn try_to_track(table: Oid, refusals: &mut Refusals) -> Result<bool> {
@@ -35,7 +51,11 @@ pub fn try_to_track(table: Oid, refusals: &mut Refusals) -> Result<bool> {
     if waiting.is_refused && refusals.0.get(&table.oid) == Some(&layouts) {
         return Ok(false);
     }
-    match spi::as_table_owner(table.oid, || plan.carry_out(plan.predict()?))? {
+    let predicted = spi::as_table_owner(table.oid, || plan.predict())?;
+    if matches!(predicted, Outcome::Joined) && has_parent_to_join(&table, &rules)? {
+        return Ok(false);
+    }
+    match spi::as_table_owner(table.oid, || plan.carry_out(predicted))? {
         Outcome::Locked(_) => return Ok(true),
         Outcome::Waits(_) => {}
         Outcome::Refused(_) => {
@@ -45,6 +65,22 @@ pub fn try_to_track(table: Oid, refusals: &mut Refusals) -> Result<bool> {
         Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Local(_) => {
             refusals.0.remove(&table.oid);
             catalog::replace_waiting_tables(&[table.oid], &[])?;
+        }
+    }
+    Ok(false)
+}
+
+/// Returns true if a table refers to another of its schema that other sites share, and that has not joined them. When
+/// that table joins, its declaration makes the worker look at all waiting tables again.
+fn has_parent_to_join(table: &SchemaTable, rules: &Rules) -> Result<bool> {
+    let waiting = catalog::waiting_tables()?;
+    for parent in Parents::read(&table.schema)?.outside_circles(table.oid) {
+        let Some(parent) = catalog::schema_table(parent)?.filter(|one| one.schema == table.schema) else { continue };
+        let request = waiting.iter().find(|one| one.table == parent.oid).map(|one| Request::parse(&one.request));
+        let request = request.transpose()?.unwrap_or_default();
+        let plan = Plan::of(&parent, &request, rules)?;
+        if matches!(spi::as_table_owner(parent.oid, || plan.predict())?, Outcome::Joined) {
+            return Ok(true);
         }
     }
     Ok(false)
