@@ -115,10 +115,12 @@ test: setup ## Every tier of tests, with the minutes of each
 
 # These often wait for servers, so two run on each core, the longest first.
 test-use:
-	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-docs test-python test-storm test-lifecycle test-demo
+	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-lifecycle test-docs test-python test-storm test-demo
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
-	@if command -v cargo-nextest >/dev/null; then cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)'; else cargo test --all-targets; fi
+	@if command -v cargo-nextest >/dev/null; then \
+	    cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)' -- --skip planted_fault_is_caught; \
+	else cargo test --all-targets -- --skip planted_fault_is_caught; fi
 	@cargo test --doc $(GUNDB_PACKAGES)
 	@fuzz/replay.sh
 
@@ -159,9 +161,11 @@ test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together ha
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
-# Unless tests are named, only 15 runs the specs at every isolation level. test-long runs them all on 18.
+# Unless tests are named, the specs run at these isolation levels. test-long runs them at all three.
+LEVELS_15 := read-committed serializable
+LEVELS_18 := read-committed
 $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
-	@$(if $(filter-out 15,$*),$(if $(TESTS),,LEVELS=read-committed)) tests/regress.sh $* $(TESTS)
+	@$(if $(TESTS),,LEVELS='$(LEVELS_$*)') tests/regress.sh $* $(TESTS)
 
 test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings and goings, upgrades from each release
 
@@ -240,6 +244,8 @@ fuzz: $(VERSIONS:%=extension-%) ## Random and mutated input, fifty times what CI
 
 # By the names of their tests: CI runs a slice of each.
 test-long: $(VERSIONS:%=extension-%) ## What make test leaves out, and the long runs: 1,000 kills, a power cut at each write of 1,000 operations, 1 M events, 40,000 streams, 100 orders of arrival, 20 restores of each kind, 12 histories, 300 devices
+	@cargo test $(GUNDB_PACKAGES) --tests planted_fault_is_caught
+	@tests/regress.sh 15
 	@tests/regress.sh 18
 	@NEXTEST_PROFILE=long GUNDB_EVERY_VERSION=1 tests/clusters.sh
 	@NEXTEST_PROFILE=long GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
