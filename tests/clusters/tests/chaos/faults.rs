@@ -1,10 +1,11 @@
 //! Faults that are injected into sites, one after the other.
 
-use super::SMALL;
+use super::{PATIENCE, SMALL};
+use gundb_clusters::Cluster;
 use gundb_clusters::cluster::kill;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::postgres::run;
-use gundb_clusters::proxy::{Cable, Proxy};
+use gundb_clusters::proxy::{Cable, Proxy, until};
 use gundb_clusters::sites::World;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::process::{Pid, Signal, kill_process};
@@ -219,16 +220,15 @@ impl Chaos {
         let machine = self.machines[number].clone();
         let calls = self.random.i64(1..4);
         machine.fail_syncs(calls);
-        let until = Instant::now() + Duration::from_secs(2);
-        while machine.failing_syncs() > 0 && Instant::now() < until {
+        let end = Instant::now() + Duration::from_secs(2);
+        while machine.failing_syncs() > 0 && Instant::now() < end {
             sleep(Duration::from_millis(20)).await;
         }
         let failed = calls - machine.failing_syncs();
         machine.fail_syncs(0);
         self.count("failed to bring data to the disk: calls", failed as usize);
         let Some(server) = self.world.servers.get(number).cloned() else { return };
-        sleep(Duration::from_millis(500)).await;
-        if !server.is_running() {
+        if has_given_up(&server).await {
             server.launch();
             self.count("failed to bring data to the disk: servers that gave up recovering", 1);
         }
@@ -242,14 +242,20 @@ impl Chaos {
         sleep(Duration::from_millis(self.random.u64(300..2_000))).await;
         disk.free();
         let refused = self.world.refused.load(Relaxed) - before;
-        // A server that had to recover while the disk was full gives up, as PostgreSQL does. An administrator would
-        // start it again.
-        sleep(Duration::from_millis(500)).await;
-        if !server.is_running() {
+        if has_given_up(&server).await {
             server.launch();
             self.count("full disks: servers that gave up recovering", 1);
         }
         self.count("full disks", 1);
         self.count("full disks: appends refused", refused);
     }
+}
+
+/// Waits until a server accepts connections or has ended, and returns true if it has ended. PostgreSQL gives up if the
+/// disk fails during recovery, and may then take five seconds to end its processes. An administrator would start it
+/// again.
+async fn has_given_up(server: &Cluster) -> bool {
+    let is_decided = || async { !server.is_running() || server.try_connect("postgres").await.is_ok() };
+    until(PATIENCE, is_decided, || "a server recovers or ends").await;
+    !server.is_running()
 }
