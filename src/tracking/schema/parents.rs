@@ -1,7 +1,8 @@
 //! The foreign keys among the tables of a schema.
 //!
 //! Must hold: no table joins while a parent's rows differ from those of the other sites, unless the two are in a
-//! circle. The arriving rows would refer to this site's rows of the same keys, and keep these from getting new keys.
+//! circle or in different schemas. The arriving rows would refer to this site's rows of the same keys, and keep these
+//! from getting new keys.
 
 use crate::catalog::{self, SchemaTable};
 use crate::error::Result;
