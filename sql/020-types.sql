@@ -71,8 +71,8 @@ BEGIN
         LOOP
             EXECUTE format(
                 'CREATE FUNCTION gundb.%1$s_%2$s(gundb.%1$s, gundb.%1$s) RETURNS boolean
-                     LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS %3$L',
-                t, f.suffix, f.internal);
+                     LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS ''MODULE_PATHNAME'', %3$L',
+                t, f.suffix, 'gundb_' || f.internal);
             EXECUTE format(
                 'CREATE OPERATOR pg_catalog.%2$s (LEFTARG = gundb.%1$s, RIGHTARG = gundb.%1$s, FUNCTION = gundb.%1$s_%3$s,
                      COMMUTATOR = OPERATOR(pg_catalog.%4$s), NEGATOR = OPERATOR(pg_catalog.%5$s),
@@ -84,13 +84,13 @@ BEGIN
         END LOOP;
         EXECUTE format(
             'CREATE FUNCTION gundb.%1$s_cmp(gundb.%1$s, gundb.%1$s) RETURNS integer
-                 LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS ''btint8cmp''', t);
+                 LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS ''MODULE_PATHNAME'', ''gundb_btint8cmp''', t);
         EXECUTE format(
             'CREATE FUNCTION gundb.%1$s_sortsupport(internal) RETURNS void
-                 LANGUAGE internal IMMUTABLE STRICT PARALLEL SAFE AS ''btint8sortsupport''', t);
+                 LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS ''MODULE_PATHNAME'', ''gundb_btint8sortsupport''', t);
         EXECUTE format(
             'CREATE FUNCTION gundb.%1$s_hash(gundb.%1$s) RETURNS integer
-                 LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS ''hashint8''', t);
+                 LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS ''MODULE_PATHNAME'', ''gundb_hashint8''', t);
         EXECUTE format('COMMENT ON FUNCTION gundb.%1$s_cmp(gundb.%1$s, gundb.%1$s) IS ''Orders two values of %1$s: less than, equal to or greater than 0.''', t);
         EXECUTE format('COMMENT ON FUNCTION gundb.%1$s_sortsupport(internal) IS ''Sort support of %1$s.''', t);
         EXECUTE format('COMMENT ON FUNCTION gundb.%1$s_hash(gundb.%1$s) IS ''Hash of a value of %1$s.''', t);
@@ -107,10 +107,10 @@ END
 $do$;
 
 CREATE FUNCTION gundb.min_hlc(gundb.hlc, gundb.hlc) RETURNS gundb.hlc
-    LANGUAGE internal IMMUTABLE STRICT PARALLEL SAFE AS 'int8smaller';
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_int8smaller';
 COMMENT ON FUNCTION gundb.min_hlc(gundb.hlc, gundb.hlc) IS 'Returns the earlier of two timestamps.';
 CREATE FUNCTION gundb.max_hlc(gundb.hlc, gundb.hlc) RETURNS gundb.hlc
-    LANGUAGE internal IMMUTABLE STRICT PARALLEL SAFE AS 'int8larger';
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_int8larger';
 COMMENT ON FUNCTION gundb.max_hlc(gundb.hlc, gundb.hlc) IS 'Returns the later of two timestamps.';
 
 CREATE AGGREGATE pg_catalog.min(gundb.hlc) (
@@ -158,10 +158,10 @@ CREATE TYPE gundb.chain (
 COMMENT ON TYPE gundb.chain IS
     'Hash of a lane up to and including an event: 16 bytes of BLAKE3. Text form: 32 hexadecimal digits.';
 CREATE FUNCTION gundb.chain_eq(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_eq';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_eq';
 COMMENT ON FUNCTION gundb.chain_eq(gundb.chain, gundb.chain) IS 'Implements = of chain.';
 CREATE FUNCTION gundb.chain_ne(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_ne';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_ne';
 COMMENT ON FUNCTION gundb.chain_ne(gundb.chain, gundb.chain) IS 'Implements <> of chain.';
 CREATE OPERATOR pg_catalog.= (
     LEFTARG = gundb.chain, RIGHTARG = gundb.chain, FUNCTION = gundb.chain_eq,
@@ -172,38 +172,38 @@ CREATE OPERATOR pg_catalog.<> (
     COMMUTATOR = OPERATOR(pg_catalog.<>), NEGATOR = OPERATOR(pg_catalog.=), RESTRICT = neqsel, JOIN = neqjoinsel
 );
 CREATE FUNCTION gundb.chain_lt(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_lt';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_lt';
 COMMENT ON FUNCTION gundb.chain_lt(gundb.chain, gundb.chain) IS 'Implements < of chain.';
 CREATE OPERATOR pg_catalog.< (
     LEFTARG = gundb.chain, RIGHTARG = gundb.chain, FUNCTION = gundb.chain_lt, COMMUTATOR = OPERATOR(pg_catalog.>),
     NEGATOR = OPERATOR(pg_catalog.>=), RESTRICT = scalarltsel, JOIN = scalarltjoinsel
 );
 CREATE FUNCTION gundb.chain_le(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_le';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_le';
 COMMENT ON FUNCTION gundb.chain_le(gundb.chain, gundb.chain) IS 'Implements <= of chain.';
 CREATE OPERATOR pg_catalog.<= (
     LEFTARG = gundb.chain, RIGHTARG = gundb.chain, FUNCTION = gundb.chain_le, COMMUTATOR = OPERATOR(pg_catalog.>=),
     NEGATOR = OPERATOR(pg_catalog.>), RESTRICT = scalarlesel, JOIN = scalarlejoinsel
 );
 CREATE FUNCTION gundb.chain_gt(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_gt';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_gt';
 COMMENT ON FUNCTION gundb.chain_gt(gundb.chain, gundb.chain) IS 'Implements > of chain.';
 CREATE OPERATOR pg_catalog.> (
     LEFTARG = gundb.chain, RIGHTARG = gundb.chain, FUNCTION = gundb.chain_gt, COMMUTATOR = OPERATOR(pg_catalog.<),
     NEGATOR = OPERATOR(pg_catalog.<=), RESTRICT = scalargtsel, JOIN = scalargtjoinsel
 );
 CREATE FUNCTION gundb.chain_ge(gundb.chain, gundb.chain) RETURNS boolean
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_ge';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_ge';
 COMMENT ON FUNCTION gundb.chain_ge(gundb.chain, gundb.chain) IS 'Implements >= of chain.';
 CREATE OPERATOR pg_catalog.>= (
     LEFTARG = gundb.chain, RIGHTARG = gundb.chain, FUNCTION = gundb.chain_ge, COMMUTATOR = OPERATOR(pg_catalog.<=),
     NEGATOR = OPERATOR(pg_catalog.<), RESTRICT = scalargesel, JOIN = scalargejoinsel
 );
 CREATE FUNCTION gundb.chain_cmp(gundb.chain, gundb.chain) RETURNS integer
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_cmp';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_cmp';
 COMMENT ON FUNCTION gundb.chain_cmp(gundb.chain, gundb.chain) IS 'Compares two chains by their bytes.';
 CREATE FUNCTION gundb.chain_hash(gundb.chain) RETURNS integer
-    LANGUAGE internal IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'uuid_hash';
+    LANGUAGE c IMMUTABLE STRICT LEAKPROOF PARALLEL SAFE AS 'MODULE_PATHNAME', 'gundb_uuid_hash';
 COMMENT ON FUNCTION gundb.chain_hash(gundb.chain) IS 'Hash of a chain.';
 CREATE OPERATOR CLASS gundb.chain_ops DEFAULT FOR TYPE gundb.chain USING btree AS
     OPERATOR 1 pg_catalog.<, OPERATOR 2 pg_catalog.<=, OPERATOR 3 pg_catalog.=, OPERATOR 4 pg_catalog.>=,

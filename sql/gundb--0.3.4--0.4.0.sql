@@ -7,6 +7,23 @@
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
 
+-- The functions that compare hlc, lane and chain are called through the library. They keep their OIDs, and so indexes
+-- stay valid.
+DO $$
+DECLARE
+    definition text;
+BEGIN
+    FOR definition IN
+        SELECT pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_language l ON l.oid = p.prolang
+         WHERE p.pronamespace = 'gundb'::regnamespace AND p.prokind = 'f' AND l.lanname = 'internal'
+           AND p.proname ~ '^(hlc|lane|chain)_|^(min|max)_hlc$'
+    LOOP
+        EXECUTE regexp_replace(replace(definition, 'LANGUAGE internal', 'LANGUAGE c'),
+                               'AS [$]function[$]([a-z0-9_]+)[$]function[$]', E'AS ''MODULE_PATHNAME'', ''gundb_\\1''');
+    END LOOP;
+END
+$$;
+
 -- include 030-hlc-time.sql
 
 -- replace 130-history.sql

@@ -3,8 +3,10 @@
 //! | file | types |
 //! |---|---|
 //! | `coordinates` | hlc, lane, chain, dot and clock |
+//! | `builtin` | comparisons of hlc, lane and chain |
 //! | `crdt` | values that merge |
 
+mod builtin;
 mod coordinates;
 pub mod crdt;
 
