@@ -6,6 +6,7 @@
 //!
 //! `clock/encoding.rs` has the binary format, `clock/text.rs` the text format.
 
+mod encoded;
 mod encoding;
 mod text;
 
@@ -16,6 +17,7 @@ use std::iter::Peekable;
 use crate::chain::{domain, half, hash};
 use crate::id::{Dot, Lane, SEQ_MAX, Seq, SiteId, StreamId};
 
+pub use encoded::EncodedClock;
 pub use encoding::ClockDecodeError;
 pub use text::{ClockProblem, ClockTextError};
 

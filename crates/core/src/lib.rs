@@ -92,7 +92,7 @@ pub mod view;
 
 pub use bytes::{DecodeError, DecodeProblem};
 pub use chain::{Chain, ChainTextError, Header, content_hash};
-pub use clock::{Clock, ClockDecodeError, ClockProblem, ClockTextError};
+pub use clock::{Clock, ClockDecodeError, ClockProblem, ClockTextError, EncodedClock};
 pub use context::{Epoch, EpochRecord, Seen, concurrent, happened_before};
 pub use datum::{CastError, Datum, DatumType};
 pub use decimal::{Decimal, DecimalOverflow};

@@ -46,6 +46,26 @@ proptest! {
     }
 
     #[test]
+    fn an_encoded_clock_has_the_bytes_of_its_clock_after_each_step(
+        start in any_clock(),
+        other in any_clock(),
+        steps in prop::collection::vec((any::<prop::sample::Index>(), 0..200u64, any::<bool>()), 0..40),
+    ) {
+        let lanes = start.join(&other).iter().collect::<Vec<_>>();
+        let (mut plain, mut encoded) = (start.clone(), EncodedClock::new(start));
+        for (lane, further, is_read) in steps.into_iter().filter(|_| !lanes.is_empty()) {
+            let dot = *lane.get(&lanes);
+            let dot = Dot { seq: (plain.get(dot.site, dot.stream, dot.lane) + further).saturating_sub(10), ..dot };
+            plain.advance(&dot);
+            encoded.advance(&dot);
+            if is_read {
+                prop_assert_eq!(encoded.bytes(), plain.encode());
+            }
+        }
+        prop_assert_eq!(encoded.into_clock(), plain);
+    }
+
+    #[test]
     fn compare_agrees_with_covers(a in any_clock(), b in any_clock()) {
         let dots = probes(&[&a, &b]);
         let (in_a, in_b) = (covered(&a, &dots), covered(&b, &dots));

@@ -23,7 +23,7 @@ const FLAG_ZSTD: u8 = 1;
 const CHECKSUM_BYTES: usize = 16;
 
 /// Minimum bytes of a message to compress: below this the compressor costs more than it saves.
-const COMPRESSED_BYTES_MIN: usize = 256;
+const COMPRESSED_BYTES_MIN: usize = 1024;
 
 /// Kind of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -61,6 +61,11 @@ pub enum ClockDecodeError {
 impl Clock {
     /// Encodes the clock. Equal clocks have equal bytes.
     pub fn encode(&self) -> Vec<u8> {
+        self.encode_noting(|_| {})
+    }
+
+    /// Encodes the clock, and passes the offset of each lane's seq to `note`, in the order of the lanes.
+    pub(super) fn encode_noting(&self, mut note: impl FnMut(usize)) -> Vec<u8> {
         let lanes: Vec<Entry> = self.entries.iter().map(|(place, seq)| (*place, *seq)).collect();
         let mut bytes = vec![VERSION];
         put_groups(
@@ -75,7 +80,8 @@ impl Clock {
                     |((_, stream, _), _)| *stream,
                     |bytes, stream, lanes| {
                         bytes.extend_from_slice(stream.0.as_bytes());
-                        put_groups(bytes, lanes, |((_, _, lane), _)| lane.run(), put_run);
+                        let put = |bytes: &mut Vec<u8>, run, lanes: &[Entry]| put_run(bytes, run, lanes, &mut note);
+                        put_groups(bytes, lanes, |((_, _, lane), _)| lane.run(), put);
                     },
                 );
             },
@@ -139,13 +145,14 @@ fn put_groups<K: PartialEq>(
     }
 }
 
-fn put_run(bytes: &mut Vec<u8>, run: Run, lanes: &[Entry]) {
+fn put_run(bytes: &mut Vec<u8>, run: Run, lanes: &[Entry], note: &mut impl FnMut(usize)) {
     let [_, _, run @ ..] = run.number().to_be_bytes();
     bytes.extend_from_slice(&run);
     put_varint(bytes, lanes.len() as u64);
     let mut lowest = 0;
     for ((_, _, lane), seq) in lanes {
         put_varint(bytes, u64::from(lane.number()) - lowest);
+        note(bytes.len());
         put_varint(bytes, *seq);
         lowest = u64::from(lane.number()) + 1;
     }
