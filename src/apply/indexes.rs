@@ -5,16 +5,18 @@
 
 use crate::error::Result;
 use crate::pg::boundary::try_pg;
-use crate::pg::datum::{fixed, to_stored, varlena};
+use crate::pg::datum::bytes_of;
 use crate::pg::relation::cells;
+use crate::pg::scan::column;
 use crate::state::stream::Stream;
-use gundb_core::Event;
 use gundb_core::tracked::UPDATED;
+use pgrx::pg_sys::IndexUniqueCheck::{UNIQUE_CHECK_NO, UNIQUE_CHECK_PARTIAL, UNIQUE_CHECK_YES};
 use pgrx::pg_sys::{self, Datum, Oid};
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
     fn index_open(index: Oid, lock: pg_sys::LOCKMODE) -> pg_sys::Relation;
+    fn index_close(index: pg_sys::Relation, lock: pg_sys::LOCKMODE);
     fn index_insert(
         index: pg_sys::Relation,
         values: *const Datum,
@@ -38,60 +40,84 @@ pub unsafe fn are_own(relation: pg_sys::Relation, stream: &Stream) -> bool {
         && all.iter().all(|index| stream.own_indexes.contains(&unsafe { index.oid_value }))
 }
 
-/// Adds the entries of events, which the slots hold as they were stored.
+/// A stored row of a stream's table.
+pub struct Row {
+    pub values: [Datum; column::COUNT],
+    pub has_key: bool,
+    pub tid: pg_sys::ItemPointerData,
+}
+
+/// Adds the entries of rows.
 ///
 /// # Safety
 /// `relation` is the stream's open table, whose indexes [`are_own`].
-pub unsafe fn insert(
-    relation: pg_sys::Relation,
-    stream: &Stream,
-    events: &[&Event],
-    slots: &[*mut pg_sys::TupleTableSlot],
-) -> Result<()> {
-    const LOCK: pg_sys::LOCKMODE = pg_sys::RowExclusiveLock as pg_sys::LOCKMODE;
-    for &oid in &stream.own_indexes {
-        let entries = events.iter().zip(slots).filter_map(|(event, slot)| Some((key(stream, oid, event)?, *slot)));
-        let mut entries = entries.collect::<Vec<_>>();
-        if entries.is_empty() {
-            continue;
-        }
-        // SAFETY: a B-tree of the table with at most three columns, which needs no IndexInfo.
-        unsafe {
-            let index = try_pg(|| index_open(oid, LOCK))?;
-            let check = match (*(*index).rd_index).indisunique {
-                true => pg_sys::IndexUniqueCheck::UNIQUE_CHECK_YES,
-                false => pg_sys::IndexUniqueCheck::UNIQUE_CHECK_NO,
-            };
-            try_pg(|| {
-                for (key, slot) in &mut entries {
-                    let (row, mut nulls) = (&raw mut (**slot).tts_tid, [false; 3]);
-                    index_insert(
-                        index,
-                        key.as_mut_ptr(),
-                        nulls.as_mut_ptr(),
-                        row,
-                        relation,
-                        check,
-                        false,
-                        core::ptr::null_mut(),
-                    );
-                }
-            })?;
-            pg_sys::index_close(index, LOCK);
-        }
-    }
-    Ok(())
+pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, rows: &mut [Row]) -> Result<()> {
+    // SAFETY: the caller's promise.
+    let enter = |&index: &Oid| unsafe { enter(relation, stream, index, rows, UNIQUE_CHECK_YES).map(drop) };
+    stream.own_indexes.iter().try_for_each(enter)
 }
 
-/// Returns the key of an event in an index, or None if the index leaves the event out.
-fn key(stream: &Stream, index: Oid, event: &Event) -> Option<[Datum; 3]> {
-    let (site, lane) = (|| fixed(event.dot.site.0.as_bytes()), to_stored(event.dot.lane.to_bits()));
-    let (hlc, unused) = (Datum::from(to_stored(event.hlc.to_bits())), Datum::null());
+/// Like [`insert`], but does not wait for another transaction that inserts the same id. Returns false if an id may
+/// exist twice; the rows then lack entries, and must be removed.
+///
+/// # Safety
+/// As for [`insert`].
+pub unsafe fn insert_unless_id_conflicts(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    rows: &mut [Row],
+) -> Result<bool> {
+    // SAFETY: the caller's promise.
+    unsafe {
+        if !enter(relation, stream, stream.by_id, rows, UNIQUE_CHECK_PARTIAL)? {
+            return Ok(false);
+        }
+        for &index in stream.own_indexes.iter().filter(|index| **index != stream.by_id) {
+            enter(relation, stream, index, rows, UNIQUE_CHECK_YES)?;
+        }
+    }
+    Ok(true)
+}
+
+/// Adds the entries of rows to one index. `check` applies if it is unique. Returns false if the check found a conflict.
+unsafe fn enter(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    oid: Oid,
+    rows: &mut [Row],
+    check: pg_sys::IndexUniqueCheck::Type,
+) -> Result<bool> {
+    const LOCK: pg_sys::LOCKMODE = pg_sys::RowExclusiveLock as pg_sys::LOCKMODE;
+    // SAFETY: a B-tree of the table with at most three columns, which needs no IndexInfo.
+    unsafe {
+        if rows.iter().all(|row| key(stream, oid, row).is_none()) {
+            return Ok(true);
+        }
+        try_pg(|| {
+            let index = index_open(oid, LOCK);
+            let check = if (*(*index).rd_index).indisunique { check } else { UNIQUE_CHECK_NO };
+            let mut is_unique = true;
+            for row in rows {
+                let Some(key) = key(stream, oid, row) else { continue };
+                let (nulls, tid, info) = ([false; 3], &raw mut row.tid, core::ptr::null_mut());
+                is_unique &= index_insert(index, key.as_ptr(), nulls.as_ptr(), tid, relation, check, false, info);
+            }
+            index_close(index, LOCK);
+            is_unique || check != UNIQUE_CHECK_PARTIAL
+        })
+    }
+}
+
+/// Returns the key of a row in an index, or None if the index leaves the row out.
+unsafe fn key(stream: &Stream, index: Oid, Row { values, has_key, .. }: &Row) -> Option<[Datum; 3]> {
+    let (site, lane, hlc, unused) = (values[column::SITE], values[column::LANE], values[column::HLC], Datum::null());
+    // SAFETY: a text that is neither compressed nor stored out of line.
+    let is_update = || unsafe { bytes_of(values[column::TYPE]) } == UPDATED.as_bytes();
     match Some(index) {
-        _ if index == stream.primary_key => Some([site(), lane.into(), event.dot.seq.into()]),
-        _ if index == stream.by_id => Some([fixed(event.id.as_bytes()), site(), (lane >> 16).into()]),
+        _ if index == stream.primary_key => Some([site, lane, values[column::SEQ]]),
+        _ if index == stream.by_id => Some([values[column::ID], site, (lane.value() as i64 >> 16).into()]),
         index if index == stream.by_hlc => Some([hlc, unused, unused]),
-        index if index == stream.by_key_but_updates && event.kind == UPDATED => None,
-        _ => Some([varlena(event.key.as_ref()?.as_bytes()), hlc, unused]),
+        index if index == stream.by_key_but_updates && is_update() => None,
+        _ => has_key.then_some([values[column::KEY], hlc, unused]),
     }
 }

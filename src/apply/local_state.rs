@@ -2,7 +2,7 @@
 //!
 //! Unsafe: relations, each closed when the value drops; locks are held until the transaction ends.
 
-use crate::catalog::{self, StreamTable};
+use crate::catalog::{self, CurrentStreams};
 use crate::error::{Failure, Result, internal};
 use crate::pg::scan::{self, EventScan, Scan, Visibility};
 use crate::pg::spi;
@@ -60,7 +60,7 @@ impl OpenStream {
 pub struct LocalState {
     own: (SiteId, Run),
     lane_floor: u32,
-    tables: Rc<[StreamTable]>,
+    tables: Rc<CurrentStreams>,
     /// Streams looked up so far; None for those without a table here.
     streams: RefCell<BTreeMap<StreamId, Option<Rc<OpenStream>>>>,
     /// Epochs looked up so far, and whether they are known here.

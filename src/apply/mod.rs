@@ -29,7 +29,7 @@ mod batch;
 mod chunked;
 mod constraints;
 mod early;
-mod indexes;
+pub mod indexes;
 mod local_state;
 mod part;
 mod replica_mode;

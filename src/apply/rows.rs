@@ -61,23 +61,31 @@ pub enum Fires {
     Here,
 }
 
+/// Returns whether a table is a heap with only the columns of an event, and without rules and checks.
+///
+/// # Safety
+/// `relation` is open.
+pub unsafe fn has_plain_shape(relation: pg_sys::Relation) -> bool {
+    unsafe {
+        let descriptor = (*relation).rd_att;
+        let constraints = (*descriptor).constr;
+        let is_constrained =
+            !constraints.is_null() && ((*constraints).num_check > 0 || (*constraints).has_generated_stored);
+        (*descriptor).natts as usize == column::COUNT
+            && !is_constrained
+            && (*relation).rd_tableam == GetHeapamTableAmRoutine()
+            && (*relation).rd_rules.is_null()
+    }
+}
+
 /// Returns whether rows can be inserted directly into this table.
 ///
 /// # Safety
 /// `relation` is open.
 pub unsafe fn are_plain(relation: pg_sys::Relation, fires: Fires) -> Result<bool> {
     unsafe {
-        let descriptor = (*relation).rd_att;
-        let constraints = (*descriptor).constr;
-        let is_constrained =
-            !constraints.is_null() && ((*constraints).num_check > 0 || (*constraints).has_generated_stored);
         let class = (*relation).rd_rel;
-        if (*descriptor).natts as usize != column::COUNT
-            || is_constrained
-            || (*relation).rd_tableam != GetHeapamTableAmRoutine()
-            || !(*relation).rd_rules.is_null()
-            || ((*class).relrowsecurity && (*class).relforcerowsecurity)
-        {
+        if !has_plain_shape(relation) || ((*class).relrowsecurity && (*class).relforcerowsecurity) {
             return Ok(false);
         }
         let triggers = (*relation).trigdesc;
@@ -160,15 +168,20 @@ impl Rows {
                     .switch_to(|_| pg_sys::table_slot_create(self.relation, core::ptr::null_mut()));
                 self.slots.push(slot);
             }
+            let mut rows = Vec::with_capacity(events.len());
             for (slot, event) in self.slots.iter().zip(events) {
-                fill(*slot, event, &mut self.formed)?;
+                let values = fill(*slot, event, &mut self.formed)?;
+                rows.push(indexes::Row { values, has_key: event.key.is_some(), tid: Default::default() });
             }
             let (relation, bulk, slots) = (self.relation, self.bulk, &mut self.slots[..events.len()]);
             let command = pg_sys::GetCurrentCommandId(true);
             try_pg(|| heap_multi_insert(relation, slots.as_mut_ptr(), slots.len() as i32, command, 0, bulk))?;
             match self.executor {
                 Some((indexes, estate)) => try_pg(|| slots.iter().for_each(|slot| index(indexes, *slot, estate)))?,
-                None => indexes::insert(relation, stream, events, slots)?,
+                None => {
+                    rows.iter_mut().zip(&*slots).for_each(|(row, slot)| row.tid = (**slot).tts_tid);
+                    indexes::insert(relation, stream, &mut rows)?;
+                }
             }
             for slot in slots {
                 pg_sys::ExecClearTuple(*slot);
@@ -223,7 +236,12 @@ fn json(text: &str, formed: &mut Vec<u8>) -> Result<Datum> {
     Ok(varlena(formed))
 }
 
-unsafe fn fill(slot: *mut pg_sys::TupleTableSlot, event: &Event, formed: &mut Vec<u8>) -> Result<()> {
+/// Puts an event into a slot. Returns its columns.
+unsafe fn fill(
+    slot: *mut pg_sys::TupleTableSlot,
+    event: &Event,
+    formed: &mut Vec<u8>,
+) -> Result<[Datum; column::COUNT]> {
     let text = |text: &str| varlena(text.as_bytes());
     let number = |bits: u64| Datum::from(to_stored(bits));
     let values = [
@@ -250,7 +268,7 @@ unsafe fn fill(slot: *mut pg_sys::TupleTableSlot, event: &Event, formed: &mut Ve
         }
         ExecStoreVirtualTuple(slot);
     }
-    Ok(())
+    Ok(values)
 }
 
 impl Drop for Rows {

@@ -10,7 +10,7 @@ use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
-use crate::state::transaction;
+use crate::state::{last_writers, transaction};
 use crate::{catalog, tracking, view};
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
@@ -76,6 +76,7 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
 /// Stores events of one stream.
 fn store_in(open: &OpenStream, events: &[&Event]) -> Result<()> {
     let stream = &open.stream;
+    last_writers::note(stream.table)?;
     // SAFETY: the table is open.
     if unsafe { rows::are_plain(open.relation(), Fires::Replica)? } {
         // SAFETY: as above.

@@ -3,13 +3,14 @@
 use crate::catalog::extension;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::try_pg;
+use crate::pg::relation;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::StreamId;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use uuid::Uuid;
 
@@ -35,15 +36,48 @@ pub fn streams() -> Result<Vec<StreamTable>> {
     })
 }
 
+/// All streams that have a table here, by name.
+pub struct CurrentStreams {
+    all: Vec<StreamTable>,
+    /// Positions in `all`.
+    by_id: BTreeMap<StreamId, usize>,
+    with_row_security: Vec<StreamTable>,
+}
+
+impl CurrentStreams {
+    fn of(all: Vec<StreamTable>) -> CurrentStreams {
+        let by_id = all.iter().enumerate().map(|(at, table)| (table.stream, at)).collect();
+        let with_row_security = all.iter().filter(|it| relation::has_row_security(it.table)).cloned().collect();
+        CurrentStreams { all, by_id, with_row_security }
+    }
+
+    pub fn by_id(&self, stream: StreamId) -> Option<&StreamTable> {
+        self.all.get(*self.by_id.get(&stream)?)
+    }
+
+    /// Returns the streams whose tables have row security enabled.
+    pub fn with_row_security(&self) -> &[StreamTable] {
+        &self.with_row_security
+    }
+}
+
+impl core::ops::Deref for CurrentStreams {
+    type Target = [StreamTable];
+
+    fn deref(&self) -> &[StreamTable] {
+        &self.all
+    }
+}
+
 thread_local! {
     /// Result of [`current_streams`], with the value of `CHANGES` before it was read.
-    static CURRENT: RefCell<Option<(u64, Rc<[StreamTable]>)>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<(u64, Rc<CurrentStreams>)>> = const { RefCell::new(None) };
     /// Number of changes of any table.
     static CHANGES: Cell<u64> = const { Cell::new(0) };
 }
 
 /// Like [`streams`], but as of now, and cached: the query reads all triggers of the database.
-pub fn current_streams() -> Result<Rc<[StreamTable]>> {
+pub fn current_streams() -> Result<Rc<CurrentStreams>> {
     if has_all_invalidations()?
         && let Some((changes, cached)) = CURRENT.with_borrow(Clone::clone)
         && changes == CHANGES.get()
@@ -51,7 +85,7 @@ pub fn current_streams() -> Result<Rc<[StreamTable]>> {
         return Ok(cached);
     }
     let changes = CHANGES.get();
-    let all: Rc<[StreamTable]> = spi::with_latest_snapshot(streams)?.into();
+    let all = Rc::new(CurrentStreams::of(spi::with_latest_snapshot(streams)?));
     CURRENT.set(Some((changes, all.clone())));
     Ok(all)
 }

@@ -2,15 +2,17 @@
 //! (if it was appended before, its first dot is returned), an expected version, and a clock that the event depends on.
 //!
 //! The row is inserted as the caller, so privileges, row security and the user's triggers are those of a plain INSERT.
-//! The row's coordinates are taken from the stamp, not by RETURNING, which would need the right to read.
+//! The row's coordinates are taken from the stamp, not by RETURNING, which would need the right to read. Where
+//! nobody could tell the difference, no statement runs ([`plain_insert`]).
 
 use crate::error::{Error, Failure, Result, state};
+use crate::log::plain_insert::{self, Given};
 use crate::log::{duplicate, run, stamp, version};
 use crate::pg::call::ret;
-use crate::pg::scan::{Scan, Visibility};
+use crate::pg::scan::{Scan, Visibility, column};
 use crate::pg::spi::{self, Mode, arg, as_table_owner};
 use crate::pg::{datum, wal};
-use crate::state::stream;
+use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, Stamped};
 use crate::{catalog, settings, sql_function, view};
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -134,18 +136,16 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
         version::key(event.key, expected)?;
     }
     let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
-    let args = [
-        arg::text(event.kind),
-        arg::text_or_null(event.key),
-        arg::of(pg_sys::JSONBOID, event.data),
-        arg::of(pg_sys::JSONBOID, event.meta),
-        arg::of(pg_sys::UUIDOID, event.id.as_ref().map(|id| datum::fixed(id))),
-    ];
-    // Only a given id can exist already; a generated one needs no check.
-    let statement = &stream.inserts[usize::from(event.id.is_some())];
-    let (inserted, stamped) = transaction::capture(table, event.expected_version, || {
-        spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Write, 0)?.len()))
-    })?;
+    let mut given: Given = [None; column::COUNT];
+    given[column::TYPE] = Some(ret::text(event.kind));
+    given[column::KEY] = event.key.map(ret::text);
+    given[column::DATA] = Some(event.data.unwrap_or_else(stamp::empty_object));
+    given[column::META] = event.meta;
+    given[column::ID] = event.id.as_ref().map(ret::uuid);
+    let (inserted, stamped) = match plain_insert::insert(table, &given, event.expected_version)? {
+        Some(stamped) => (true, Some(stamped)),
+        None => insert_by_statement(&stream, &given, event.expected_version)?,
+    };
     match (stamped.filter(|_| inserted), event.id) {
         (Some(Stamped { lane, seq, hlc, id }), _) => {
             let site = run::site()?;
@@ -164,6 +164,22 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
         }
         (None, None) => Err(dropped(name)),
     }
+}
+
+/// Returns whether the row was inserted, and its stamps if it got that far.
+fn insert_by_statement(stream: &Stream, given: &Given, expected: Option<i64>) -> Result<(bool, Option<Stamped>)> {
+    let args = [
+        arg::of(pg_sys::TEXTOID, given[column::TYPE]),
+        arg::of(pg_sys::TEXTOID, given[column::KEY]),
+        arg::of(pg_sys::JSONBOID, given[column::DATA]),
+        arg::of(pg_sys::JSONBOID, given[column::META]),
+        arg::of(pg_sys::UUIDOID, given[column::ID]),
+    ];
+    // Only a given id can exist already; a generated one needs no check.
+    let statement = &stream.inserts[usize::from(given[column::ID].is_some())];
+    transaction::capture(stream.table, expected, || {
+        spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Write, 0)?.len()))
+    })
 }
 
 /// Flushes what another session may have committed without waiting for the disk: a crash must not take back the event

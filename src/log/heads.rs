@@ -4,82 +4,143 @@
 //! A lane has no gaps, so its head says all. The clock is derived from the rows, and so cannot disagree with them. If a
 //! stream cannot be read, the result is an error, not a clock.
 //!
-//! Cost: an index lookup for each lane of more than a hundred events; shorter ones are scanned together.
+//! Cost: an index lookup for each lane of more than a hundred events; shorter ones are scanned together. In a
+//! snapshot, a stream that has not changed since this backend last read it costs neither a lock nor a lookup
+//! ([`head_cache`]).
 
-use crate::catalog::lock_wait::{Deadline, Parts, SESSION_WAIT_MS, for_reading, stream_label};
+use crate::catalog::lock_wait::{Blocked, Deadline, Parts, SESSION_WAIT_MS, for_reading, stream_label};
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
-use crate::pg::relation;
 use crate::pg::scan::{Head, Scan, Visibility};
+use crate::pg::{relation, strong_locks};
 use crate::replication::settings;
+use crate::state::head_cache::{self, Heads};
+use crate::state::last_writers::Horizon;
 use gundb_core::{Clock, Dot, Lane, SiteId};
-use pgrx::pg_sys;
+use pgrx::pg_sys::{self, Oid};
 
 /// Calls `found` for every lane of one or all streams.
 pub fn each(
     only: Option<&StreamTable>,
     at: Visibility,
-    mut found: impl FnMut(&StreamTable, SiteId, Lane, Head),
+    found: impl FnMut(&StreamTable, SiteId, Lane, Head),
 ) -> Result<()> {
-    if !settings::is_exchanging() {
-        return streams(only, |table| heads_of(table, at, &mut found));
+    match only {
+        Some(table) => each_of(core::slice::from_ref(table), at, found),
+        None if settings::is_exchanging() => each_of(&catalog::current_streams()?, at, found),
+        None => each_of(&catalog::streams()?, at, found),
     }
-    let deadline = Deadline::after_ms(SESSION_WAIT_MS);
-    streams(only, |table| match for_reading(table.table, Parts::Heads, deadline)? {
-        Ok(_readable) => heads_of(table, at, &mut found),
-        Err(blocked) => Err(blocked.error_for_peer(&stream_label(table))?.into()),
-    })
+}
+
+/// Calls `found` for every lane of these streams.
+pub fn each_of(
+    tables: &[StreamTable],
+    at: Visibility,
+    found: impl FnMut(&StreamTable, SiteId, Lane, Head),
+) -> Result<()> {
+    let deadline = settings::is_exchanging().then(|| Deadline::after_ms(SESSION_WAIT_MS));
+    match Reader::new(at, deadline).visit(tables, found)? {
+        Some((table, blocked)) => Err(blocked.error_for_peer(&stream_label(table))?.into()),
+        None => Ok(()),
+    }
 }
 
 /// Like [`each`] for all streams, but returns an error if one of them cannot be locked by the deadline.
-pub fn each_by(
-    deadline: Deadline,
-    at: Visibility,
-    mut found: impl FnMut(&StreamTable, SiteId, Lane, Head),
-) -> Result<()> {
-    streams(None, |table| match for_reading(table.table, Parts::Heads, deadline)? {
-        Ok(_readable) => heads_of(table, at, &mut found),
-        Err(blocked) => Err(blocked.error(&stream_label(table))?.into()),
-    })
+pub fn each_by(deadline: Deadline, at: Visibility, found: impl FnMut(&StreamTable, SiteId, Lane, Head)) -> Result<()> {
+    let tables = if settings::is_exchanging() { catalog::current_streams()?.to_vec() } else { catalog::streams()? };
+    match Reader::new(at, Some(deadline)).visit(&tables, found)? {
+        Some((table, blocked)) => Err(blocked.error(&stream_label(table))?.into()),
+        None => Ok(()),
+    }
 }
 
 /// Like [`each`] for all streams, but waits for no lock. Returns false if it would have to.
-pub fn each_now(at: Visibility, mut found: impl FnMut(&StreamTable, SiteId, Lane, Head)) -> Result<bool> {
-    for table in catalog::streams()? {
-        let Ok(_readable) = for_reading(table.table, Parts::Heads, Deadline::after_ms(0))? else { return Ok(false) };
-        heads_of(&table, at, &mut found)?;
-    }
-    Ok(true)
+pub fn each_now(at: Visibility, found: impl FnMut(&StreamTable, SiteId, Lane, Head)) -> Result<bool> {
+    Ok(Reader::new(at, Some(Deadline::after_ms(0))).visit(&catalog::streams()?, found)?.is_none())
 }
 
-fn streams(only: Option<&StreamTable>, visit: impl FnMut(&StreamTable) -> Result<()>) -> Result<()> {
-    match only {
-        Some(table) => core::slice::from_ref(table).iter().try_for_each(visit),
-        None if settings::is_exchanging() => catalog::current_streams()?.iter().try_for_each(visit),
-        None => catalog::streams()?.iter().try_for_each(visit),
-    }
-}
-
-fn heads_of(
-    table: &StreamTable,
+/// Reads the heads of streams, from the cache where it can.
+struct Reader {
     at: Visibility,
-    found: &mut impl FnMut(&StreamTable, SiteId, Lane, Head),
-) -> Result<()> {
-    const LOCK: pg_sys::LOCKMODE = pg_sys::AccessShareLock as pg_sys::LOCKMODE;
-    // SAFETY: the relation is open for as long as the scan. Its lock is released at once, since there may be more
-    // streams than the lock table holds, and nothing read here needs it any longer.
-    unsafe {
-        let relation = pg_sys::try_relation_open(table.table, LOCK);
-        if relation.is_null() {
-            return Ok(());
+    /// None to wait for locks without a limit.
+    deadline: Option<Deadline>,
+    /// None if the cache cannot be used.
+    horizon: Option<Horizon>,
+    /// True if the cache can be used without locking the table.
+    is_unlocked: bool,
+}
+
+impl Reader {
+    fn new(at: Visibility, deadline: Option<Deadline>) -> Reader {
+        // SERIALIZABLE needs the predicate locks of the scan.
+        // SAFETY: reads a setting of the transaction.
+        let is_serializable = unsafe { pg_sys::XactIsoLevel } == pg_sys::XACT_SERIALIZABLE as i32;
+        let horizon = (matches!(at, Visibility::Snapshot) && !is_serializable).then(Horizon::of_snapshot).flatten();
+        let is_unlocked = horizon.is_some() && !strong_locks::may_exist();
+        if is_unlocked {
+            // Taking a lock would do this.
+            // SAFETY: in a transaction.
+            unsafe { pg_sys::AcceptInvalidationMessages() };
         }
-        // Do not load the streams' definitions: if there are many, that would take the most time.
-        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, at);
-        scan.heads(|site, lane, head| found(table, site, lane, head));
-        drop(scan);
-        pg_sys::relation_close(relation, LOCK);
+        Reader { at, deadline, horizon, is_unlocked }
     }
-    Ok(())
+
+    /// Calls `found` for every lane of these streams. Stops at a stream that cannot be locked in time, and returns it.
+    fn visit<'a>(
+        &self,
+        tables: &'a [StreamTable],
+        mut found: impl FnMut(&StreamTable, SiteId, Lane, Head),
+    ) -> Result<Option<(&'a StreamTable, Blocked)>> {
+        for table in tables {
+            match self.heads(table.table)? {
+                Ok(heads) => heads.iter().for_each(|&(site, lane, head)| found(table, site, lane, head)),
+                Err(blocked) => return Ok(Some((table, blocked))),
+            }
+        }
+        Ok(None)
+    }
+
+    fn heads(&self, table: Oid) -> Result<core::result::Result<Heads, Blocked>> {
+        let Some(cached) = self.cached(table).filter(|_| self.is_unlocked) else { return self.wait_and_read(table) };
+        if cfg!(debug_assertions) {
+            // Compares the entry with the index.
+            self.wait_and_read(table)?.ok();
+        }
+        Ok(Ok(cached))
+    }
+
+    fn cached(&self, table: Oid) -> Option<Heads> {
+        head_cache::get(table, self.horizon?)
+    }
+
+    fn wait_and_read(&self, table: Oid) -> Result<core::result::Result<Heads, Blocked>> {
+        match self.deadline.map(|deadline| for_reading(table, Parts::Heads, deadline)).transpose()?.transpose() {
+            Ok(_readable) => self.read(table).map(Ok),
+            Err(blocked) => Ok(Err(blocked)),
+        }
+    }
+
+    fn read(&self, table: Oid) -> Result<Heads> {
+        const LOCK: pg_sys::LOCKMODE = pg_sys::AccessShareLock as pg_sys::LOCKMODE;
+        // SAFETY: the relation is open for as long as the scan. Its lock is released at once, since there may be more
+        // streams than the lock table holds, and nothing read here needs it any longer.
+        unsafe {
+            let relation = pg_sys::try_relation_open(table, LOCK);
+            if relation.is_null() {
+                return Ok(Heads::default());
+            }
+            // Do not load the streams' definitions: if there are many, that would take the most time.
+            let index = relation::primary_key(relation)?;
+            let read = || Heads::from(Scan::begin(relation, index, self.at).heads());
+            let cached = self.cached(table);
+            let heads = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale heads")).unwrap_or_else(read);
+            if let Some(horizon) = self.horizon {
+                head_cache::put(table, horizon, heads.clone());
+            }
+            pg_sys::relation_close(relation, LOCK);
+            Ok(heads)
+        }
+    }
 }
 
 /// Returns the clock of the events held.

@@ -1,6 +1,6 @@
 //! Takes a lane of a stream: a lock ([`crate::pg::advisory`]) that is held to the end of the transaction.
 //!
-//! The head is read *after* the lock is taken, as of now.
+//! The head is taken from shared memory ([`lane_heads`]) or read from the index as of now, *after* the lock is taken.
 
 use crate::error::{Error, Result, state};
 use crate::pg::advisory;
@@ -8,6 +8,7 @@ use crate::pg::scan::{Scan, Visibility};
 use crate::state::shared::Database;
 use crate::state::stream::Stream;
 use crate::state::transaction::{self, HeldLane};
+use crate::state::{lane_heads, last_writers};
 use gundb_core::{Chain, Lane, Run, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
@@ -36,11 +37,13 @@ pub unsafe fn hold(
         return Ok(held);
     }
     let lane = take(stream, database, run)?;
-    let head = unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane) };
-    let held = match head {
+    last_writers::note(stream.table)?;
+    let read = || match unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane) } {
         Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain },
         None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane) },
     };
+    let cached = lane_heads::take(stream.table, lane);
+    let held = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale head of a lane")).unwrap_or_else(read);
     transaction::with(|t| t.hold(stream.table, held));
     Ok(held)
 }

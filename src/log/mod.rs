@@ -5,8 +5,8 @@
 //! | `stamp`, `lane`, `duplicate` | the trigger that makes an event of a row; lanes; repeated ids |
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
 //! | `heads` | the events held |
-//! | `append`, `version`, `direct`, `revert`, `restore` | writing |
-//! | `query`, `transactions`, `read`, `consumer` | reading: the request, the order, pages, durable positions |
+//! | `append`, `plain_insert`, `version`, `direct`, `revert`, `restore` | writing |
+//! | `query`, `transactions`, `lane_rows`, `read`, `consumer` | reading: the request, the order, rows, pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
 //! | `hidden_orders` | orders to forget that consumers get in spite of row security |
 //! | `closed` | notices about types that a closed stream does not accept |
@@ -24,7 +24,9 @@ pub mod epoch;
 pub mod heads;
 pub mod hidden_orders;
 pub mod lane;
+mod lane_rows;
 pub mod multi_stream;
+mod plain_insert;
 pub mod query;
 pub mod read;
 pub mod restore;

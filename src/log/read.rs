@@ -6,9 +6,9 @@
 use crate::catalog::lock_wait::Deadline;
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
-use crate::log::query::Query;
+use crate::log::query::{Query, at};
 use crate::log::skip::{Fate, Outcome};
-use crate::log::transactions::{Fetched, Transaction, Transactions, at};
+use crate::log::transactions::{Fetched, Transaction, Transactions};
 use crate::log::{copies, heads, upcast};
 use crate::pg::call::ret;
 use crate::pg::datum;
@@ -18,7 +18,7 @@ use crate::sql_function;
 use crate::state::stream;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
-use gundb_core::{Clock, Dot, Hlc};
+use gundb_core::{Clock, Dot, EncodedClock, Hlc};
 use pgrx::pg_sys::Datum;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -71,7 +71,7 @@ pub fn streams(name: Option<&str>) -> Result<Vec<StreamTable>> {
 pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clock> {
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
-    let (clock, outcome) = (query.after.clone(), Outcome::default());
+    let (clock, outcome) = (EncodedClock::new(query.after.clone()), Outcome::default());
     let mut page = Page { query, names, upcasts, clock, next: None, given: 0, outcome, emit };
     spi::connect_as_caller(|spi| {
         while page.fill(spi)? == Stop::Cut {}
@@ -80,7 +80,7 @@ pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clo
     if let Some(consumer) = &query.skipping {
         page.outcome.remember(consumer)?;
     }
-    Ok(page.clock)
+    Ok(page.clock.into_clock())
 }
 
 /// The reason why no further rows are emitted.
@@ -103,7 +103,7 @@ struct Page<'a, F> {
     /// The upcasts of each stream.
     upcasts: Vec<Rc<Upcasts>>,
     /// The position after the current transaction; after the current row if transactions are split.
-    clock: Clock,
+    clock: EncodedClock,
     /// `clock` as a datum, once a row has needed it.
     next: Option<Datum>,
     /// Number of rows emitted.
@@ -115,7 +115,7 @@ struct Page<'a, F> {
 impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
     /// Emits the transactions after the position.
     fn fill(&mut self, spi: &Spi) -> Result<Stop> {
-        let mut transactions = Transactions::after(self.query, &self.clock)?;
+        let mut transactions = Transactions::after(self.query, self.clock.clock())?;
         loop {
             let (mut batch, mut rows, mut counted_rows) = (Vec::new(), 0, self.given);
             while counted_rows < self.query.rows_max && rows < BATCH_ROWS {
@@ -163,7 +163,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
                 self.advance(&row.dot);
             }
             self.give(spi, row, repeated)?;
-            row.ends_statement.into_iter().for_each(spi::free_rows_of);
+            row.row.free();
             if splits && self.given == rows_max {
                 return Ok(Some(Stop::Complete));
             }
@@ -191,7 +191,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
             }
             // A copy must not count as skipped either, or the consumer would miss the revert of an event that it got.
             _ if repeated.contains(&(row.stream, row.id())) && self.has_passed_copy(spi, row)? => {}
-            Fate::Given => self.give_one(row.stream, &row.dot, (&row.values, &row.nulls))?,
+            Fate::Given => self.give_one(row.stream, &row.dot, (&row.row.values, &row.row.nulls))?,
             Fate::Skipped(id) => self.outcome.skip(&table.name, id),
         }
         Ok(())
@@ -199,7 +199,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
 
     fn has_passed_copy(&self, spi: &Spi, row: &Fetched) -> Result<bool> {
         let copies = copies::of_id(spi, self.query, &self.query.streams[row.stream], row.id())?;
-        Ok(copies.iter().any(|copy| *copy != row.dot && self.clock.covers(copy)))
+        Ok(copies.iter().any(|copy| *copy != row.dot && self.clock.clock().covers(copy)))
     }
 
     fn give_one(
@@ -209,7 +209,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         (from, null): (&[Datum; at::COUNT], &[bool; at::COUNT]),
     ) -> Result<()> {
         let dot = dot.to_bytes();
-        let next = *self.next.get_or_insert_with(|| ret::clock(&self.clock));
+        let next = *self.next.get_or_insert_with(|| datum::varlena(self.clock.bytes()));
         let new_data = match null[at::TYPE] || null[at::DATA] {
             true => None,
             // SAFETY: columns of types text and jsonb.

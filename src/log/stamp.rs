@@ -20,11 +20,11 @@ use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::pg::scan::{Stored, column};
 use crate::state::appending::is_appending;
-use crate::state::drop_permission;
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane, Stamped};
 use crate::state::writers::Target;
+use crate::state::{drop_permission, last_writers};
 use crate::{apply, catalog, settings};
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::fold::EventPosition;
@@ -81,6 +81,7 @@ crate::sql_function! {
                 return Ok(Datum::from(trigger.tg_newtuple));
             }
             if drop_permission::is_allowed() {
+                last_writers::note((*trigger.tg_relation).rd_id)?;
                 // A statement trigger returns nothing; a row trigger returns the row to be deleted.
                 let is_of_row = trigger.tg_event & pg_sys::TRIGGER_EVENT_ROW != 0;
                 return Ok(if is_of_row { Datum::from(trigger.tg_trigtuple) } else { Datum::null() });
@@ -132,33 +133,59 @@ unsafe fn stamp(trigger: &pg_sys::TriggerData) -> Result<Datum> {
     unsafe {
         let natts = (*(*trigger.tg_relation).rd_att).natts as usize;
         if natts <= COLUMNS_AT_HAND {
-            return stamp_row(trigger, &mut values[..natts], &mut nulls[..natts]);
+            return stamp_tuple(trigger, &mut values[..natts], &mut nulls[..natts]);
         }
-        stamp_row(trigger, &mut vec![Datum::null(); natts], &mut vec![true; natts])
+        stamp_tuple(trigger, &mut vec![Datum::null(); natts], &mut vec![true; natts])
     }
 }
 
 /// Does the work of [`stamp`], with arrays that have room for the row's columns.
-unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: &mut [bool]) -> Result<Datum> {
+unsafe fn stamp_tuple(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: &mut [bool]) -> Result<Datum> {
     unsafe {
         let relation = trigger.tg_relation;
-        let descriptor = (*relation).rd_att;
         // Raises an error only for a damaged row.
-        heap_deform_tuple(trigger.tg_trigtuple, descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
+        heap_deform_tuple(trigger.tg_trigtuple, (*relation).rd_att, values.as_mut_ptr(), nulls.as_mut_ptr());
         let stream = stream::of_relation(relation)?;
 
         if restore::is_open() && !nulls[column::CHAIN] {
             restore::check(nulls)?;
+            last_writers::note(stream.table)?;
             return Ok(Datum::from(trigger.tg_trigtuple));
         }
         if apply::is_replicated_write(stream.table) {
             return Ok(Datum::from(trigger.tg_trigtuple));
         }
+        let inserter = Inserter::Statement(executor::on_conflict(stream.table));
+        Ok(stamp_row(relation, &stream, values, nulls, inserter)?.map_or(Datum::null(), |(tuple, _)| tuple.into()))
+    }
+}
+
+/// The code that inserts a row once it is stamped.
+#[derive(Clone, Copy)]
+pub enum Inserter {
+    /// A statement, which fires the trigger.
+    Statement(OnConflict),
+    /// [`crate::log::plain_insert`]. It lets go of the lane's head itself if the row is not inserted.
+    Append { expected_version: Option<i64> },
+}
+
+/// Checks a row, and returns it with its coordinates. Returns None if its id exists and the inserter skips such rows.
+///
+/// # Safety
+/// `relation` is the stream's open table, and the arrays have its columns.
+pub unsafe fn stamp_row(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    values: &mut [Datum],
+    nulls: &mut [bool],
+    inserter: Inserter,
+) -> Result<Option<(pg_sys::HeapTuple, Stamped)>> {
+    unsafe {
         if let Some(problem) = &stream.append_problem {
             return Err(problem.clone().into());
         }
         refuse_coordinates(nulls)?;
-        let kind = required(values, nulls, column::TYPE, &stream)?;
+        let kind = required(values, nulls, column::TYPE, stream)?;
         let kind = text_of(kind);
         if kind.is_empty() || kind.len() > TYPE_BYTES_MAX {
             return Err(Error::new(
@@ -168,7 +195,7 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
             .hint("The type is a short name for what happened, such as Shipped. Put everything else into data.")
             .into());
         }
-        let data = bytes_of(required(values, nulls, column::DATA, &stream)?);
+        let data = bytes_of(required(values, nulls, column::DATA, stream)?);
         let key = (!nulls[column::KEY]).then(|| text_of(values[column::KEY]));
         if let Some(key) = key.filter(|key| key.len() > KEY_BYTES_MAX) {
             return Err(Error::new(
@@ -182,15 +209,19 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
         let writer = Writer::open()?;
         let site = writer.site;
 
-        let on_conflict = executor::on_conflict(stream.table);
         let given_id = (!nulls[column::ID]).then(|| uuid_bytes(values[column::ID]));
+        let on_conflict = match inserter {
+            Inserter::Statement(on_conflict) => on_conflict,
+            Inserter::Append { .. } if given_id.is_some() => OnConflict::Skips,
+            Inserter::Append { .. } => OnConflict::Fails,
+        };
         if let Some(id) = given_id
-            && (duplicate::exists(relation, &stream, &id) || duplicate::is_forgotten(&stream, &id)?)
+            && (duplicate::exists(relation, stream, &id) || duplicate::is_forgotten(stream, &id)?)
         {
             if on_conflict == OnConflict::Skips {
-                return Ok(Datum::null());
+                return Ok(None);
             }
-            return Err(duplicate::already_there(&stream, &id));
+            return Err(duplicate::already_there(stream, &id));
         }
 
         // Both texts count against one limit.
@@ -213,12 +244,12 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
             }
         }
         if meta.is_none() {
-            values[column::META] = Datum::from(&raw const EMPTY_OBJECT);
+            values[column::META] = empty_object();
         }
-        check_type(&stream, kind, &data_text)?;
+        check_type(stream, kind, &data_text)?;
 
         // From here on only an expected version refuses the row.
-        let may_vanish = on_conflict != OnConflict::Fails;
+        let may_vanish = on_conflict != OnConflict::Fails && matches!(inserter, Inserter::Statement(_));
         let has_appended = transaction::with(|t| {
             if may_vanish {
                 t.let_go(stream.table);
@@ -228,7 +259,8 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
         let target = key.map(|key| Target::key(stream.table, key)).transpose()?;
         let content = Content { kind, key, data: &data_text, meta: &meta_text };
         let Coordinates { lane, seq, hlc, xact, epoch, id, salt, chain } =
-            coordinates(relation, &stream, &writer, &content, given_id, target)?;
+            coordinates(relation, stream, &writer, &content, given_id, target)?;
+        let stamped = Stamped { lane, seq, hlc, id };
         let expected_version = transaction::with(|t| {
             if may_vanish {
                 t.let_go(stream.table);
@@ -238,17 +270,22 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
                 let id = Uuid::from_bytes(id);
                 t.keep(stream.table, &Stored { mark, xact, chain, salt, id, kind, key, data, meta });
             }
-            t.was_stamped(stream.table, Stamped { lane, seq, hlc, id })
+            match inserter {
+                Inserter::Statement(_) => t.was_stamped(stream.table, stamped),
+                Inserter::Append { expected_version } => expected_version,
+            }
         });
         if let Some(version) = expected_version {
             let (key, run) = (version::key(key, version)?, writer.run);
             let expectation = Expectation { key, version, site, run, hlc, has_appended };
-            if let Some(conflict) = expectation.check(relation, &stream)? {
+            if let Some(conflict) = expectation.check(relation, stream)? {
                 // A retry expects the version of its first attempt, which may have committed during the check.
-                if may_vanish && duplicate::exists(relation, &stream, &id) {
-                    return Ok(Datum::null());
+                if on_conflict != OnConflict::Fails && duplicate::exists(relation, stream, &id) {
+                    return Ok(None);
                 }
-                transaction::with(|t| t.was_refused(conflict.clone()));
+                if matches!(inserter, Inserter::Statement(_)) {
+                    transaction::with(|t| t.was_refused(conflict.clone()));
+                }
                 return Err(conflict.into());
             }
         }
@@ -268,8 +305,8 @@ unsafe fn stamp_row(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls: 
         values[column::SALT] = Datum::from(salt.as_ptr());
         nulls[..=column::TYPE].fill(false);
         nulls[column::META] = false;
-        let (values, nulls) = (values.as_ptr(), nulls.as_ptr());
-        try_pg(|| heap_form_tuple(descriptor, values, nulls)).map(Datum::from)
+        let (descriptor, values, nulls) = ((*relation).rd_att, values.as_ptr(), nulls.as_ptr());
+        Ok(Some((try_pg(|| heap_form_tuple(descriptor, values, nulls))?, stamped)))
     }
 }
 
@@ -349,6 +386,11 @@ struct EmptyObject([u32; 2]);
 
 /// The same object without the varlena header.
 const EMPTY_CONTENT: &[u8] = &0x2000_0000u32.to_ne_bytes();
+
+/// Returns the jsonb `{}`.
+pub fn empty_object() -> Datum {
+    Datum::from(&raw const EMPTY_OBJECT)
+}
 
 static EMPTY_OBJECT: EmptyObject = EmptyObject([if cfg!(target_endian = "little") { 8 << 2 } else { 8 }, 0x2000_0000]);
 

@@ -1,7 +1,8 @@
 //! The transactions after a clock, in order of their greatest stamps.
 //!
 //! [`gundb_core::page`] merges the lanes; this file fetches the rows that it asks for, as the caller, so that
-//! privileges and row security are those of a plain SELECT. Only orders to forget reach a consumer regardless.
+//! privileges and row security are those of a plain SELECT. Only orders to forget reach a consumer regardless. If the
+//! caller may read all rows, no statement is needed ([`lane_rows`]).
 //!
 //! Must hold: the order is the same whether all rows of a transaction are fetched, only those of a key, or only the
 //! first ones. In the last two cases the transaction's end is found by a search in its lane.
@@ -10,14 +11,14 @@
 
 use crate::catalog;
 use crate::error::{Result, internal};
-use crate::log::query::{FILTER, Query};
+use crate::log::query::{FILTER, Query, Selected, at};
 use crate::log::skip::{Fate, Reached, Skipping};
-use crate::log::{heads, hidden_orders};
+use crate::log::{heads, hidden_orders, lane_rows};
 use crate::pg::datum::{self, stored_hlc, uuid_bytes};
 use crate::pg::index;
 use crate::pg::relation::{self, with_table};
 use crate::pg::scan::{self, EventScan, Head, Scan, Visibility};
-use crate::pg::spi::{self, Mode, Row, Rows, Spi, arg};
+use crate::pg::spi::{self, Mode, Rows, Spi, arg};
 use crate::state::stream;
 use gundb_core::page::{LaneIndex, LaneKey, Merge, Placed, Row as Coordinates, Step};
 use gundb_core::{Clock, Dot, Hlc, TransactionId};
@@ -29,20 +30,10 @@ use uuid::Uuid;
 /// Number of unread events up to which the events of a key are found without the index on keys.
 const SCANNED_MAX: u64 = 1_000;
 
-/// Columns of a fetched row, counted from 0.
-pub mod at {
-    pub const SEQ: usize = 0;
-    pub const HLC: usize = 1;
-    pub const XACT: usize = 2;
-    pub const IS_WANTED: usize = 3;
-    pub const WIDE: usize = 4;
-    pub const ID: usize = 5;
-    pub const TYPE: usize = 6;
-    pub const KEY: usize = 7;
-    pub const DATA: usize = 8;
-    pub const META: usize = 9;
-    pub const COUNT: usize = 10;
-}
+/// Limits of the rows that are fetched from a lane at a time. A statement costs more than a scan, so it gets more.
+const SCANNED_MIN: usize = 4;
+const SELECTED_MIN: usize = 32;
+const FETCHED_MAX: usize = 1_024;
 
 /// A row that was fetched.
 pub struct Fetched {
@@ -50,10 +41,7 @@ pub struct Fetched {
     pub stream: usize,
     pub dot: Dot,
     pub fate: Fate,
-    pub values: [Datum; at::COUNT],
-    pub nulls: [bool; at::COUNT],
-    /// Set in the last row of a statement, after which the statement's rows can be freed.
-    pub ends_statement: Option<Row>,
+    pub row: Selected,
     /// True if the lane has further rows that will not be fetched. The order is unknown after this row.
     pub is_cut: bool,
 }
@@ -61,11 +49,11 @@ pub struct Fetched {
 impl Fetched {
     pub fn id(&self) -> Uuid {
         // SAFETY: a column of type uuid that is not NULL, of a row that has not been freed.
-        Uuid::from_bytes(unsafe { uuid_bytes(self.values[at::ID]) })
+        Uuid::from_bytes(unsafe { uuid_bytes(self.row.values[at::ID]) })
     }
 
     fn xact(&self) -> Hlc {
-        stored_hlc(self.values[at::XACT].value() as i64)
+        stored_hlc(self.row.values[at::XACT].value() as i64)
     }
 }
 
@@ -88,6 +76,8 @@ struct Cursor {
     /// The seqs that are left to fetch, if the index on keys has given them.
     of_key: Option<VecDeque<u64>>,
     rows: VecDeque<Fetched>,
+    /// Number of its rows in the transactions that were returned.
+    taken: usize,
     /// The transaction of the last fetched row, and the number of its rows so far that count.
     last: (Hlc, usize),
 }
@@ -97,8 +87,11 @@ pub struct Transactions<'a> {
     query: &'a Query,
     cursors: Vec<Cursor>,
     merge: Merge,
-    /// Rows to fetch from a lane at a time: its share of the page, within limits.
-    chunk: usize,
+    /// True if no statement is needed to fetch rows.
+    can_scan: bool,
+    /// Number of rows in the transactions that were returned, and of those among them that count.
+    taken: usize,
+    counted: usize,
     /// [`Transaction::ends`] of transactions whose turn has not come yet.
     ends: BTreeMap<TransactionId, Vec<Dot>>,
 }
@@ -114,7 +107,7 @@ impl<'a> Transactions<'a> {
                 if head > fetched {
                     let key = LaneKey { site, stream: table.stream, lane };
                     let (rows, last) = (VecDeque::new(), (Hlc::MIN, 0));
-                    cursors.push(Cursor { stream: index, key, fetched, head, of_key: None, rows, last });
+                    cursors.push(Cursor { stream: index, key, fetched, head, of_key: None, rows, taken: 0, last });
                 }
             })?;
             if let Some(key) = &query.key {
@@ -122,8 +115,8 @@ impl<'a> Transactions<'a> {
             }
         }
         let merge = Merge::new(cursors.iter().map(|cursor| cursor.key), usize::MAX);
-        let chunk = (query.rows_max / cursors.len().max(1)).clamp(64, 1024);
-        Ok(Transactions { query, cursors, merge, chunk, ends: BTreeMap::new() })
+        let can_scan = cursors.iter().any(|cursor| cursor.of_key.is_none()) && lane_rows::can_scan(query)?;
+        Ok(Transactions { query, cursors, merge, can_scan, taken: 0, counted: 0, ends: BTreeMap::new() })
     }
 
     /// Returns the next transaction, if there is one.
@@ -147,15 +140,35 @@ impl<'a> Transactions<'a> {
     fn take(&mut self, placed: Placed) -> Transaction {
         let mut rows = Vec::with_capacity(placed.segments.iter().map(|segment| segment.rows).sum());
         for segment in &placed.segments {
-            rows.extend(self.cursors[segment.lane.0].rows.drain(..segment.rows));
+            let cursor = &mut self.cursors[segment.lane.0];
+            rows.extend(cursor.rows.drain(..segment.rows));
+            cursor.taken += segment.rows;
         }
+        self.taken += rows.len();
+        self.counted += placed.counted_rows;
         let ends = self.ends.remove(&placed.transaction).unwrap_or_default();
         Transaction { rows, counted_rows: placed.counted_rows, ends }
     }
 
+    /// Returns the number of rows to fetch from a lane: as much of the rest of the page as the lane has given so far.
+    /// Within a long transaction, and while the filter leaves rows out, the number doubles.
+    fn chunk(&self, cursor: &Cursor) -> usize {
+        let left = self.query.rows_max.saturating_sub(self.counted);
+        let share = left.saturating_add(self.taken - self.counted).saturating_mul(cursor.taken + 1)
+            / (self.taken + self.cursors.len());
+        let least = if self.can_scan { SCANNED_MIN } else { SELECTED_MIN };
+        share.saturating_add(least).max(cursor.rows.len()).min(FETCHED_MAX)
+    }
+
     fn supply_rows(&mut self, spi: &Spi, lane: LaneIndex) -> Result<()> {
-        let cursor = self.cursors.get_mut(lane.0).ok_or_else(|| internal("the merge names an unknown lane"))?;
-        let (rows, at_end) = cursor.fetch(spi, self.query, self.chunk)?;
+        let chunk = self.chunk(self.cursors.get(lane.0).ok_or_else(|| internal("the merge names an unknown lane"))?);
+        let cursor = &mut self.cursors[lane.0];
+        let (rows, at_end) = match self.can_scan {
+            true => cursor.scan(self.query, chunk)?,
+            false => cursor.select(spi, self.query, chunk)?,
+        };
+        let rows = cursor.keep(self.query, rows)?;
+        let at_end = at_end || cursor.fetched >= cursor.head;
         // Fetching the rest of a transaction that fills the page would make each page cost as much as the whole of it.
         let (xact, counted_rows) = cursor.last;
         let is_cut = self.query.splits && !at_end && counted_rows >= self.query.rows_max;
@@ -225,10 +238,9 @@ fn restrict_to_key(cursors: &mut [Cursor], table: pg_sys::Oid, key: &str, rows_m
 }
 
 impl Cursor {
-    /// Fetches further rows. Returns their coordinates, and whether they are the last.
-    fn fetch(&mut self, spi: &Spi, query: &Query, chunk: usize) -> Result<(Vec<Coordinates>, bool)> {
-        let Some((rows, at_end)) = self.select(spi, query, chunk)? else { return Ok((Vec::new(), true)) };
-        let fates = match &query.skipping {
+    /// Keeps rows that were fetched. Returns their coordinates.
+    fn keep(&mut self, query: &Query, rows: Vec<Selected>) -> Result<Vec<Coordinates>> {
+        let fates = match query.skipping.as_ref().filter(|_| !rows.is_empty()) {
             Some(consumer) => {
                 let events = rows.iter().map(reached).collect::<Result<Vec<_>>>()?;
                 Skipping { consumer, query }.fates(&query.streams[self.stream], &events)?
@@ -236,36 +248,45 @@ impl Cursor {
             None => Vec::new(),
         };
         let mut coordinates = Vec::with_capacity(rows.len());
-        for (i, row) in rows.iter().enumerate() {
-            let (values, nulls) = row.all::<{ at::COUNT }>();
-            if nulls[..=at::ID].contains(&true) {
+        self.rows.reserve(rows.len());
+        for (i, row) in rows.into_iter().enumerate() {
+            if row.nulls[..=at::ID].contains(&true) {
                 return Err(internal("an event has a NULL coordinate"));
             }
+            let number = |at: usize| row.values[at].value();
             let LaneKey { site, stream, lane } = self.key;
-            let dot = Dot { site, stream, lane, seq: values[at::SEQ].value() as u64 };
-            let is_wanted = values[at::IS_WANTED].value() != 0;
-            let fate = fates.get(i).copied().unwrap_or(if is_wanted { Fate::Given } else { Fate::LeftOut });
-            let ends_statement = (i + 1 == rows.len()).then_some(row);
-            let fetched = Fetched { stream: self.stream, dot, fate, values, nulls, ends_statement, is_cut: false };
-            let (xact, counts) = (fetched.xact(), matches!(fate, Fate::Given | Fate::BringsBack(_)));
-            coordinates.push(Coordinates {
-                seq: dot.seq,
-                hlc: stored_hlc(values[at::HLC].value() as i64),
-                xact,
-                wide: values[at::WIDE].value() != 0,
-                counts,
-            });
+            let dot = Dot { site, stream, lane, seq: number(at::SEQ) as u64 };
+            let fate =
+                fates.get(i).copied().unwrap_or(if number(at::IS_WANTED) != 0 { Fate::Given } else { Fate::LeftOut });
+            let (hlc, xact) = (stored_hlc(number(at::HLC) as i64), stored_hlc(number(at::XACT) as i64));
+            let counts = matches!(fate, Fate::Given | Fate::BringsBack(_));
+            coordinates.push(Coordinates { seq: dot.seq, hlc, xact, wide: number(at::WIDE) != 0, counts });
             self.last = (xact, usize::from(counts) + if self.last.0 == xact { self.last.1 } else { 0 });
-            self.rows.push_back(fetched);
+            self.rows.push_back(Fetched { stream: self.stream, dot, fate, row, is_cut: false });
             self.fetched = dot.seq;
         }
-        Ok((coordinates, at_end || self.fetched >= self.head))
+        Ok(coordinates)
+    }
+
+    /// Like [`Cursor::select`], without a statement. The range is bounded, since a scan tests all entries of a page
+    /// that lie in it.
+    fn scan(&self, query: &Query, chunk: usize) -> Result<(Vec<Selected>, bool)> {
+        let (table, first) = (query.streams[self.stream].table, self.fetched + 1);
+        let mut last = self.fetched;
+        loop {
+            last = self.head.min(last + chunk as u64);
+            let rows = lane_rows::scan(query, table, &self.key, first..=last)?;
+            // Only a damaged lane has gaps.
+            if !rows.is_empty() || last == self.head {
+                return Ok((rows, last == self.head));
+            }
+        }
     }
 
     /// Selects at least one further row, if there is one that the caller may see. Also returns true if none is left.
-    fn select(&mut self, spi: &Spi, query: &Query, chunk: usize) -> Result<Option<(Rows, bool)>> {
+    fn select(&mut self, spi: &Spi, query: &Query, chunk: usize) -> Result<(Vec<Selected>, bool)> {
         if self.of_key.as_ref().is_some_and(VecDeque::is_empty) {
-            return Ok(None);
+            return Ok((Vec::new(), true));
         }
         let label = stream::label(query.streams[self.stream].table)?;
         let statement = |wide: &str| {
@@ -306,7 +327,7 @@ impl Cursor {
             }
             // Row security may hide the lane's last rows, so a short chunk is also the end.
             let at_end = rows.len() < chunk;
-            return Ok(Some((rows, at_end)));
+            return Ok((Selected::all_of(&rows), at_end));
         };
         // Each row counts as wide, so that the merge asks where its transaction ends. With seq = ANY (...) in place of
         // the subquery, the planner may read the whole lane.
@@ -321,10 +342,10 @@ impl Cursor {
             let args = [site, lane, arg::array(pg_sys::INT8OID, seqs)];
             let rows = spi.run(&statement, &query.filter_args(&args), Mode::Read, 0)?;
             if !rows.is_empty() {
-                return Ok(Some((rows, of_key.is_empty())));
+                return Ok((Selected::all_of(&rows), of_key.is_empty()));
             }
         }
-        Ok(None)
+        Ok((Vec::new(), true))
     }
 
     /// Returns the orders that row security has left out of a chunk of rows, if the reader needs them.
@@ -341,8 +362,7 @@ impl Cursor {
 }
 
 /// Converts a fetched row to an event that a consumer reaches.
-fn reached<'a>(row: Row) -> Result<Reached<'a>> {
-    let (values, nulls) = row.all::<{ at::COUNT }>();
+fn reached<'a>(Selected { values, nulls, .. }: &Selected) -> Result<Reached<'a>> {
     if nulls[at::ID] || nulls[at::TYPE] || nulls[at::META] {
         return Err(internal("an event has a NULL id, type or meta"));
     }

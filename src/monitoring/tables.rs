@@ -5,6 +5,7 @@ use crate::catalog::{self, Monitored};
 use crate::error::{Result, internal};
 use crate::pg::call::{self, Call, ret};
 use crate::pg::spi::{self, Arg, Mode, arg, as_owner};
+use crate::pg::strong_locks;
 use crate::sql_function;
 use pgrx::pg_sys::{self, CheckEnableRlsResult, Datum, Oid};
 
@@ -70,6 +71,9 @@ const SESSION_TABLES: [&str; 17] = [
 /// Raises an error if a session with a peer would wait long for one of gundb's tables. The error tells the peer who
 /// holds the lock.
 pub fn ensure_exchangeable() -> Result<()> {
+    if !strong_locks::may_exist() {
+        return Ok(());
+    }
     let deadline = Deadline::after_ms(SESSION_WAIT_MS);
     for name in SESSION_TABLES {
         let Some(table) = catalog::own_table(name)? else { continue };

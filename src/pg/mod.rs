@@ -9,6 +9,7 @@
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
+//! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; flushing the write-ahead log |
 
 pub mod advisory;
@@ -29,6 +30,8 @@ pub mod random;
 pub mod relation;
 pub mod scan;
 pub mod sequence;
+pub mod shared_array;
 pub mod spi;
+pub mod strong_locks;
 pub mod subtransaction;
 pub mod wal;

@@ -97,3 +97,34 @@ pub fn with_table<T>(table: Oid, f: impl FnOnce(pg_sys::Relation) -> Result<T>) 
         f(relation).inspect(|_| pg_sys::relation_close(relation, pg_sys::NoLock as i32))
     }
 }
+
+/// Returns whether a table has row security enabled. It need not be open, nor exist any more.
+pub fn has_row_security(table: Oid) -> bool {
+    // SAFETY: a tuple of pg_class, released once it has been read.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
+        !tuple.is_null() && {
+            let is_enabled = (*pg_sys::GETSTRUCT(tuple).cast::<pg_sys::FormData_pg_class>()).relrowsecurity;
+            pg_sys::ReleaseSysCache(tuple);
+            is_enabled
+        }
+    }
+}
+
+/// Returns true if the current user has a privilege on a whole table, and no extension checks or audits statements.
+/// Row security is left to the caller.
+pub fn may_bypass_executor(table: Oid, privilege: u32) -> bool {
+    // SAFETY: reads a hook and caches. A table that is gone has no schema.
+    unsafe {
+        let (schema, user) = (pg_sys::get_rel_namespace(table), pg_sys::GetUserId());
+        if schema == Oid::INVALID || (&raw const pg_sys::ExecutorCheckPerms_hook).read().is_some() {
+            return false;
+        }
+        #[cfg(feature = "pg15")]
+        let of_schema = pg_sys::pg_namespace_aclcheck(schema, user, pg_sys::ACL_USAGE);
+        #[cfg(not(feature = "pg15"))]
+        let of_schema = pg_sys::object_aclcheck(pg_sys::NamespaceRelationId, schema, user, pg_sys::ACL_USAGE.into());
+        of_schema == pg_sys::AclResult::ACLCHECK_OK
+            && pg_sys::pg_class_aclcheck(table, user, privilege as pg_sys::AclMode) == pg_sys::AclResult::ACLCHECK_OK
+    }
+}

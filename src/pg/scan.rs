@@ -8,6 +8,7 @@
 //! by transaction abort, as everywhere in PostgreSQL.
 
 use crate::error::{Result, internal};
+use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
 use gundb_core::fold::EventPosition;
 use gundb_core::{Chain, Hlc, Lane, SiteId, page};
@@ -425,13 +426,7 @@ impl Scan {
     ///
     /// # Safety
     /// The table is open, as for `head`.
-    pub unsafe fn heads(&mut self, mut found: impl FnMut(SiteId, Lane, Head)) {
-        for (site, lane, head) in unsafe { self.heads_backwards() }.into_iter().rev() {
-            found(site, lane, head);
-        }
-    }
-
-    unsafe fn heads_backwards(&mut self) -> Vec<(SiteId, Lane, Head)> {
+    pub unsafe fn heads(&mut self) -> Vec<(SiteId, Lane, Head)> {
         /// Maximum events of a lane to step over. To skip more, the index is descended again.
         const WALKED: u64 = 100;
         let mut heads: Vec<(SiteId, Lane, Head)> = Vec::new();
@@ -470,6 +465,7 @@ impl Scan {
             pg_sys::index_endscan(scan);
             pg_sys::ExecClearTuple(self.slot);
         }
+        heads.reverse();
         heads
     }
 
@@ -577,6 +573,45 @@ impl Scan {
             ];
             self.first(&mut keys, true).then_some(self.slot)
         }
+    }
+
+    /// Passes copies of a lane's rows to `found`, in order. They are in the current memory context.
+    ///
+    /// # Safety
+    /// The table is open, as for `head`.
+    pub unsafe fn copy_rows(
+        &mut self,
+        site: &SiteId,
+        lane: Lane,
+        seqs: RangeInclusive<u64>,
+        mut found: impl FnMut(pg_sys::HeapTuple),
+    ) -> Result<()> {
+        // Unguarded binding, so that one `try_pg` serves both calls.
+        unsafe extern "C-unwind" {
+            fn index_getnext_slot(
+                scan: pg_sys::IndexScanDesc,
+                direction: i32,
+                slot: *mut pg_sys::TupleTableSlot,
+            ) -> bool;
+        }
+        unsafe {
+            let mut keys = [
+                equals_site(site.0.as_bytes()),
+                compares(column::LANE, Strategy::Equal, to_stored(lane.to_bits())),
+                compares(column::SEQ, Strategy::AtLeast, *seqs.start() as i64),
+                compares(column::SEQ, Strategy::Less, (*seqs.end() as i64).saturating_add(1)),
+            ];
+            let (scan, slot) = (self.scan(keys.len() as i32), self.slot);
+            let copy = (*(*slot).tts_ops).copy_heap_tuple.ok_or_else(|| internal("the table cannot copy rows"))?;
+            pg_sys::index_rescan(scan, keys.as_mut_ptr(), keys.len() as i32, core::ptr::null_mut(), 0);
+            let next =
+                || index_getnext_slot(scan, pg_sys::ScanDirection::ForwardScanDirection, slot).then(|| copy(slot));
+            while let Some(tuple) = try_pg(next)? {
+                found(tuple);
+            }
+            pg_sys::index_endscan(scan);
+        }
+        Ok(())
     }
 
     /// Returns the event at a mark as a value of a row type that begins with the columns of `gundb.event`.

@@ -50,7 +50,7 @@ fn excluded(names: &[String]) -> Vec<String> {
 /// Returns the streams whose row security applies to a role.
 pub fn bound_streams(role: Oid) -> Result<Vec<String>> {
     let mut bound = Vec::new();
-    for stream in catalog::current_streams()?.iter().filter(|stream| is_bound(stream.table, role)) {
+    for stream in catalog::current_streams()?.with_row_security().iter().filter(|stream| is_bound(stream.table, role)) {
         bound.extend((!catalog::is_hidden_history(stream.table)?).then(|| stream.name.clone()));
     }
     Ok(bound)

@@ -3,7 +3,7 @@
 //! Must hold: events to send are read through the active snapshot, whoever calls. Received events are applied in the
 //! caller's transaction.
 
-use crate::catalog::{self, StreamTable};
+use crate::catalog::{self, CurrentStreams};
 use crate::error::{Failure, Result, internal};
 use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
@@ -22,6 +22,7 @@ use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreErr
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use uuid::Uuid;
 
 /// Maximum events per read of a lane.
@@ -148,15 +149,14 @@ impl Store for Database {
 /// The streams in the active snapshot.
 struct ReadSnapshot<'a> {
     spi: &'a Spi,
-    tables: BTreeMap<StreamId, StreamTable>,
+    tables: Rc<CurrentStreams>,
     /// Cached answer to whether any transaction wrote to several streams.
     has_spans: OnceCell<bool>,
 }
 
 impl<'a> ReadSnapshot<'a> {
     fn open(spi: &'a Spi) -> Result<ReadSnapshot<'a>> {
-        let tables = catalog::current_streams()?.iter().map(|table| (table.stream, table.clone())).collect();
-        Ok(ReadSnapshot { spi, tables, has_spans: OnceCell::new() })
+        Ok(ReadSnapshot { spi, tables: catalog::current_streams()?, has_spans: OnceCell::new() })
     }
 
     fn has_spans(&self) -> Result<bool> {
@@ -175,25 +175,23 @@ impl Snapshot for ReadSnapshot<'_> {
 
     fn heads(&self) -> Result<Vec<(LaneKey, Seq)>> {
         let mut found = Vec::new();
-        for table in self.tables.values() {
-            heads::each(Some(table), Visibility::Snapshot, |table, site, lane, head| {
-                found.push((LaneKey { site, stream: table.stream, lane }, head.seq));
-            })?;
-        }
+        heads::each_of(&self.tables, Visibility::Snapshot, |table, site, lane, head| {
+            found.push((LaneKey { site, stream: table.stream, lane }, head.seq));
+        })?;
         Ok(found)
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
-        Ok(self.tables.get(&stream).map(|table| table.name.clone()))
+        Ok(self.tables.by_id(stream).map(|table| table.name.clone()))
     }
 
     fn events(&self, lane: &LaneKey, from: Seq, to: Seq, bytes_max: u64) -> Result<Vec<Event>> {
-        let Some(table) = self.tables.get(&lane.stream) else { return Ok(Vec::new()) };
+        let Some(table) = self.tables.by_id(lane.stream) else { return Ok(Vec::new()) };
         lanes::events(table, lane, from..=to, EVENTS_AT_ONCE, bytes_max)
     }
 
     fn coordinates(&self, lane: &LaneKey, from: Seq, to: Seq) -> Result<Vec<Coordinates>> {
-        let Some(table) = self.tables.get(&lane.stream) else { return Ok(Vec::new()) };
+        let Some(table) = self.tables.by_id(lane.stream) else { return Ok(Vec::new()) };
         lanes::coordinates(table, lane, from..=to)
     }
 

@@ -2,10 +2,12 @@
 //!
 //! | file | lifetime |
 //! |---|---|
-//! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
+//! | `shared`, `mailbox`, `writers`, `lane_heads`, `last_writers`, `preload` | from start to stop of the server, in shared memory |
 //! | `transaction`, `changes`, `event_cache` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
+//! | `head_cache` | until a stream's events change |
+//! | `epoch_cache` | until a rollback |
 //! | `place` | until the database is restored, copied or promoted |
 //! | `deferred` | flags that say whether deferred work may exist |
 
@@ -13,7 +15,11 @@ pub mod appending;
 pub mod changes;
 pub mod deferred;
 pub mod drop_permission;
+pub mod epoch_cache;
 pub mod event_cache;
+pub mod head_cache;
+pub mod lane_heads;
+pub mod last_writers;
 pub mod mailbox;
 pub mod place;
 pub mod preload;

@@ -10,8 +10,8 @@ use crate::error::{Error, Result, state};
 use crate::settings;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
-use crate::state::preload;
 use crate::state::writers::{self, Target};
+use crate::state::{lane_heads, last_writers, preload};
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -245,7 +245,8 @@ unsafe extern "C-unwind" fn request() {
         if let Some(previous) = PREVIOUS_REQUEST {
             previous();
         }
-        pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + writers::bytes());
+        let arrays = writers::bytes() + lane_heads::bytes() + last_writers::bytes();
+        pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + arrays);
         pg_sys::RequestNamedLWLockTranche(NAME.as_ptr(), 1);
     }
 }
@@ -301,6 +302,8 @@ unsafe extern "C-unwind" fn startup() {
             }
         }
         writers::attach();
+        lane_heads::attach();
+        last_writers::attach();
         let lock = &raw mut (*pg_sys::GetNamedLWLockTranche(NAME.as_ptr())).lock;
         *MEMORY.0.get() = Some(Memory { databases, count, lock, launcher, costs });
     }

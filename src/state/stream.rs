@@ -5,6 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::relation::{attribute, lacks_index, primary_key, triggers};
 use crate::pg::scan::column;
 use crate::pg::{index, spi};
+use crate::state::head_cache;
 use crate::view::table::ViewTable;
 use gundb_core::StreamId;
 use gundb_core::schema::Schema;
@@ -100,6 +101,7 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
     UPCASTS.with_borrow_mut(
         |all| if relation == Oid::INVALID { all.clear() } else { drop(all.remove(&relation.to_u32())) },
     );
+    head_cache::invalidate(relation);
     crate::view::table_changed(relation);
     catalog::clear_stream_cache();
     if catalog::depends_on(relation) {
@@ -267,8 +269,7 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
         };
         let (closed, types) = catalog::definitions(&name)?;
         let label = catalog::table_label(table)?;
-        let insert =
-            format!("INSERT INTO {label} (type, key, data, meta, id) VALUES ($1, $2, coalesce($3, '{{}}'), $4, $5)");
+        let insert = format!("INSERT INTO {label} (type, key, data, meta, id) VALUES ($1, $2, $3, $4, $5)");
         let inserts = [insert.clone(), insert + " ON CONFLICT DO NOTHING"];
         let id = StreamId::of_name(&name);
         Ok(Stream {

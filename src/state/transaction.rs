@@ -12,7 +12,7 @@ use crate::state::changes::{Changes, Savepoint};
 use crate::state::deferred::DeferredWork;
 use crate::state::event_cache::EventCache;
 use crate::state::shared::{self, Database};
-use crate::state::writers;
+use crate::state::{epoch_cache, lane_heads, writers};
 use gundb_core::{Chain, Clock, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
 use std::cell::RefCell;
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
 /// A lane that this transaction holds in a stream.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeldLane {
     pub lane: Lane,
     /// Seq (0 if none) and chain of the last event in the lane.
@@ -319,9 +319,10 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
             unsafe { boundary::entry(prepare) }
         }
         XACT_EVENT_COMMIT => {
-            // Only atomics, a spinlock and a latch from here on, none of which can raise an error.
+            // Only atomics, spinlocks and a latch from here on, none of which can raise an error.
             let ended = with(core::mem::take);
             writers::clear();
+            ended.held.iter().for_each(|(&table, &head)| lane_heads::put(table.into(), head));
             executor::clear_stack();
             if let Some(database) = ended.dropped_database {
                 shared::release_database(database);
@@ -356,6 +357,7 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
         XACT_EVENT_ABORT | XACT_EVENT_PREPARE => {
             let ended = with(core::mem::take);
             writers::clear();
+            epoch_cache::clear();
             ended.held_off.iter().for_each(|&database| shared::let_go(database));
             if let Some((run, number)) = ended.drawn
                 && let Some(database) = shared::database_if_any()
@@ -440,6 +442,7 @@ unsafe extern "C-unwind" fn at_subtransaction_event(
         SUBXACT_EVENT_ABORT_SUB => {
             // SAFETY: reads a counter, which still has the value of the ending subtransaction.
             let nest_level = unsafe { pg_sys::GetCurrentTransactionNestLevel() };
+            epoch_cache::clear();
             let undone = with(|transaction| {
                 transaction.held.clear();
                 transaction.recent.clear();

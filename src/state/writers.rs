@@ -10,6 +10,7 @@
 
 use crate::error::Result;
 use crate::pg::boundary::try_pg;
+use crate::pg::shared_array::SharedArray;
 use gundb_core::Hlc;
 use pgrx::pg_sys::{self, Oid, TransactionId};
 use std::cell::Cell;
@@ -29,6 +30,7 @@ const NO_STAMP: u64 = 0;
 const ALL_KEYS: u64 = 0;
 
 /// The slot of a backend. Each has a cache line, so that writers do not slow each other down.
+#[derive(Default)]
 #[repr(align(64))]
 struct Slot {
     stamp: AtomicU64,
@@ -37,9 +39,10 @@ struct Slot {
     transaction: AtomicU32,
 }
 
+/// The slots of all backends.
+static SLOTS: SharedArray<Slot> = SharedArray::new(c"gundb writers");
+
 thread_local! {
-    /// The slots of all backends. Backends inherit the value from the postmaster.
-    static SLOTS: Cell<&'static [Slot]> = const { Cell::new(&[]) };
     /// This backend's slot, while it has a note.
     static NOTED: Cell<Option<&'static Slot>> = const { Cell::new(None) };
 }
@@ -74,7 +77,7 @@ fn hash(key: &str) -> u64 {
 }
 
 /// Returns a number for a stream's table that is unique in the server.
-fn stream_number(table: Oid) -> u64 {
+pub(super) fn stream_number(table: Oid) -> u64 {
     // SAFETY: set since the backend connected.
     u64::from(unsafe { pg_sys::MyDatabaseId }.to_u32()) << 32 | u64::from(table.to_u32())
 }
@@ -94,22 +97,15 @@ pub fn bytes() -> usize {
 /// # Safety
 /// Only in the hook that initializes shared memory.
 pub unsafe fn attach() {
-    let mut found = false;
-    // SAFETY: the memory has the requested size and begins at a cache line. A slot of zeros is empty.
-    unsafe {
-        let slots = pg_sys::ShmemInitStruct(c"gundb writers".as_ptr(), bytes(), &mut found).cast::<Slot>();
-        if !found {
-            slots.write_bytes(0, count());
-        }
-        SLOTS.set(core::slice::from_raw_parts(slots, count()));
-    }
+    // SAFETY: the caller's promise.
+    unsafe { SLOTS.attach(count(), Slot::default) }
 }
 
 /// Notes that this backend has drawn a stamp for a target. Neither allocates, raises errors nor waits.
 pub fn note(target: Target, stamp: Hlc) {
     // SAFETY: a backend's PGPROC is one of the first MaxBackends of the array.
     let number = unsafe { pg_sys::MyProc.offset_from((*pg_sys::ProcGlobal).allProcs) };
-    let Some(slot) = SLOTS.get().get(number as usize) else { return };
+    let Some(slot) = SLOTS.all().get(number as usize) else { return };
     slot.stamp.store(NO_STAMP, Release);
     fence(Release);
     slot.stream.store(target.stream, Relaxed);
@@ -140,5 +136,5 @@ pub fn earlier(table: Oid, key: &str, before: Hlc) -> Vec<TransactionId> {
         fence(Acquire);
         (slot.stamp.load(Acquire) == stamp && is_for_key).then_some(transaction)
     };
-    SLOTS.get().iter().filter_map(writer).collect()
+    SLOTS.all().iter().filter_map(writer).collect()
 }

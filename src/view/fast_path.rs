@@ -11,10 +11,11 @@ use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use crate::view::contexts::contexts;
 use crate::view::fold::{Source, encoded, is_noted};
+use crate::view::heap_writer::KeyRow;
 use crate::view::key_locks;
 use crate::view::merge::Origin;
 use crate::view::states::States;
-use crate::view::write::{NewRow, write};
+use crate::view::write::NewRow;
 use gundb_core::fold::{Outcome, RowState};
 use gundb_core::view::{Group, fold_events};
 use std::collections::BTreeMap;
@@ -26,13 +27,13 @@ pub fn merge(source: Source, groups: &mut BTreeMap<Vec<u8>, Group>, origin: Orig
     if groups.len() != 1 || origin != Origin::Own || view.record.reducer.is_some() || key_locks::may_repeat(origin)? {
         return Ok(());
     }
-    let (Some(_), Some(mut entry)) = (view.layout()?, groups.first_entry()) else { return Ok(()) };
+    let (Some(layout), Some(mut entry)) = (view.layout()?, groups.first_entry()) else { return Ok(()) };
     let late = shared::database()?.deferred(DeferredWork::ViewUpdates);
     if late.may_exist() || entry.get().events.is_empty() {
         return Ok(());
     }
     let bytes = entry.key().clone();
-    view.await_rows(std::iter::once(entry.get().key.as_slice()))?;
+    let Some(row) = KeyRow::await_free(view, &layout, &entry.get().key)? else { return Ok(()) };
     let mut states = States::open(view.number)?;
     if !states.are_plain() {
         return Ok(());
@@ -57,8 +58,7 @@ pub fn merge(source: Source, groups: &mut BTreeMap<Vec<u8>, Group>, origin: Orig
     if state == stored || !states.replace(&bytes, &state)? {
         return Ok(());
     }
-    let row = NewRow { key: entry.get().key.clone(), values };
-    write(view, [&row])?;
+    row.write(&NewRow { key: entry.get().key.clone(), values })?;
     // If another session found the key busy and deferred an update, keep the empty group: the regular path then locks
     // the key and applies the update.
     match late.may_exist() {

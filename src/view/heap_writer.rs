@@ -122,13 +122,13 @@ pub fn write(view: &ViewTable, layout: &Layout, rows: &[&NewRow]) -> Result<bool
     }
     if let [row] = rows {
         // SAFETY: the table is open.
-        unsafe { table.put(row)? };
+        unsafe { table.put(row, false)? };
     } else {
         let mut memory = PgMemoryContexts::new("gundb rows");
         for row in rows {
             // SAFETY: the table is open; nothing points to the allocations for a row once it is written.
             unsafe {
-                memory.switch_to(|_| table.put(row))?;
+                memory.switch_to(|_| table.put(row, false))?;
                 memory.reset();
             }
         }
@@ -153,6 +153,31 @@ pub fn await_free<'a>(view: &ViewTable, layout: &Layout, keys: impl Iterator<Ite
     Ok(())
 }
 
+/// The row of one key, which is found once for both the wait and the write.
+pub struct KeyRow<'a>(Table<'a>);
+
+impl<'a> KeyRow<'a> {
+    /// Like [`await_free`] for one key. Returns None if the row must be written by a statement.
+    pub fn await_free(view: &ViewTable, layout: &'a Layout, key: &[Value]) -> Result<Option<KeyRow<'a>>> {
+        let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation)? };
+        if !table.table.is_plain || key.len() != layout.keys {
+            return Ok(None);
+        }
+        // SAFETY: the table is open.
+        unsafe { table.await_free(key).map(|()| Some(KeyRow(table))) }
+    }
+
+    /// Like [`write`] for the row of that key.
+    pub fn write(mut self, row: &NewRow) -> Result<()> {
+        let is_found = self.0.table.is_row_current()?;
+        // SAFETY: the table is open, and no scan is.
+        unsafe {
+            self.0.put(row, is_found)?;
+            try_pg(|| CommandCounterIncrement())
+        }
+    }
+}
+
 /// A view's table, open for writing.
 struct Table<'a> {
     layout: &'a Layout,
@@ -170,8 +195,8 @@ impl Table<'_> {
         }
     }
 
-    /// Inserts, replaces or deletes the row of a key.
-    unsafe fn put(&mut self, row: &NewRow) -> Result<()> {
+    /// Inserts, replaces or deletes the row of a key. `is_found`: the slot has its current row already.
+    unsafe fn put(&mut self, row: &NewRow, is_found: bool) -> Result<()> {
         let Layout { columns, keys, .. } = self.layout;
         let keyed = row.key.iter().map(Some);
         unsafe {
@@ -186,7 +211,7 @@ impl Table<'_> {
                 put_into(column, read(column, value)?, &mut values, &mut nulls, &mut replaces);
             }
             let key = columns[..*keys].iter().map(|column| values[column.place]).collect::<Vec<_>>();
-            let found = self.find(&key)?;
+            let found = is_found || self.find(&key)?;
             if found {
                 self.refuse_unseen()?;
             }

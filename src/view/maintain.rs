@@ -35,13 +35,19 @@ sql_function! {
             if context.is_null() || (*context).type_ != pg_sys::NodeTag::T_TriggerData {
                 return Err(Error::new(state::WRONG_OBJECT, "this function can only be called as a trigger").into());
             }
-            let relation = (*context.cast::<pg_sys::TriggerData>()).tg_relation;
-            if !comes_later((*relation).rd_id) {
-                fold_appended(relation)?;
-            }
+            after_insert((*context.cast::<pg_sys::TriggerData>()).tg_relation)?;
         }
         Ok(Datum::null())
     }
+}
+
+/// Folds in what an INSERT has appended, unless an update of the stream's views is under way and will do that.
+///
+/// # Safety
+/// `relation` is the stream's open table.
+pub unsafe fn after_insert(relation: pg_sys::Relation) -> Result<()> {
+    // SAFETY: the caller's promise.
+    unsafe { if comes_later((*relation).rd_id) { Ok(()) } else { fold_appended(relation) } }
 }
 
 /// A stream whose views are being updated, and whether events were appended to it meanwhile.

@@ -86,6 +86,6 @@ mod write;
 pub use applied::{apply_all_deferred, bring_in};
 pub use build::empty;
 pub use declare::refuse_unfit;
-pub use maintain::{fold_appended, postponed};
+pub use maintain::{after_insert, fold_appended, postponed};
 pub use replaced::{is_behind, replace_events};
 pub use table::changed as table_changed;

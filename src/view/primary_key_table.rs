@@ -13,6 +13,7 @@ use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::relation;
 use pgrx::PgMemoryContexts;
+use pgrx::itemptr::item_pointer_get_block_number_no_check;
 use pgrx::pg_sys::{self, Datum, ItemPointerData, Oid, ScanKeyData};
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
@@ -43,6 +44,24 @@ unsafe extern "C-unwind" {
     );
     fn index_getnext_tid(scan: pg_sys::IndexScanDesc, direction: i32) -> pg_sys::ItemPointer;
     fn index_fetch_heap(scan: pg_sys::IndexScanDesc, slot: *mut pg_sys::TupleTableSlot) -> bool;
+    fn ReadBuffer(relation: pg_sys::Relation, block: pg_sys::BlockNumber) -> pg_sys::Buffer;
+    fn ReleaseBuffer(buffer: pg_sys::Buffer);
+    fn LockBuffer(buffer: pg_sys::Buffer, mode: u32);
+    fn heap_page_prune_opt(relation: pg_sys::Relation, buffer: pg_sys::Buffer);
+    fn heap_hot_search_buffer(
+        tid: pg_sys::ItemPointer,
+        relation: pg_sys::Relation,
+        buffer: pg_sys::Buffer,
+        snapshot: pg_sys::Snapshot,
+        tuple: pg_sys::HeapTuple,
+        are_all_dead: *mut bool,
+        is_first_call: bool,
+    ) -> bool;
+    fn ExecStorePinnedBufferHeapTuple(
+        tuple: pg_sys::HeapTuple,
+        slot: *mut pg_sys::TupleTableSlot,
+        buffer: pg_sys::Buffer,
+    ) -> *mut pg_sys::TupleTableSlot;
     fn index_endscan(scan: pg_sys::IndexScanDesc);
     fn index_insert(
         index: pg_sys::Relation,
@@ -136,11 +155,26 @@ impl PrimaryKeyTable {
             index_rescan(scan, keys, count, none, 0);
             let mut found = false;
             while !found && !index_getnext_tid(scan, pg_sys::ScanDirection::ForwardScanDirection).is_null() {
-                found = index_fetch_heap(scan, slot);
+                found = if (*relation).rd_tableam == GetHeapamTableAmRoutine() {
+                    fetch(scan, slot)
+                } else {
+                    index_fetch_heap(scan, slot)
+                };
             }
             index_endscan(scan);
             found
         })
+    }
+
+    /// Returns whether the slot has a row that is still the latest version. The slot's pin keeps it in its place.
+    pub fn is_row_current(&self) -> Result<bool> {
+        let (relation, slot, mut own) = (self.relation, self.slot, of_now());
+        // SAFETY: the relation is open, and the slot is one of its.
+        unsafe {
+            let satisfies = (*(*relation).rd_tableam).tuple_satisfies_snapshot;
+            let has_row = u32::from((*slot).tts_flags) & pg_sys::TTS_FLAG_EMPTY == 0;
+            try_pg(|| has_row && satisfies.is_some_and(|satisfies| satisfies(relation, slot, &mut own)))
+        }
     }
 
     /// Waits for the end of the transaction that holds the row in the slot, if it is another's. If several transactions
@@ -264,6 +298,37 @@ impl PrimaryKeyTable {
             let check = pg_sys::IndexUniqueCheck::UNIQUE_CHECK_YES;
             try_pg(|| index_insert(index, values, NULLS.as_ptr(), tid, relation, check, unchanged, info)).map(drop)
         }
+    }
+}
+
+/// Like `index_fetch_heap`, but prunes the page only when it is nearly full. PostgreSQL prunes it as soon as it is
+/// fuller than the table's fillfactor. For a page that was filled up to that, this is after almost every update.
+///
+/// # Safety
+/// Only within `try_pg`. The scan is of a heap, and has just returned an entry.
+unsafe fn fetch(scan: pg_sys::IndexScanDesc, slot: *mut pg_sys::TupleTableSlot) -> bool {
+    unsafe {
+        let (relation, mut tid, mut are_all_dead) = ((*scan).heapRelation, (*scan).xs_heaptid, false);
+        let buffer = ReadBuffer(relation, item_pointer_get_block_number_no_check(tid));
+        // Read without a lock, as PostgreSQL does for this purpose.
+        let page = pg_sys::BufferGetPage(buffer).cast::<pg_sys::PageHeaderData>().read_volatile();
+        let free = page.pd_upper.saturating_sub(page.pd_lower);
+        if u32::from(page.pd_flags) & pg_sys::PD_PAGE_FULL != 0 || u32::from(free) < pg_sys::BLCKSZ / 10 {
+            heap_page_prune_opt(relation, buffer);
+        }
+        let tuple = &raw mut (*slot.cast::<pg_sys::HeapTupleTableSlot>()).tupdata;
+        LockBuffer(buffer, pg_sys::BUFFER_LOCK_SHARE);
+        let found =
+            heap_hot_search_buffer(&mut tid, relation, buffer, (*scan).xs_snapshot, tuple, &mut are_all_dead, true);
+        LockBuffer(buffer, pg_sys::BUFFER_LOCK_UNLOCK);
+        (*scan).kill_prior_tuple = !found && are_all_dead;
+        if found {
+            (*tuple).t_self = tid;
+            ExecStorePinnedBufferHeapTuple(tuple, slot, buffer);
+        } else {
+            ReleaseBuffer(buffer);
+        }
+        found
     }
 }
 
