@@ -1,13 +1,13 @@
 //! Statements that store events of other sites and their multi-stream transactions, a whole delivery at a time.
 
 use crate::catalog::argument::{chains, hlcs, int8s, texts, uuids};
-use crate::catalog::extension;
+use crate::catalog::{extension, lookup};
 use crate::error::Result;
-use crate::pg::datum::to_stored;
-use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
+use crate::pg::datum::{stored_hlc, to_stored};
+use crate::pg::spi::{self, Mode, arg, as_owner};
 use gundb_core::{Event, Hlc, SiteId, StreamId, TransactionId};
 use pgrx::pg_sys::Datum;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Inserts events unchanged. Returns the number of inserted rows, since a trigger of the table's owner might drop some.
 pub fn insert_events(label: &str, events: &[&Event]) -> Result<usize> {
@@ -92,21 +92,26 @@ pub fn delete_orphaned_spans() -> Result<()> {
     })
 }
 
-/// Returns whether this transaction's snapshot has a multi-stream transaction.
-pub fn has_spans() -> Result<bool> {
-    spi::connect(|spi| Ok(!spi.run("SELECT FROM gundb.span LIMIT 1", &[], Mode::Read, 1)?.is_empty()))
-}
-
 /// Returns the multi-stream transactions among these of a site, with their greatest stamps. Parts that arrived by
 /// several ways may have recorded different ends; the greatest one counts.
-pub fn spans(spi: &Spi, site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
-    let rows = spi.run(
-        "SELECT DISTINCT ON (s.xact) s.xact, s.hlc FROM unnest($2) AS wanted (xact)
-           JOIN gundb.span s ON s.site = $1 AND s.xact = wanted.xact
-          ORDER BY s.xact, s.hlc DESC",
-        &[arg::uuid(site.0.as_bytes()), hlcs(xacts.iter().map(|xact| Some(*xact)))?],
-        Mode::Read,
-        0,
-    )?;
-    Ok(rows.iter().filter_map(|row| row.hlc(1).zip(row.hlc(2))).collect())
+pub fn spans(site: &SiteId, xacts: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
+    // A short range is scanned at once. A long one may have any number of the site's other transactions.
+    const RANGE_MS: u64 = 1_000;
+    let mut found = BTreeMap::new();
+    for near in Vec::from_iter(xacts).chunk_by(|a, b| a.millis() / RANGE_MS == b.millis() / RANGE_MS) {
+        let (Some(first), Some(last)) = (near.first(), near.last()) else { continue };
+        let mut conditions = vec![lookup::is_site(0, site)];
+        conditions.extend(lookup::is_between(1, to_stored(first.to_bits()), to_stored(last.to_bits())));
+        // SAFETY: the columns of the table and its index.
+        unsafe {
+            lookup::each(("span", "span_xact"), conditions, |[_, xact, end]| {
+                let [xact, end] = [xact, end].map(|stamp| stamp.map(|stamp| stored_hlc(stamp.value() as i64)));
+                if let Some((xact, end)) = xact.filter(|xact| xacts.contains(xact)).zip(end) {
+                    found.entry(xact).and_modify(|known: &mut Hlc| *known = end.max(*known)).or_insert(end);
+                }
+                Ok(())
+            })?;
+        }
+    }
+    Ok(found.into_iter().collect())
 }

@@ -3,14 +3,14 @@
 //! Must hold: in every snapshot an epoch is in one of the two tables, so both are read through the same snapshot.
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
-use crate::catalog::{clock_arg, extension, hlc_arg};
+use crate::catalog::{clock_arg, extension, hlc_arg, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner};
 use crate::state::shared::Running;
 use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
 use gundb_core::{Clock, DecodeError, Epoch, EpochRecord, Hlc, Run, SiteId};
-use pgrx::pg_sys;
+use pgrx::pg_sys::{self, Datum};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -44,80 +44,81 @@ fn blocks_table() -> pg_sys::Oid {
     }
 }
 
+/// Passes the clock and the beginning of each row of these epochs in `gundb.epoch` to `found`, in order. An epoch that
+/// has several rows is passed once.
+fn each_recent(epochs: &BTreeSet<Epoch>, mut found: impl FnMut(Epoch, Datum, Option<Hlc>) -> Result<()>) -> Result<()> {
+    // The numbers that events refer to are mostly close to each other, so one scan serves many.
+    const SKIPPED_MAX: u64 = 16;
+    let is_near = |a: &Epoch, b: &Epoch| (a.site, a.run) == (b.site, b.run) && b.number - a.number <= SKIPPED_MAX;
+    let mut passed = BTreeSet::new();
+    for near in Vec::from_iter(epochs.iter().copied()).chunk_by(is_near) {
+        let (Some(first), Some(last)) = (near.first(), near.last()) else { continue };
+        let run = first.run.number() as i64;
+        let mut conditions = vec![lookup::is_site(0, &first.site)];
+        conditions.extend(lookup::is_between(1, run, run));
+        conditions.extend(lookup::is_between(2, first.number as i64, last.number as i64));
+        // SAFETY: the columns of the table and its index.
+        unsafe {
+            lookup::each(("epoch", "epoch_number"), conditions, |[_, _, number, clock, since]| {
+                let (number, clock) = number.zip(clock).ok_or_else(incomplete)?;
+                let epoch = Epoch { number: number.value() as u64, ..*first };
+                let since = since.map(|since| datum::stored_hlc(since.value() as i64));
+                if epochs.contains(&epoch) && passed.insert(epoch) { found(epoch, clock, since) } else { Ok(()) }
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// Decodes the column `clock`.
+fn stored_clock(clock: Datum) -> Result<Clock> {
+    // SAFETY: a varlena. A copy that is made to read it is freed, since it may be large.
+    unsafe {
+        let whole = Datum::from(pg_sys::pg_detoast_datum_packed(clock.cast_mut_ptr()));
+        let decoded = Clock::decode(datum::bytes_of(whole));
+        if whole != clock {
+            datum::free(whole);
+        }
+        decoded.map_err(|error| internal(format!("a stored clock is damaged: {error}")))
+    }
+}
+
 /// Returns the clock of an epoch in this transaction's snapshot.
 pub fn epoch_clock(site: &SiteId, run: Run, number: u64) -> Result<Option<Clock>> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT clock FROM gundb.epoch WHERE site = $1 AND run = $2 AND number = $3 LIMIT 1",
-                &[arg::uuid(site.0.as_bytes()), arg::int8(run.number() as i64), arg::int8(number as i64)],
-                Mode::Read,
-                1,
-            )?;
-            if let Some(row) = rows.first() {
-                return row.clock(1);
-            }
-            let packed = packed_epochs(spi, &BTreeSet::from([Epoch { site: *site, run, number }]))?;
-            Ok(packed.into_iter().next().map(|record| record.clock))
-        })
-    })
+    Ok(epoch_records(&BTreeSet::from([Epoch { site: *site, run, number }]))?.pop().map(|record| record.clock))
 }
 
 /// Returns those of the epochs that exist in this transaction's snapshot.
 pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-    if epochs.is_empty() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT e.number, e.clock, e.site, e.run
-                   FROM unnest($1, $2, $3) AS wanted (site, run, number)
-                   JOIN gundb.epoch e ON e.site = wanted.site AND e.run = wanted.run AND e.number = wanted.number",
-                &epoch_args(epochs),
-                Mode::Read,
-                0,
-            )?;
-            let record = |row: Row| {
-                let clock = row.clock(2)?.ok_or_else(incomplete)?;
-                Ok(EpochRecord { epoch: epoch(row)?, clock })
-            };
-            let mut found = rows.iter().map(record).collect::<Result<Vec<_>>>()?;
-            // In the query, a sort would take longer than the lookup.
-            found.sort_by_key(|record| record.epoch);
-            found.dedup_by_key(|record| record.epoch);
-            let recent = found.iter().map(|record| record.epoch).collect();
-            found.extend(packed_epochs(spi, &(epochs - &recent))?);
-            Ok(found)
-        })
-    })
+    let mut found = Vec::new();
+    each_recent(epochs, |epoch, clock, _| stored_clock(clock).map(|clock| found.push(EpochRecord { epoch, clock })))?;
+    let recent = found.iter().map(|record| record.epoch).collect();
+    found.extend(packed_epochs(&(epochs - &recent))?);
+    Ok(found)
 }
 
 /// Returns those of the epochs that are known here.
 pub fn known_epochs(wanted: &BTreeSet<Epoch>) -> Result<BTreeSet<Epoch>> {
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| {
-                let rows = spi.run(
-                    "SELECT e.number, NULL, e.site, e.run FROM unnest($1, $2, $3) AS wanted (site, run, number)
-                       JOIN gundb.epoch e ON e.site = wanted.site AND e.run = wanted.run AND e.number = wanted.number",
-                    &epoch_args(wanted),
-                    Mode::Read,
-                    0,
-                )?;
-                let mut known = rows.iter().map(epoch).collect::<Result<BTreeSet<_>>>()?;
-                known.extend(packed_epochs(spi, &(wanted - &known))?.into_iter().map(|record| record.epoch));
-                Ok(known)
-            })
-        })
+    spi::with_latest_snapshot(|| {
+        let mut known = BTreeSet::new();
+        each_recent(wanted, |epoch, _, _| {
+            known.insert(epoch);
+            Ok(())
+        })?;
+        known.extend(packed_epochs(&(wanted - &known))?.into_iter().map(|record| record.epoch));
+        Ok(known)
     })
 }
 
 /// Returns those of the epochs that are packed.
-fn packed_epochs(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
+fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     if wanted.is_empty() || !has_blocks() {
         return Ok(Vec::new());
     }
+    as_owner(|| spi::connect(|spi| find_in_blocks(spi, wanted)))
+}
+
+fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     let rows = spi.run(
         "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
            FROM (SELECT DISTINCT w.site, w.run, (SELECT n.number FROM gundb.epoch_block n
@@ -174,20 +175,15 @@ pub fn store_epochs(records: &[&EpochRecord]) -> Result<()> {
     })
 }
 
-/// Returns the clock and the beginning of the run's last epoch in this transaction's snapshot.
-pub fn last_epoch(running: &Running) -> Result<Option<(Clock, Hlc)>> {
-    as_owner(|| {
-        spi::connect(|spi| {
-            let rows = spi.run(
-                "SELECT clock, since FROM gundb.epoch WHERE site = $1 AND run = $2 ORDER BY number DESC LIMIT 1",
-                &[arg::uuid(&running.site), arg::int8(running.run as i64)],
-                Mode::Read,
-                1,
-            )?;
-            let Some(row) = rows.first() else { return Ok(None) };
-            Ok(row.clock(1)?.zip(row.hlc(2)))
-        })
-    })
+/// Returns the clock and the beginning of one of the run's last epochs, which are not packed, in this transaction's
+/// snapshot.
+pub fn own_epoch(running: &Running, number: u64) -> Result<Option<(Clock, Hlc)>> {
+    let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run).ok_or_else(incomplete)?);
+    let mut found = None;
+    each_recent(&BTreeSet::from([Epoch { site, run, number }]), |_, clock, since| {
+        stored_clock(clock).map(|clock| found = Some(clock).zip(since))
+    })?;
+    Ok(found)
 }
 
 /// Stores an epoch of the run.

@@ -19,6 +19,7 @@ mod forgotten;
 mod history_access;
 mod inbox;
 pub mod lock_wait;
+mod lookup;
 mod monitored;
 mod names;
 mod noted_references;

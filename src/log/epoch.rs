@@ -36,7 +36,7 @@ pub fn before_commit() -> Result<()> {
     advisory::lock_epochs()?;
     // After the wait for the lock, a new snapshot is needed.
     spi::with_latest_snapshot(|| {
-        let (before, began) = catalog::last_epoch(&running)?.ok_or_else(|| {
+        let (before, began) = catalog::own_epoch(&running, database.last_epoch())?.ok_or_else(|| {
             Error::new(b"55P03", "cannot apply events because a stream is locked").hint("Run the transaction again.")
         })?;
         let number =

@@ -7,7 +7,7 @@ use crate::catalog::{self, CurrentStreams};
 use crate::error::{Failure, Result, internal};
 use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
-use crate::pg::spi::{self, Spi, as_owner};
+use crate::pg::spi::{self, as_owner};
 use crate::replication::{incoming, lanes};
 use crate::state::shared;
 use crate::trust::keyring;
@@ -20,7 +20,8 @@ use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
-use std::cell::{Cell, OnceCell, RefCell};
+use pgrx::PgMemoryContexts;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use uuid::Uuid;
@@ -81,7 +82,9 @@ impl Store for Database {
     }
 
     fn read(&self, query: &Query) -> Result<Page> {
-        as_owner(|| spi::connect(|spi| read(&ReadSnapshot::open(spi)?, query)))
+        let read = || read(&ReadSnapshot { tables: catalog::current_streams()? }, query);
+        // SAFETY: a page has nothing that PostgreSQL allocated.
+        unsafe { PgMemoryContexts::new("gundb page").switch_to(|_| as_owner(read)) }
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>> {
@@ -147,30 +150,11 @@ impl Store for Database {
 }
 
 /// The streams in the active snapshot.
-struct ReadSnapshot<'a> {
-    spi: &'a Spi,
+struct ReadSnapshot {
     tables: Rc<CurrentStreams>,
-    /// Cached answer to whether any transaction wrote to several streams.
-    has_spans: OnceCell<bool>,
 }
 
-impl<'a> ReadSnapshot<'a> {
-    fn open(spi: &'a Spi) -> Result<ReadSnapshot<'a>> {
-        Ok(ReadSnapshot { spi, tables: catalog::current_streams()?, has_spans: OnceCell::new() })
-    }
-
-    fn has_spans(&self) -> Result<bool> {
-        match self.has_spans.get() {
-            Some(has_spans) => Ok(*has_spans),
-            None => {
-                let has_spans = catalog::has_spans()?;
-                Ok(*self.has_spans.get_or_init(|| has_spans))
-            }
-        }
-    }
-}
-
-impl Snapshot for ReadSnapshot<'_> {
+impl Snapshot for ReadSnapshot {
     type Error = Failure;
 
     fn heads(&self) -> Result<Vec<(LaneKey, Seq)>> {
@@ -196,7 +180,7 @@ impl Snapshot for ReadSnapshot<'_> {
     }
 
     fn spans(&self, site: SiteId, _: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
-        if self.has_spans()? { catalog::spans(self.spi, &site, transactions) } else { Ok(Vec::new()) }
+        catalog::spans(&site, transactions)
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {

@@ -515,6 +515,11 @@ impl Database {
         self.running.lock().applies = true;
     }
 
+    /// Returns the number of the run's last committed epoch, for a transaction that holds the lock of epochs.
+    pub fn last_epoch(&self) -> u64 {
+        self.running.lock().epochs.published()
+    }
+
     /// Draws the next epoch of a run, for a transaction that holds the lock of epochs and is about to commit.
     pub fn draw_epoch(&self, run: u64) -> Option<u64> {
         let mut running = self.running.lock();
