@@ -56,7 +56,7 @@ sql_function! {
             refuse_table_name(name)?;
         }
         refuse_taken(name, &place)?;
-        let table = catalog::create_stream_table(name, &place)?;
+        let table = catalog::create_stream_table(name, &place, catalog::StreamKind::Events)?;
         catalog::declare_stream(name, closed)?;
         if !closed && catalog::definitions(name)?.0 {
             boundary::notice(format!("stream \"{name}\" is closed, because an earlier declaration closed it"))?;

@@ -1,7 +1,7 @@
 //! Definitions: events of the system stream. Its table is created with the first of them, because a table created by
 //! CREATE EXTENSION would have its trigger before a dump's data is restored, and refuse that data.
 
-use crate::catalog::{QualifiedName, create_stream_table, lock_streams};
+use crate::catalog::{QualifiedName, StreamKind, create_stream_table, lock_streams};
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::stop_reason;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -30,7 +30,7 @@ pub fn ensure_system_table() -> Result<()> {
         }
         if system_table()?.is_none() {
             let place = QualifiedName { schema: "gundb".to_owned(), table: "definition".to_owned() };
-            create_stream_table(SYSTEM_STREAM, &place)?;
+            create_stream_table(SYSTEM_STREAM, &place, StreamKind::Events)?;
             spi::connect(|spi| {
                 spi.run_once("GRANT SELECT ON gundb.definition TO PUBLIC", Mode::Write)?;
                 spi.run_once(

@@ -126,13 +126,21 @@ pub fn refuse_long_name(name: &str) -> Result<()> {
     Err(Error::new(state::NAME_TOO_LONG, format!("table name \"{name}\" is longer than {BYTES_MAX} bytes")).into())
 }
 
+/// The use of a stream.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum StreamKind {
+    Events,
+    /// The history of a tracked table. gundb reads it only by key and by lane, so it gets no index on hlc.
+    History,
+}
+
 /// Creates a stream's table: a child of gundb.event with its keys and triggers, owned by the caller.
-pub fn create_stream_table(name: &str, place: &QualifiedName) -> Result<Oid> {
+pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) -> Result<Oid> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     refuse_long_name(&place.table)?;
     let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));
-    let stream = quote_literal(name);
+    let (stream, on_hlc) = (quote_literal(name), format!("CREATE INDEX ON {table} (hlc)"));
     as_owner(|| {
         spi::connect(|spi| {
             for statement in [
@@ -140,7 +148,7 @@ pub fn create_stream_table(name: &str, place: &QualifiedName) -> Result<Oid> {
                 format!("ALTER TABLE {table} ADD PRIMARY KEY (site, lane, seq)"),
                 // An id is unique within a run. Other runs and sites may use the same id in another row.
                 format!("CREATE UNIQUE INDEX ON {table} (id, site, ((lane::bigint) >> 16))"),
-                format!("CREATE INDEX ON {table} (hlc)"),
+                on_hlc.clone(),
                 format!("CREATE INDEX ON {table} (key, hlc) WHERE key IS NOT NULL"),
                 format!(
                     "CREATE TRIGGER zz_gundb_stamp BEFORE INSERT ON {table}
@@ -159,7 +167,9 @@ pub fn create_stream_table(name: &str, place: &QualifiedName) -> Result<Oid> {
                 format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard_truncate"),
                 format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb stream \"{name}\""))),
             ] {
-                spi.run_once(&statement, Mode::Write)?;
+                if statement != on_hlc || kind == StreamKind::Events {
+                    spi.run_once(&statement, Mode::Write)?;
+                }
             }
             comment_columns(spi, &table)?;
             hand_over(spi, &table, caller)

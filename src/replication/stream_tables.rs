@@ -5,7 +5,7 @@
 //! from some peer or has imported events. A stream that was dropped here does not come back. A new table needs a lock
 //! that an open transaction may hold, so each attempt has a short timeout.
 
-use crate::catalog::{self, QualifiedName};
+use crate::catalog::{self, QualifiedName, StreamKind};
 use crate::error::Result;
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
@@ -60,6 +60,7 @@ pub fn create_missing_tables() -> Result<CreatedTables> {
 /// Creates the table of a stream, under another name if its own is taken. Returns whether the stream has a table.
 fn create_table(name: &str) -> Result<bool> {
     let is_history = catalog::tracked_at(name)?.is_some();
+    let kind = if is_history { StreamKind::History } else { StreamKind::Events };
     let schema = if is_history { catalog::SCHEMA.to_owned() } else { settings::stream_schema() };
     if schema == "gundb" || schema.starts_with("pg_") {
         catalog::record_table_problem(name, Some(&format!("gundb.stream_schema cannot be \"{schema}\"")), None)?;
@@ -77,7 +78,7 @@ fn create_table(name: &str) -> Result<bool> {
             // Another transaction may have created the table meanwhile.
             match catalog::stream_table(name)? {
                 Some(_) => Ok(()),
-                None => catalog::create_stream_table(name, &place).map(drop),
+                None => catalog::create_stream_table(name, &place, kind).map(drop),
             }
         })?;
         match made {

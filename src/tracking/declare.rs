@@ -366,7 +366,8 @@ fn is_on_its_way(name: &str) -> Result<bool> {
 fn create_stream(table: Oid, name: &str) -> Result<Oid> {
     let place = QualifiedName { schema: SCHEMA.to_owned(), table: name.to_owned() };
     catalog::ensure_tracked_schema()?;
-    let stream_table = as_table_owner(table, || catalog::create_stream_table(name, &place))?;
+    let stream_table =
+        as_table_owner(table, || catalog::create_stream_table(name, &place, catalog::StreamKind::History))?;
     catalog::revoke_all(stream_table)?;
     catalog::declare_stream(name, false)?;
     let comes_back = catalog::take_stream(name)?;

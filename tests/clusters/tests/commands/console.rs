@@ -44,6 +44,16 @@ async fn pages_and_buttons_have_the_rights_of_their_role() {
         assert_eq!(browser.run(&button(&browser.page(&row, &cookie), "Revert"), &cookie).status, 200);
         assert_eq!(session.value(&format!("SELECT n FROM {table}")).await, "1");
 
+        // A history has no index on hlc. Its newest events come first all the same, also those of a second lane.
+        let other = cluster.connect("shop").await;
+        // close_conflicts writes the transaction's events at once, so it holds the first lane.
+        session.run(&format!("BEGIN; UPDATE {table} SET n = 3; SELECT gundb.close_conflicts($${table}$$)")).await;
+        other.run(&format!("INSERT INTO {table} VALUES ('b', 1)")).await;
+        session.run("COMMIT").await;
+        let ids = session.value("SELECT string_agg(id::text, ' ' ORDER BY hlc DESC) FROM gundb.read('odd')").await;
+        let page = browser.page("/events?stream=odd", &cookie);
+        assert!(ids.split(' ').map(|id| page.find(id).expect("the page has the id")).is_sorted(), "{ids}: {page}");
+
         let (_web, browser, cookie) = log_in(&cluster, "watcher");
         let statuses = pages.map(|path| browser.send("GET", path, &[("Cookie", &cookie)], "").status);
         assert_eq!(statuses, [200, 200, 200, 200, 200, 403, 200, 403]);

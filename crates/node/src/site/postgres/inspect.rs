@@ -54,6 +54,13 @@ impl Database {
     fn table_of(&self, stream: &str) -> Result<String> {
         self.connection.value("SELECT gundb.stream_regclass($1)::text", &[Value::Text(stream)])
     }
+
+    fn has_index_on_hlc(&self, table: &str) -> Result<bool> {
+        let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_index i
+                                          JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
+                                         WHERE i.indrelid = $1::regclass AND a.attname = 'hlc')::text";
+        self.connection.value(statement, &[Value::Text(table)])
+    }
 }
 
 impl Inspect for Database {
@@ -91,13 +98,29 @@ impl Inspect for Database {
     }
 
     fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
+        let table = self.table_of(stream)?;
+        let selected = format!(
+            "SELECT * FROM ONLY {table} e
+              WHERE ($2 IS NULL OR e.type = $2) AND ($3 IS NULL OR e.key = $3) AND ($4 IS NULL OR e.site = $4::uuid)"
+        );
+        let candidates = match selection.key.is_some() || self.has_index_on_hlc(&table)? {
+            true => selected,
+            // The history of a tracked table has none. Stamps grow along a lane, so the ends of the lanes suffice.
+            false => format!(
+                "WITH RECURSIVE lanes AS (
+                     (SELECT site, lane FROM ONLY {table} ORDER BY site, lane LIMIT 1)
+                     UNION ALL
+                     SELECT next.* FROM lanes l,
+                            LATERAL (SELECT site, lane FROM ONLY {table} WHERE (site, lane) > (l.site, l.lane)
+                                      ORDER BY site, lane LIMIT 1) next)
+                 SELECT e.* FROM lanes l,
+                        LATERAL ({selected} AND e.site = l.site AND e.lane = l.lane
+                                 ORDER BY e.seq DESC LIMIT {events_max}) e"
+            ),
+        };
         let statement = format!(
-            "SELECT {} FROM (SELECT * FROM ONLY {} e
-                              WHERE ($2 IS NULL OR e.type = $2) AND ($3 IS NULL OR e.key = $3)
-                                AND ($4 IS NULL OR e.site = $4::uuid)
-                              ORDER BY e.hlc DESC LIMIT {events_max}) e ORDER BY e.hlc DESC",
-            event_columns(VALUE_CHARS_MAX),
-            self.table_of(stream)?
+            "SELECT {} FROM (SELECT * FROM ({candidates}) e ORDER BY e.hlc DESC LIMIT {events_max}) e ORDER BY e.hlc DESC",
+            event_columns(VALUE_CHARS_MAX)
         );
         let site = selection.site.map(|site| site.to_string());
         let values = [Some(stream), selection.kind.as_deref(), selection.key.as_deref(), site.as_deref()];
