@@ -25,7 +25,11 @@ pub unsafe fn is_possible(relation: pg_sys::Relation, stream: &Stream) -> Result
     unsafe {
         let is_owner = (*(*relation).rd_rel).relowner == pg_sys::GetUserId();
         let is_free = stream.append_problem.is_none() && !stream.closed && stream.types.is_empty();
-        Ok(is_owner && is_free && !settings::stamp_actor() && rows::are_plain(relation, Fires::Here)?)
+        let is_known_plain = stream.has_user_code.get() == Some(&false);
+        Ok(is_owner
+            && is_free
+            && !settings::stamp_actor()
+            && (is_known_plain || rows::are_plain(relation, Fires::Here)?))
     }
 }
 

@@ -10,16 +10,16 @@ use crate::state::stream::Stream;
 use crate::state::transaction::{self, HeldLane};
 use crate::state::{lane_heads, last_writers};
 use gundb_core::{Chain, Lane, Run, SiteId};
-use pgrx::pg_sys::{self, Oid};
+use pgrx::pg_sys;
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 /// Lanes are numbered with 16 bits within a run.
 const LANES_MAX: u32 = 1 << 16;
 
 thread_local! {
     /// The lane number that this backend used last in each stream: it is likely to be free.
-    static PREFERRED: RefCell<HashMap<Oid, u32>> = RefCell::new(HashMap::new());
+    static PREFERRED: RefCell<BTreeMap<u32, u32>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Returns the lane of `stream` that this transaction holds. Takes one at the first append.
@@ -50,11 +50,11 @@ pub unsafe fn hold(
 
 fn take(stream: &Stream, database: &Database, run: Run) -> Result<Lane> {
     let floor = database.lane_floor();
-    let preferred = PREFERRED.with_borrow(|p| p.get(&stream.table).copied()).filter(|&number| number >= floor);
+    let preferred = PREFERRED.with_borrow(|p| p.get(&stream.table.to_u32()).copied()).filter(|&number| number >= floor);
     for number in preferred.into_iter().chain((floor..LANES_MAX).filter(|&number| Some(number) != preferred)) {
         if advisory::try_lock_lane(stream.table, number) {
             database.took_lane(number);
-            PREFERRED.with_borrow_mut(|p| p.insert(stream.table, number));
+            PREFERRED.with_borrow_mut(|p| p.insert(stream.table.to_u32(), number));
             return Ok(Lane::new(run, number as u16));
         }
     }

@@ -11,7 +11,7 @@ use crate::log::skip::{Fate, Outcome};
 use crate::log::transactions::{Fetched, Transaction, Transactions};
 use crate::log::{copies, heads, upcast};
 use crate::pg::call::ret;
-use crate::pg::datum;
+use crate::pg::datum::{self, VarlenaBuffer};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::sql_function;
@@ -72,7 +72,7 @@ pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clo
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
     let (clock, outcome) = (EncodedClock::new(query.after.clone()), Outcome::default());
-    let mut page = Page { query, names, upcasts, clock, next: None, given: 0, outcome, emit };
+    let mut page = Page { query, names, upcasts, clock, next: VarlenaBuffer::default(), given: 0, outcome, emit };
     spi::connect_as_caller(|spi| {
         while page.fill(spi)? == Stop::Cut {}
         Ok(())
@@ -104,8 +104,8 @@ struct Page<'a, F> {
     upcasts: Vec<Rc<Upcasts>>,
     /// The position after the current transaction; after the current row if transactions are split.
     clock: EncodedClock,
-    /// `clock` as a datum, once a row has needed it.
-    next: Option<Datum>,
+    /// Buffer for `clock` as a datum.
+    next: VarlenaBuffer,
     /// Number of rows emitted.
     given: usize,
     outcome: Outcome,
@@ -156,11 +156,16 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
             if self.given > 0 && self.given + transaction.counted_rows > rows_max {
                 return Ok(Some(Stop::Complete));
             }
-            transaction.rows.iter().map(|row| &row.dot).chain(&transaction.ends).for_each(|dot| self.advance(dot));
+            transaction
+                .rows
+                .iter()
+                .map(|row| &row.dot)
+                .chain(&transaction.ends)
+                .for_each(|dot| self.clock.advance(dot));
         }
         for row in &transaction.rows {
             if splits {
-                self.advance(&row.dot);
+                self.clock.advance(&row.dot);
             }
             self.give(spi, row, repeated)?;
             row.row.free();
@@ -172,11 +177,6 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
             }
         }
         Ok(None)
-    }
-
-    fn advance(&mut self, dot: &Dot) {
-        self.clock.advance(dot);
-        self.next.take().into_iter().for_each(datum::free);
     }
 
     /// Emits what the reader gets for a row, if anything.
@@ -209,7 +209,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         (from, null): (&[Datum; at::COUNT], &[bool; at::COUNT]),
     ) -> Result<()> {
         let dot = dot.to_bytes();
-        let next = *self.next.get_or_insert_with(|| datum::varlena(self.clock.bytes()));
+        let next = self.next.set(self.clock.bytes());
         let new_data = match null[at::TYPE] || null[at::DATA] {
             true => None,
             // SAFETY: columns of types text and jsonb.

@@ -21,10 +21,33 @@ pub fn varlena(bytes: &[u8]) -> Datum {
     }
 }
 
+/// Memory for one varlena after the other, which saves an allocation for each.
+#[derive(Default)]
+pub struct VarlenaBuffer(Vec<u32>);
+
+impl VarlenaBuffer {
+    /// Returns bytes as a varlena, which is valid until the next call.
+    pub fn set(&mut self, bytes: &[u8]) -> Datum {
+        let size = bytes.len() + pg_sys::VARHDRSZ;
+        self.0.resize(size.div_ceil(size_of::<u32>()), 0);
+        let pointer = self.0.as_mut_ptr().cast::<pg_sys::varlena>();
+        // SAFETY: the buffer is aligned for the header, and has room for it and the bytes.
+        unsafe {
+            pgrx::set_varsize_4b(pointer, size as i32);
+            core::ptr::copy_nonoverlapping(bytes.as_ptr(), pointer.cast::<u8>().add(pg_sys::VARHDRSZ), bytes.len());
+        }
+        Datum::from(pointer)
+    }
+}
+
 /// Frees a value made by [`varlena`].
 pub fn free(value: Datum) {
+    // Unguarded binding: it is called once per event, and raises an error only for damaged memory.
+    unsafe extern "C-unwind" {
+        fn pfree(pointer: *mut core::ffi::c_void);
+    }
     // SAFETY: the caller made it and is done with it.
-    unsafe { pg_sys::pfree(value.cast_mut_ptr()) };
+    unsafe { pfree(value.cast_mut_ptr()) };
 }
 
 /// Copies bytes into a fresh by-reference value of fixed length.

@@ -450,6 +450,13 @@ pub fn as_table_owner<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T>
     as_role(owner_of(table)?, f)
 }
 
+/// Like [`as_table_owner`], but leaves the search path alone, which is faster. Outside of [`connect`], `f` must not
+/// run anything that looks up a name.
+pub fn as_table_owner_unpinned<T>(table: Oid, f: impl FnOnce() -> Result<T>) -> Result<T> {
+    let _role = RoleGuard::new(owner_of(table)?);
+    f()
+}
+
 /// Runs `f` so that FORCE ROW LEVEL SECURITY does not restrict a table's owner, as in PostgreSQL's checks of foreign
 /// keys. Plans do not depend on this, so the statements of `f` must run in no other way.
 pub fn without_forced_row_security<T>(f: impl FnOnce() -> Result<T>) -> Result<T> {

@@ -11,7 +11,7 @@ use gundb_core::StreamId;
 use gundb_core::schema::Schema;
 use gundb_core::upcast::Upcasts;
 use pgrx::pg_sys::{self, Oid};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, HashMap};
 use std::ffi::CStr;
 use std::rc::Rc;
@@ -41,6 +41,8 @@ pub struct Stream {
     pub views: Vec<ViewTable>,
     /// True if orders to forget name events of the stream.
     pub has_orders: bool,
+    /// Whether appended events may reach a view, or a trigger, constraint or index of a user's. Set on first use.
+    pub has_user_code: OnceCell<bool>,
     /// True if only defined event types may be appended.
     pub closed: bool,
     /// Newest schema of each defined type; None accepts any data.
@@ -287,6 +289,7 @@ unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
             by_hlc,
             views,
             has_orders: spi::with_latest_snapshot(|| catalog::has_orders(id))?,
+            has_user_code: OnceCell::new(),
             closed,
             types,
         })

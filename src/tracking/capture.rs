@@ -8,6 +8,7 @@
 //!
 //! Unsafe: trigger data, tuples.
 
+use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::log::restore;
 use crate::pg::spi;
@@ -108,7 +109,11 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         for Changed { relation, tracked, changes } in tables {
             let expected = expected.filter(|expected| expected.table == tracked.table);
             // SAFETY: the relation is open.
-            let keys = spi::as_table_owner(tracked.table, || unsafe { write(relation, &tracked, &changes, expected) })?;
+            let write = || unsafe { write(relation, &tracked, &changes, expected) };
+            let keys = match may_look_up_names(&tracked)? {
+                true => spi::as_table_owner(tracked.table, write)?,
+                false => spi::as_table_owner_unpinned(tracked.table, write)?,
+            };
             if !keys.is_empty() {
                 merge::rewrite(&tracked, keys, &tracked.crdts)?;
             }
@@ -118,6 +123,42 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         Ok(())
     })?;
     are_written()
+}
+
+/// Returns false if writing a table's events cannot depend on the search path: no code of a user's runs, and its
+/// columns have only types whose text is the same everywhere, unlike that of regclass.
+fn may_look_up_names(tracked: &Tracked) -> Result<bool> {
+    use pg_sys::{
+        BOOLOID, BPCHAROID, BYTEAOID, DATEOID, FLOAT4OID, FLOAT8OID, INT2OID, INT4OID, INT8OID, INTERVALOID, JSONBOID,
+        JSONOID, NUMERICOID, TEXTOID, TIMEOID, TIMESTAMPOID, TIMESTAMPTZOID, UUIDOID, VARCHAROID,
+    };
+    const PLAIN: [Oid; 19] = [
+        INT8OID,
+        INT4OID,
+        TEXTOID,
+        VARCHAROID,
+        BOOLOID,
+        NUMERICOID,
+        TIMESTAMPTZOID,
+        UUIDOID,
+        JSONBOID,
+        DATEOID,
+        TIMESTAMPOID,
+        INT2OID,
+        FLOAT8OID,
+        FLOAT4OID,
+        BPCHAROID,
+        BYTEAOID,
+        JSONOID,
+        TIMEOID,
+        INTERVALOID,
+    ];
+    if tracked.columns.iter().any(|column| !PLAIN.contains(&column.kind)) {
+        return Ok(true);
+    }
+    // The lock keeps the answer true.
+    catalog::lock(tracked.stream_table()?, pg_sys::RowExclusiveLock)?;
+    commit_trigger::may_run_user_code(tracked)
 }
 
 /// A table with its changes.

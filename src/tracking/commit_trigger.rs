@@ -37,14 +37,18 @@ pub fn may_run_user_code(tracked: &Tracked) -> Result<bool> {
     if !tracked.crdts.is_empty() {
         return Ok(true);
     }
+    let history = tracked.stream_table()?;
+    if let Some(known) = stream::known(history).and_then(|stream| stream.has_user_code.get().copied()) {
+        return Ok(known);
+    }
     // SAFETY: the relation is open while it is read.
     unsafe {
-        let relation = pg_sys::relation_open(tracked.stream_table()?, LOCK);
+        let relation = pg_sys::relation_open(history, LOCK);
         let stream = stream::of_relation(relation)?;
         let is_plain = stream.views.is_empty()
             && are_plain(relation, Fires::Here)?
             && cells(pg_sys::RelationGetIndexList(relation)).len() == stream.own_indexes.len();
         pg_sys::relation_close(relation, LOCK);
-        Ok(!is_plain)
+        Ok(*stream.has_user_code.get_or_init(|| !is_plain))
     }
 }
