@@ -269,7 +269,7 @@ extensions: extension-15
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config dev
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -288,6 +288,12 @@ bench-all: setup ## Every benchmark, and one table of all ratios with their bars
 bench-append: setup ## gundb beside a plain table, as one table of figures (ROWS=… for some)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/run.sh $(ROWS)
+
+.PHONY: bench-instructions
+bench-instructions: setup ## Instructions per operation beside the rivals, counted by callgrind (ROWS=… for some)
+	@tests/setup.sh bench
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/instructions.sh $(ROWS)
 
 bench-replication: setup ## Two sites beside PostgreSQL's logical replication (ROWS=… for some)
 	@tests/setup.sh bench

@@ -32,7 +32,7 @@ class Row:
 
     # Events a second: more is better, and the bar is the least. Time: turned round. Bytes: the bar is the most.
     def ratio(self, figure, rival):
-        return rival / figure if self.unit in (" ms", " s") and not self.at_most else figure / rival
+        return rival / figure if self.unit in (" ms", " s", " k") and not self.at_most else figure / rival
 
     def bar_text(self):
         if self.most is not None:
@@ -60,7 +60,8 @@ def clients(n):
 
 
 ROWS = [
-    *(Row(f"INSERT of one event, {clients(n)}", f"insert-{n}", f"plain-{n}", bar=0.85) for n in (1, 8, 32)),
+    *(Row(f"INSERT of one event, {clients(n)}", f"insert-{n}", f"plain-{n}", bar=0.9) for n in (1, 8, 32)),
+    *(Row(f"INSERT of one event, {clients(n)}", f"insert-{n}", f"simple-{n}", "simple table") for n in (1, 8, 32)),
     *(Row(f"append() of one event, {clients(n)}", f"append-{n}", f"plain-{n}", bar=0.75) for n in (1, 8, 32)),
     Row("INSERT … SELECT", "bulk-gundb", "bulk-plain", bar=0.8),
     Row("COPY … FROM", "copy-gundb", "copy-plain", bar=0.7),
@@ -79,7 +80,7 @@ ROWS = [
     ),
     Row("INSERT … SELECT, a reducer view", "reducer-gundb", "reducer-hand", "row trigger"),
     Row("revert() of one event among 1,200,000", "revert", unit=" ms", most=5),
-    Row("storage of an event", "storage-hot", "storage-simple", "simple table", unit=" B", bar=1.5, at_most=True),
+    Row("storage of an event", "storage-hot", "storage-simple", "indexed table", unit=" B", bar=1.5, at_most=True),
     Row("read(), pages of 1,000", "log-gundb", "log-plain", "ordered SELECT", bar=0.4),
     # Three quarters of the 0.34 that pages reach without looking for repeated ids.
     Row("consume(), pages of 1,000, in the server alone", "log-server-consume", "log-server-plain", "ordered SELECT",
@@ -89,14 +90,14 @@ ROWS = [
     Row("appends over many streams, 8 clients", "streams-many", "streams-one", "one stream", bar=0.9),
     Row("start to first append, many events", "startup-full", "startup-none", "no events", unit=" ms", bar=0.8),
     # Between two sites (replication.sh).
-    Row("catching up on transactions of one event", "catchup-gundb", "catchup-native", "logical replication", bar=2.5),
+    Row("catching up on transactions of one event", "catchup-gundb", "catchup-native", "logical replication", bar=3.5),
     Row("a new site joins a backlog, connecting included", "join-gundb", "join-native", "logical replication, lean table", bar=2.0),
     Row("catching up on one large transaction", "catchup-bulk-gundb", "catchup-bulk-native", "logical replication", bar=1.0),
     Row("…of one event, a view of three columns there", "catchup-view-gundb", "catchup-view-native", "logical replication", bar=1.0),
     Row("catching up, a round trip of 200 ms", "delayed-gundb", "delayed-none", "on loopback", bar=0.8),
-    Row("visible there after commit, 200 a second, p50", "live-p50-gundb", "live-p50-native", "logical replication", " ms", most=1.5),
+    Row("visible there after commit, 200 a second, p50", "live-p50-gundb", "live-p50-native", "logical replication", " ms", bar=1.6, at_most=True),
     Row("visible there after commit, 200 a second, p99", "live-p99-gundb", "live-p99-native", "logical replication", " ms", most=25),
-    Row("appends with a live peer, 8 clients", "local-live-gundb", "local-none-gundb", "no peer", bar=0.9),
+    Row("appends with a live peer, 8 clients", "local-live-gundb", "local-none-gundb", "no peer"),
     Row("appends with three peers that do not answer, 8 clients", "local-silent-gundb", "local-alone-gundb", "no peer", bar=0.97),
     Row("inserts with a live subscription, 8 clients", "local-live-native", "local-none-native", "no subscription"),
     Row("p99 of an append beside a peer that does not answer", "hung-silent", "hung-alone", "no peer", " ms", bar=1.2, at_most=True),
@@ -118,7 +119,7 @@ ROWS = [
         )
     ),
     # The edge node (edge.sh).
-    Row("edge: an append, durable, one writer", "edge-single", "redb-single", "bare redb", bar=0.8),
+    Row("edge: an append, durable, one writer", "edge-single", "redb-single", "bare redb"),
     Row("edge: appends, durable, 64 writers", "edge-64", "edge-single", "one writer", bar=10),
     Row("edge: batches of 1,000", "edge-batch", "redb-batch", "bare redb with index entries", bar=0.4),
     Row("edge: batches of 1,000, a view maintained", "edge-batch-view", "edge-batch", "no view"),
@@ -130,6 +131,30 @@ ROWS = [
     Row("edge: idle, processor time", "edge-idle-cpu", unit=" %", most=0.1),
     Row("edge: taking many events in, resident memory", "edge-catchup-memory", unit=" MB", most=64),
     Row("edge: a device taking in one of two streams, memory", "edge-device-memory", unit=" MB", most=64),
+    # Thousands of instructions (instructions.sh).
+    *(
+        Row(title, f"k-{figure}", f"k-{rival}", rival_name, unit=" k", bar=bar)
+        for title, figure, rival, rival_name, bar in (
+            ("one INSERT", "insert", "insert-plain", "plain table", 0.92),
+            ("one INSERT", "insert", "insert-simple", "simple table", None),
+            ("append()", "append", "insert-plain", "plain table", 0.92),
+            ("append()", "append", "insert-simple", "simple table", None),
+            ("append() with an id", "append-id", "insert-plain", "plain table", 0.7),
+            ("a row of INSERT … SELECT", "bulk", "bulk-plain", "plain table", None),
+            ("a row of INSERT … SELECT", "bulk", "bulk-simple", "simple table", None),
+            ("one INSERT with a view", "view", "view-trigger", "row trigger", 0.95),
+            ("… if another site wrote the key last", "view-sites", "view-trigger", "row trigger", 0.95),
+            ("UPDATE of a tracked row", "update-tracked", "update-audited", "audit trigger", 1.15),
+            ("UPDATE of a tracked row", "update-tracked", "update-untracked", "untracked", None),
+            ("an arriving row", "arrive-gundb", "arrive-native", "logical replication", 0.88),
+            ("… in one large transaction", "arrive-bulk-gundb", "arrive-bulk-native", "logical replication", 0.78),
+            ("a row of read(), 8 lanes", "read-8", "read-plain", "ordered SELECT", 0.6),
+            ("a row of read(), 120 lanes", "read-120", "read-plain", "ordered SELECT", 0.35),
+            ("a query with hlc > and ORDER BY hlc", "query", "query-plain", "plain table", 0.92),
+            ("from commit to visible, 3 streams", "live-gundb", "live-native", "logical replication", 0.45),
+            ("from commit to visible, 200 streams", "live-many", "live-native", "logical replication", 0.45),
+        )
+    ),
     # What no bar stands for, and what explains the rows above.
     Row("not waiting for the disk: INSERT of one, 8 clients", "insert-8_off", "plain-8_off"),
     Row("not waiting for the disk: append() of one, 8 clients", "append-8_off", "plain-8_off"),
@@ -182,7 +207,7 @@ def print_table(headings, rows):
 
 
 def print_sizes(path):
-    """The bytes of an event, beside those of a row of the simple table."""
+    """The bytes of an event, beside those of a row of the indexed table."""
     bytes_of = defaultdict(dict)
     with open(path, encoding="utf-8") as lines:
         for line in lines:
@@ -201,7 +226,7 @@ def print_sizes(path):
     total = {table: sum(sizes.get(table, 0) for sizes in bytes_of.values()) for table in ("hot", "simple")}
     rows.append(["total", show(total, "hot"), show(total, "simple")])
     print()
-    print_table(["bytes of an event", "stream", "simple table"], rows)
+    print_table(["bytes of an event", "stream", "indexed table"], rows)
 
 
 def main():

@@ -120,7 +120,7 @@ events_a_second() { awk -v n="$1" -v ms="$2" 'BEGIN { printf "%.1f\n", n * 1000 
 single() {
     local clients=$1 commit=${2-on} label=$1 round variant value variants=(plain)
     [[ $commit == on ]] || label+=_$commit
-    wants insert && variants+=(insert)
+    wants insert && variants+=(insert simple)
     wants append && variants+=(append)
     wants schema && [[ $label == 8 ]] && variants+=(schema)
     wants lock && [[ $label == 8 || $label == 32 ]] && variants+=(lock)
@@ -133,6 +133,7 @@ single() {
         SELECT gundb.create_stream('strict_$label', 'strict');
         SELECT gundb.define_event('strict_$label', 'ItemMoved', bench.data_schema());
         SELECT bench.make_twin('hot', 'plain');
+        SELECT bench.make_simple('simple');
         CHECKPOINT;
 SQL
     for ((round = 1; round <= rounds; round++)); do
@@ -334,7 +335,7 @@ make_log() {
 storage() {
     local table
     say "weighing $bulk_events events"
-    prepare -c "SELECT bench.make_simple('log.hot', 'log.simple')" -c 'VACUUM ANALYZE log.simple'
+    prepare -c "SELECT bench.make_indexed('log.hot', 'log.simple')" -c 'VACUUM ANALYZE log.simple'
     for table in hot simple; do
         record "storage-$table" 1 \
             "$(sql -c "SELECT round(pg_total_relation_size('log.$table')::numeric / $bulk_events, 1)")"

@@ -80,9 +80,18 @@ BEGIN
 END
 $$;
 
+-- The simple table, which people have before gundb: a random uuid as its key, and one index.
+CREATE FUNCTION bench.make_simple(simple text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    EXECUTE format('CREATE TABLE %s (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), type text NOT NULL, key text,
+                                     data jsonb NOT NULL, time timestamptz NOT NULL DEFAULT clock_timestamp())', simple);
+    EXECUTE format('CREATE INDEX ON %s (key, time)', simple);
+END
+$$;
+
 -- The rival in size: what people make for events, with as many indexes as the stream has. Its times are those of the
 -- stream's stamps, with the counter for microseconds, so that they differ as those of a real table do.
-CREATE FUNCTION bench.make_simple(stream regclass, simple text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE FUNCTION bench.make_indexed(stream regclass, simple text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     indexes CONSTANT text[] := ARRAY['time', 'key, time', 'type, time', 'type, key, time'];
     wanted bigint;

@@ -4,7 +4,7 @@
 #   setup.sh         a C compiler and libclang (for the bindings), PostgreSQL 15 with its headers (Debian packages),
 #                    PostgreSQL 18 (a Python wheel), and private copies of both in target/pg/15 and target/pg/18
 #   setup.sh conda   installs PostgreSQL 16 and 17 from conda-forge into target/pg/16 and target/pg/17; needs micromamba
-#   setup.sh bench   also installs the benchmarks' plotting library, and pglogical for comparison
+#   setup.sh bench   also installs the benchmarks' plotting library, valgrind, and pglogical for comparison
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
@@ -46,6 +46,7 @@ list_missing() {
         return
     fi
     if [[ ${1-} == bench ]]; then
+        need valgrind have valgrind
         need postgresql-15-pglogical test -e /usr/lib/postgresql/15/lib/pglogical.so
         return
     fi

@@ -1,0 +1,389 @@
+#!/usr/bin/env bash
+# Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
+# does not change them. `make bench NAME=instructions` builds a release and calls this.
+#
+#   instructions.sh [ROW ...]   insert view update bulk read query · arrive live
+#
+# The whole server runs under callgrind, so each process has a profile of its own. A session starts a new profile by
+# calling pg_jit_available(), and a background process when it reloads the configuration. The data is made before, at
+# full speed. Results and profiles go to target/bench/instructions; callgrind_annotate --inclusive=yes reads a profile.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+readonly all_rows='insert view update bulk read query arrive live'
+rows=" ${*:-$all_rows} "
+for row in $rows; do
+    [[ " $all_rows " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
+done
+
+die() { printf 'bench: %s\n' "$@" >&2; exit 1; }
+
+# shellcheck source=tests/cluster.sh
+source tests/cluster.sh
+
+readonly here=$PWD/benches out=$PWD/target/bench/instructions home=$cluster_home/counted
+# Operations that are counted, after as many to warm up. Together they must not exceed the 1,000 keys.
+readonly n=500
+mkdir -p "$out"
+: >"$out/results.tsv"
+
+cmp -s "$(target/pg/15/bin/pg_config --pkglibdir)/gundb.so" target/pg15/release/libgundb.so ||
+    die "the gundb installed in target/pg/15 is not the release build of this checkout: make bench NAME=instructions"
+
+# wants ROW ...: succeeds if one of these is to be measured.
+wants() {
+    local row
+    for row; do
+        [[ $rows != *" $row "* ]] || return 0
+    done
+    return 1
+}
+
+sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
+prepare() { PGOPTIONS='-c client_min_messages=error' sql "$@" >/dev/null; }
+
+# await DATABASE CONDITION
+await() {
+    local deadline=$((SECONDS + 300))
+    until [[ $(sql -d "$1" -c "SELECT $2" 2>/dev/null) == t ]]; do
+        ((SECONDS < deadline)) || die "database $1 did not reach $2" "$(tail "$(cluster_log counted)")"
+        sleep 0.5
+    done
+}
+
+# callgrind writes its last profile after the server has stopped.
+stop() {
+    [[ ! -e $home ]] || cluster_stop counted
+    [[ -z ${valgrind-} ]] || wait "$valgrind" || true
+    valgrind=
+}
+trap 'stop; cluster_stop_all' EXIT
+
+# start SETTING=VALUE ...: starts a new server at full speed.
+start() {
+    stop
+    rm -rf "$home"
+    cluster_start counted 15 shared_buffers=256MB max_wal_size=4GB checkpoint_timeout=1h autovacuum=off jit=off fsync=off \
+        full_page_writes=off max_parallel_workers_per_gather=0 max_worker_processes=16 wal_retrieve_retry_interval=500ms "$@"
+    cluster_use counted
+}
+
+create_database() {
+    prepare -c "CREATE DATABASE $1"
+    prepare -d "$1" -f "$here/schema.sql" -f "$here/instructions.sql"
+    data=$(sql -d "$1" -c 'SELECT bench.data()')
+}
+
+# connect_sites HERE THERE STREAMS: with "hot" and the definitions, the sites have STREAMS + 2 streams.
+connect_sites() {
+    create_database "$1"
+    create_database "$2"
+    prepare -d "$1" <<SQL
+        SELECT gundb.create_stream('hot');
+        SELECT format('SELECT gundb.create_stream(%1\$L); SELECT gundb.append(%1\$L, ''Begun'')', 's' || s)
+          FROM generate_series(1, $3) s \\gexec
+SQL
+    prepare -d "$2" -c "SELECT gundb.grant_peer('postgres', accept => 'any')"
+    prepare -d "$1" -c "SELECT gundb.add_peer('there', 'postgres://postgres@127.0.0.1:$PGPORT/$2')"
+    await "$2" "to_regclass('hot') IS NOT NULL AND count(*) = $3 FROM gundb.event WHERE type = 'Begun'"
+}
+
+# --- counting ---------------------------------------------------------------------------------------------------------
+
+# Work that is due by the clock, about once a second, is not counted: reports, the peer's status, blocks of keys and
+# sealed bundles. callgrind slows the server down so much that it would outweigh the events.
+readonly uncounted=('*::SentReports::news' '*::update_peer_status' '*::KeyBlocks::run_due' '*::courier::open_kept')
+
+# Restarts the server under callgrind.
+restart_counted() {
+    stop
+    cluster_as_server valgrind --tool=callgrind --vgdb=no --dump-line=no --callgrind-out-file="$home/profile.%p" \
+        --dump-before=pg_jit_available --dump-before=ProcessConfigFile --dump-after=ProcessConfigFile \
+        "${uncounted[@]/#/--toggle-collect=}" --collect-atstart=yes \
+        "$home/tree/bin/postgres" -D "$home/data" -p "$PGPORT" >>"$(cluster_log counted)" 2>&1 &
+    valgrind=$!
+    await postgres true
+}
+
+# profile_of PID [AGE]: prints the path of the profile that a process has finished last, or with AGE=2 the one before.
+profile_of() { find "$home" -maxdepth 1 -name "profile.$1.*" | sort -V | tail -n "${2-1}" | head -n 1; }
+
+# record FIGURE OPERATIONS PROFILE ...: the figure is in thousands of instructions.
+record() {
+    local profile part=0
+    for profile in "${@:3}"; do cp "$profile" "$out/$1.$((++part)).callgrind"; done
+    awk -v figure="$1" -v n="$2" '/^totals:/ { sum += $2 } END { printf "%s\t1\t%.1f\n", figure, sum / n / 1000 }' "${@:3}" |
+        tee -a "$out/results.tsv" >&2
+}
+
+# transactions STATEMENT OPTION ...: runs a prepared statement, which may use :n, :stamp, :key, :id and :data.
+transactions() {
+    printf '%s\n' '\set n :n + 1' '\set stamp :base + :n' '\set key random(1, 1000)' '\set id random(1, 20000)' "$1" >"$home/script"
+    pgbench --no-vacuum --protocol=prepared --random-seed=1 --file="$home/script" -D n=0 -D data="$data" \
+        -D base="$((200000000000000 + SECONDS * 1000000))" "${@:2}" >"$out/pgbench.log" 2>&1 || die "$(<"$out/pgbench.log")"
+}
+
+# count FIGURE STATEMENT: each run of the statement is a transaction.
+count() {
+    transactions "$2
+\\if :n % $n = 0
+SELECT pg_jit_available(), pg_backend_pid() AS pid \\gset
+\\shell echo :pid > $home/pid
+\\endif" --transactions="$((2 * n))"
+    record "$1" "$n" "$(profile_of "$(<"$home/pid")")"
+}
+
+# count_once FIGURE OPERATIONS WARM_UP STATEMENT
+count_once() {
+    local pid
+    pid=$(sql -c 'SELECT pg_backend_pid()' -c "$3" -c 'SELECT pg_jit_available()' -c "$4" -c 'SELECT pg_jit_available()' | sed -n 1p)
+    record "$1" "$2" "$(profile_of "$pid")"
+}
+
+load_buffers() {
+    prepare -c 'CREATE EXTENSION IF NOT EXISTS pg_prewarm' \
+        -c "SELECT pg_prewarm(oid) FROM pg_class WHERE relkind IN ('r', 'i') AND oid > 16383 AND relpages > 1"
+}
+
+readonly given='(type, key, data)' all='(lane, seq, hlc, id, type, key, data)'
+readonly one="$given VALUES ('ItemMoved', :key, :data);"
+readonly new_id="('01900000000070008' || :stamp)::uuid"
+readonly one_plain="$all VALUES (:base, :n, :stamp, $new_id, 'ItemMoved', :key, :data);"
+readonly many="$given SELECT type, key, data FROM source" many_plain="$all SELECT * FROM source"
+readonly change='SET price = price + 1, updated = now() WHERE id'
+
+# --- one site ---------------------------------------------------------------------------------------------------------
+
+# fill_lanes STREAM CLIENTS STARTS: appends 12,000 events. Each client holds its first transaction open, and so gets a
+# lane of its own, at each start of the server.
+fill_lanes() {
+    local start
+    prepare -c "SELECT gundb.create_stream('$1')"
+    for ((start = 1; start <= $3; start++)); do
+        cluster_restart counted
+        transactions "BEGIN;
+INSERT INTO $1 $one
+\\if :n = 1
+\\sleep 2 s
+\\endif
+COMMIT;" --client="$2" --transactions="$((12000 / $2 / $3))"
+    done
+}
+
+make_one_site() {
+    prepare <<SQL
+        CREATE TABLE source AS TABLE bench.events;
+        SELECT gundb.create_stream(name) FROM unnest('{hot, viewed, bulk}'::text[]) name;
+        SELECT bench.make_twin('hot', name) FROM unnest('{plain, plain_viewed, plain_bulk}'::text[]) name;
+        SELECT bench.make_simple(name) FROM unnest('{simple, simple_bulk}'::text[]) name;
+        SELECT bench.make_stock('viewed'), bench.keep_by_hand('plain_viewed');
+        INSERT INTO hot $many;
+        INSERT INTO viewed $many;
+        INSERT INTO simple $many;
+        INSERT INTO plain $many_plain;
+        INSERT INTO plain_viewed $many_plain;
+        SELECT bench.make_products(name, 20000) FROM unnest('{untracked, audited, tracked}'::text[]) name;
+        SELECT bench.audit('audited');
+        SELECT gundb.track_table('tracked');
+SQL
+    if wants read; then
+        fill_lanes few 8 1
+        fill_lanes wide 30 4
+    fi
+    prepare -c 'CALL bench.loosen_indexes()' -c 'VACUUM ANALYZE'
+}
+
+# Makes a site with a view, each of whose keys another site has written last.
+make_shared_view() {
+    connect_sites view_here view_there 0
+    prepare -d view_there -c "SELECT bench.make_stock('hot')"
+    prepare -d view_there -c 'CREATE VIEW source AS TABLE bench.events' -c "INSERT INTO hot $many LIMIT 19000"
+    await view_here 'count(*) = 19000 FROM hot'
+    prepare -d view_here -c 'CREATE VIEW source AS TABLE bench.events' -c "INSERT INTO hot $many LIMIT 1000"
+    await view_there 'sum(moves) = 20000 FROM stock'
+    prepare -d view_here -c "SELECT gundb.pause_peer('there')"
+    prepare -d view_there -c 'CALL bench.loosen_indexes()' -c 'VACUUM ANALYZE'
+}
+
+# count_query FIGURE TABLE TYPE_OF_HLC
+count_query() {
+    local loop="DO \$\$ DECLARE first_hlc $3 := (SELECT min(hlc) FROM $2); BEGIN FOR i IN 1 .. 200 LOOP
+        PERFORM seq FROM $2 WHERE hlc > first_hlc ORDER BY hlc, lane LIMIT 1; END LOOP; END \$\$"
+    count_once "$1" 200 "SET plan_cache_mode = force_generic_plan; $loop" "$loop"
+}
+
+one_site() {
+    local table
+    start
+    create_database one
+    local -x PGDATABASE=one
+    make_one_site
+    if wants view; then make_shared_view; fi
+    restart_counted
+    load_buffers
+    if wants insert; then
+        count k-insert-simple "INSERT INTO simple $one"
+        count k-insert-plain "INSERT INTO plain $one_plain"
+        count k-insert "INSERT INTO hot $one"
+        count k-append "SELECT * FROM gundb.append('hot', 'ItemMoved', :data, :key);"
+        count k-append-id "SELECT * FROM gundb.append('hot', 'ItemMoved', :data, :key, id => $new_id);"
+    fi
+    if wants view; then
+        count k-view-trigger "INSERT INTO plain_viewed $one_plain"
+        PGDATABASE=view_there load_buffers
+        PGDATABASE=view_there count k-view-sites "INSERT INTO hot $given VALUES ('ItemMoved', :n, :data);"
+        # Afterwards, each key was last written in this run of the server.
+        prepare -c "INSERT INTO viewed $many LIMIT 1000"
+        count k-view "INSERT INTO viewed $one"
+    fi
+    if wants update; then
+        for table in untracked audited tracked; do count "k-update-$table" "UPDATE $table $change = :id;"; done
+    fi
+    if wants bulk; then
+        count_once k-bulk-simple 20000 "INSERT INTO simple_bulk $many LIMIT 1" "INSERT INTO simple_bulk $many"
+        count_once k-bulk-plain 20000 "INSERT INTO plain_bulk (type, data) VALUES ('', '0')" "INSERT INTO plain_bulk $many_plain"
+        count_once k-bulk 20000 "INSERT INTO bulk $many LIMIT 1" "INSERT INTO bulk $many"
+    fi
+    if wants read; then
+        count_once k-read-plain 12000 "SELECT bench.read_plain('few')" "SELECT bench.read_plain('few')"
+        count_once k-read-8 12000 "SELECT bench.read_pages('few')" "SELECT bench.read_pages('few')"
+        count_once k-read-120 12000 "SELECT bench.read_pages('wide')" "SELECT bench.read_pages('wide')"
+    fi
+    if wants query; then
+        count_query k-query-plain plain bigint
+        count_query k-query hot gundb.hlc
+    fi
+}
+
+# --- two sites: databases of one server -------------------------------------------------------------------------------
+
+declare -A from=([gundb]=here [native]=near) to=([gundb]=there [native]=far)
+# A new backend takes seconds under callgrind, so each database has one session that stays.
+declare -A questions answers
+# Makes each event and each backlog recognisable.
+mark=0
+
+connect() {
+    local question answer
+    mkfifo "$home/$1.in" "$home/$1.out"
+    sql -d "$1" <"$home/$1.in" >"$home/$1.out" &
+    exec {question}>"$home/$1.in" {answer}<"$home/$1.out"
+    questions[$1]=$question answers[$1]=$answer
+}
+
+# ask DATABASE STATEMENT
+ask() {
+    local line
+    printf '%s;\n\\echo .\n' "$2" >&"${questions[$1]}"
+    while read -r line <&"${answers[$1]}" || die "the session with $1 has ended"; [[ $line != . ]]; do
+        [[ -z $line ]] || echo "$line"
+    done
+}
+
+# until_true DATABASE CONDITION
+until_true() {
+    local deadline=$((SECONDS + 600))
+    until [[ $(ask "$1" "SELECT $2") == t ]]; do
+        ((SECONDS < deadline)) || die "database $1 did not reach $2"
+        sleep 0.05
+    done
+}
+
+# pid_of DATABASE CONDITION
+pid_of() {
+    ask "$1" "SELECT pid FROM pg_stat_activity WHERE datname = '$1' AND $2 AND pid <> pg_backend_pid()
+               ORDER BY backend_start DESC LIMIT 1"
+}
+
+make_two_sites() {
+    local database
+    connect_sites here there 0
+    prepare -d here -c "SELECT bench.make_products('shared', 20000)" -c "SELECT gundb.track_table('shared')"
+    await there "EXISTS (SELECT FROM gundb.definitions() WHERE key = 'shared')"
+    prepare -d there -c "SELECT bench.make_products('shared', 0)" -c "SELECT gundb.track_table('shared')"
+    await there 'count(*) = 20000 FROM shared'
+    if wants live; then connect_sites many_here many_there 198; fi
+    for database in near far; do
+        create_database $database
+        prepare -d $database -c "SELECT bench.make_products('shared', 20000)" \
+            -c "SELECT bench.make_twin(gundb.create_stream('model'), 'hot')"
+    done
+    prepare -d near -c 'CREATE PUBLICATION moves FOR TABLE shared, hot' \
+        -c "SELECT pg_create_logical_replication_slot('moves', 'pgoutput')"
+    prepare -d far -c "CREATE SUBSCRIPTION moves CONNECTION 'host=127.0.0.1 port=$PGPORT dbname=near user=postgres'
+                       PUBLICATION moves WITH (copy_data = false, create_slot = false, enabled = false)"
+    for database in here there near far; do prepare -d $database -c 'VACUUM ANALYZE'; done
+}
+
+# trickle WAY EVENTS: each event is visible at the receiver before the next one is written.
+trickle() {
+    local i insert
+    for ((i = 0; i < $2; i++)); do
+        insert="$given VALUES ('ItemMoved', '$((++mark))', '$data')"
+        [[ $1 != native ]] || insert="$all VALUES (1, $mark, $mark, gen_random_uuid(), 'ItemMoved', '$mark', '$data')"
+        ask "${from[$1]}" "INSERT INTO hot $insert"
+        until_true "${to[$1]}" "EXISTS (SELECT FROM hot WHERE key = '$mark')"
+    done
+}
+
+# backlog WAY STATEMENT: the sender is stopped while the rows change, so that it finds them all at once.
+backlog() {
+    kill -STOP "$sender"
+    ask "${from[$1]}" "$2; UPDATE shared SET on_hand = -$((++mark)) WHERE id = 1"
+    kill -CONT "$sender"
+    until_true "${to[$1]}" "on_hand = -$mark FROM shared WHERE id = 1"
+}
+
+# new_profiles WAY: an idle backend reloads the configuration only at its next statement, hence the event.
+new_profiles() {
+    ask "${to[$1]}" 'SELECT pg_reload_conf()' >/dev/null
+    sleep 2
+    trickle "$1" 1
+}
+
+# exchange WAY COMMAND ...: runs the command, and sets `sent` and `received` to the profiles of the two processes.
+exchange() {
+    local way=$1 sender receiver
+    if [[ $way == native ]]; then
+        sender=$(pid_of near "backend_type = 'walsender'")
+        receiver=$(pid_of far "backend_type = 'logical replication worker'")
+    else
+        sender=$(pid_of "${from[$way]}" "backend_type LIKE 'gundb%'")
+        receiver=$(pid_of "${to[$way]}" "query LIKE '%session_%'")
+    fi
+    "${@:2}"
+    new_profiles "$way"
+    sent=$(profile_of "$sender" 2) received=$(profile_of "$receiver" 2)
+}
+
+two_sites() {
+    local way database sent received
+    local each="FOR i IN 1 .. $((4 * n)) LOOP UPDATE shared $change = 2 + i * 7919 % 9999; COMMIT; END LOOP"
+    start wal_level=logical
+    make_two_sites
+    if wants live; then from[many]=many_here to[many]=many_there; fi
+    restart_counted
+    for database in "${from[@]}" "${to[@]}"; do connect "$database"; done
+    for way in gundb many native; do
+        [[ -v from[$way] ]] || continue
+        [[ $way != native ]] || ask far 'ALTER SUBSCRIPTION moves ENABLE'
+        trickle $way 10
+        [[ $way == many ]] || ask "${from[$way]}" "UPDATE shared $change = 1"
+        new_profiles $way
+        if wants live; then
+            exchange $way trickle $way 50
+            record k-live-$way 51 "$sent" "$received"
+        fi
+        if wants arrive && [[ $way != many ]]; then
+            exchange $way backlog $way "DO \$\$ BEGIN $each; END \$\$"
+            record k-arrive-$way $((4 * n)) "$received"
+            exchange $way backlog $way "UPDATE shared $change BETWEEN 10001 AND 10000 + 10 * $n"
+            record k-arrive-bulk-$way $((10 * n)) "$received"
+        fi
+    done
+    for database in "${from[@]}" "${to[@]}"; do printf '\\q\n' >&"${questions[$database]}"; done
+}
+
+if wants insert view update bulk read query; then one_site; fi
+if wants arrive live; then two_sites; fi
+python3 "$here/report.py" /dev/null "$out/results.tsv" | tee "$out/report.md"
