@@ -8,7 +8,7 @@ use crate::catalog;
 use crate::catalog::Needed;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
-use crate::state::{drop_permission, transaction};
+use crate::state::{drop_permission, lane_heads, transaction};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 use std::ffi::CStr;
@@ -54,6 +54,9 @@ unsafe extern "C-unwind" fn object_access(
         }
         if access == pg_sys::ObjectAccessType::OAT_POST_ALTER && class == INHERITS && !drop_permission::is_allowed() {
             boundary::entry(|| refuse_no_inherit(object));
+        }
+        if class == pg_sys::TriggerRelationId {
+            lane_heads::trigger_changed();
         }
         if access != pg_sys::ObjectAccessType::OAT_DROP || sub != 0 {
             return;

@@ -19,6 +19,7 @@ pub struct Extension {
     pub dot_type: Oid,
     pub chain_type: Oid,
     pub stamp_function: Oid,
+    pub guard_function: Oid,
     /// The function `gundb.maintain`; invalid if the extension is older than views.
     pub maintain_function: Oid,
     /// The function `gundb.track`; invalid if the extension is older than tracked tables.
@@ -75,7 +76,8 @@ pub fn find_extension() -> Result<Option<Extension>> {
                     (SELECT p.oid FROM pg_catalog.pg_proc p WHERE p.pronamespace = n.oid AND p.proname = 'maintain'),
                     (SELECT t.oid FROM pg_catalog.pg_type t WHERE t.typnamespace = n.oid AND t.typname = 'chain'),
                     (SELECT v.oid FROM pg_catalog.pg_class v WHERE v.relnamespace = n.oid AND v.relname = 'view_late'),
-                    (SELECT p.oid FROM pg_catalog.pg_proc p WHERE p.pronamespace = n.oid AND p.proname = 'track')
+                    (SELECT p.oid FROM pg_catalog.pg_proc p WHERE p.pronamespace = n.oid AND p.proname = 'track'),
+                    (SELECT p.oid FROM pg_catalog.pg_proc p WHERE p.pronamespace = n.oid AND p.proname = 'guard')
                FROM pg_catalog.pg_extension x
                JOIN pg_catalog.pg_namespace n ON n.oid = x.extnamespace
                JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid AND c.relname = 'event'
@@ -94,6 +96,7 @@ pub fn find_extension() -> Result<Option<Extension>> {
                 lane_type: row.oid(6)?,
                 dot_type: row.oid(7)?,
                 stamp_function: row.oid(8)?,
+                guard_function: row.oid(14).unwrap_or(Oid::INVALID),
                 view_state: row.oid(9).unwrap_or(Oid::INVALID),
                 maintain_function: row.oid(10).unwrap_or(Oid::INVALID),
                 chain_type: row.oid(11)?,

@@ -3,7 +3,7 @@
 //! A transaction that applies events draws its epoch last, in pre-commit, under a lock that PostgreSQL holds until the
 //! commit is visible. So epochs commit in the order of their numbers. After the commit is visible, and before shared
 //! memory says so, a stamp could refer to too small an epoch. So while an epoch is drawn, whoever stamps checks whether
-//! its snapshot sees the epoch.
+//! the epoch is visible by now.
 //!
 //! Must hold: an event whose author has seen an applied one names an epoch that covers it; of two stamps of a run, the
 //! later never names the smaller epoch. (Events that a user's trigger appends while others are applied have seen them

@@ -16,6 +16,7 @@ use crate::pg::{relation, strong_locks};
 use crate::replication::settings;
 use crate::state::head_cache::{self, Heads};
 use crate::state::last_writers::Horizon;
+use crate::state::stream;
 use gundb_core::{Clock, Dot, Lane, SiteId};
 use pgrx::pg_sys::{self, Oid};
 
@@ -134,7 +135,9 @@ impl Reader {
             let read = || Heads::from(Scan::begin(relation, index, self.at).heads());
             let cached = self.cached(table);
             let heads = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale heads")).unwrap_or_else(read);
-            if let Some(horizon) = self.horizon {
+            if let Some(horizon) = self.horizon
+                && stream::is_guarded(relation)?
+            {
                 head_cache::put(table, horizon, heads.clone());
             }
             pg_sys::relation_close(relation, LOCK);

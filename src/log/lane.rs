@@ -6,7 +6,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::advisory;
 use crate::pg::scan::{Scan, Visibility};
 use crate::state::shared::Database;
-use crate::state::stream::Stream;
+use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane};
 use crate::state::{lane_heads, last_writers};
 use gundb_core::{Chain, Lane, Run, SiteId};
@@ -38,11 +38,12 @@ pub unsafe fn hold(
     }
     let lane = take(stream, database, run)?;
     last_writers::note(stream.table)?;
+    let generation = unsafe { stream::is_guarded(relation)? }.then(lane_heads::generation);
     let read = || match unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane) } {
-        Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain },
-        None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane) },
+        Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain, generation },
+        None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane), generation },
     };
-    let cached = lane_heads::take(stream.table, lane);
+    let cached = lane_heads::take(stream.table, lane).filter(|cached| cached.generation == generation);
     let held = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale head of a lane")).unwrap_or_else(read);
     transaction::with(|t| t.hold(stream.table, held));
     Ok(held)

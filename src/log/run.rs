@@ -8,7 +8,7 @@ use crate::error::{Error, Result, internal, state};
 use crate::log::heads;
 use crate::pg::datum::MICROSECONDS_1970_TO_2000;
 use crate::pg::scan::Visibility;
-use crate::pg::{advisory, random};
+use crate::pg::{advisory, random, spi};
 use crate::state::shared::{self, Database, NoStamp, Running, Stamp, database};
 use crate::state::transaction;
 use crate::state::writers::Target;
@@ -139,12 +139,13 @@ pub fn stamp(database: &Database, now_ms: u64, target: Option<Target>) -> Result
     }
 }
 
-/// Publishes an epoch if the active snapshot sees it. Returns whether it does.
+/// Publishes an epoch if its transaction has committed. Returns whether it has. The active snapshot would not do: it may
+/// be older than what the statement has read as of now, such as the events that `depends_on` names.
 fn publish_if_seen(database: &Database, number: u64) -> Result<bool> {
     let running = database.running();
     let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run));
     let run = run.ok_or_else(|| internal("a run was opened without a number"))?;
-    let seen = catalog::epoch_clock(&site, run, number)?.is_some();
+    let seen = spi::with_latest_snapshot(|| catalog::epoch_clock(&site, run, number))?.is_some();
     if seen {
         database.publish_epoch(running.run, number);
     }

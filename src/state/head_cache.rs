@@ -1,8 +1,9 @@
 //! Per-backend cache of the heads of a stream's lanes, so that only streams that have changed are read again.
 //!
 //! Must hold: an entry is what the index shows to any snapshot that gets it. Inserts and deletes change the stream's
-//! version ([`crate::state::last_writers`]). Other changes, such as a restore without triggers, invalidate the table.
-//! That removes its entry, and a new one is neither made nor used by a snapshot that may be older than the change.
+//! version ([`crate::state::last_writers`]). Other changes need a trigger to be disabled, which invalidates the table.
+//! That removes its entry. A new one is made once the triggers are enabled again, and is neither made nor used by a
+//! snapshot that may be older than that.
 //! Debug builds compare each entry that is used with the index ([`crate::log::heads`]).
 
 use crate::pg::scan::Head;

@@ -5,6 +5,9 @@
 //! there is no entry. An entry names its lane with the run, so none outlives a run. Debug builds compare each entry
 //! with the index ([`crate::log::lane`]).
 //!
+//! Rows can be deleted by hand while a table's triggers are disabled. So nothing is cached then, and every change of a
+//! trigger begins a new [`Generation`], in which earlier entries do not count.
+//!
 //! Lanes share slots. A lane whose entry was overwritten is looked up in the index.
 
 use crate::pg::shared_array::SharedArray;
@@ -13,6 +16,8 @@ use crate::state::writers::stream_number;
 use gundb_core::Lane;
 use pgrx::pg_sys::Oid;
 use pgrx::spinlock::PgSpinLock;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::SeqCst;
 
 /// Number of slots, of 64 bytes each.
 const SLOTS: usize = 16_384;
@@ -32,11 +37,30 @@ unsafe impl pgrx::PGRXSharedMemory for Content {}
 #[repr(align(64))]
 struct Slot(PgSpinLock<Content>);
 
+const _: () = assert!(size_of::<Slot>() == 64);
+
 static HEADS: SharedArray<Slot> = SharedArray::new(c"gundb lane heads");
+
+/// Number of changes of triggers in the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Generation(u32);
+
+static GENERATION: SharedArray<AtomicU32> = SharedArray::new(c"gundb generation of lane heads");
+
+pub fn generation() -> Generation {
+    Generation(GENERATION.all().first().map_or(0, |number| number.load(SeqCst)))
+}
+
+/// Begins a new generation. The caller has changed a trigger, and so has locked other writers out of its table.
+pub fn trigger_changed() {
+    if let Some(number) = GENERATION.all().first() {
+        number.fetch_add(1, SeqCst);
+    }
+}
 
 /// Returns the size of the shared memory that is needed.
 pub fn bytes() -> usize {
-    SLOTS * size_of::<Slot>()
+    SLOTS * size_of::<Slot>() + size_of::<AtomicU32>()
 }
 
 /// Finds the slots in shared memory, or creates them.
@@ -45,7 +69,10 @@ pub fn bytes() -> usize {
 /// Only in the hook that initializes shared memory.
 pub unsafe fn attach() {
     // SAFETY: the caller's promise.
-    unsafe { HEADS.attach(SLOTS, || Slot(PgSpinLock::new(Content(None)))) }
+    unsafe {
+        HEADS.attach(SLOTS, || Slot(PgSpinLock::new(Content(None))));
+        GENERATION.attach(1, AtomicU32::default);
+    }
 }
 
 /// The lanes of a stream have consecutive slots.
@@ -64,7 +91,7 @@ pub fn take(table: Oid, lane: Lane) -> Option<HeldLane> {
 /// waits.
 pub fn put(table: Oid, head: HeldLane) {
     let stream = stream_number(table);
-    if let Some(slot) = slot(stream, head.lane) {
+    if let Some(slot) = slot(stream, head.lane).filter(|_| head.generation.is_some()) {
         slot.0.lock().0 = Some(Entry { stream, head });
     }
 }

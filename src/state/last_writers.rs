@@ -1,8 +1,8 @@
 //! Shared memory: the newest transaction that has changed each stream. It tells whether heads that were read earlier
 //! are still right.
 //!
-//! Must hold: a transaction calls [`note`] before it inserts or deletes events. Whatever changes a stream otherwise
-//! must invalidate its table, as TRUNCATE and ALTER TABLE … ENABLE TRIGGER do.
+//! Must hold: a transaction calls [`note`] before it inserts or deletes events, unless gundb's triggers on the table
+//! are disabled.
 //!
 //! If the newest writer is older than all transactions that a snapshot counts as running, then that snapshot shows
 //! the work of all writers so far. Any further writer is newer. So two such snapshots with the same newest writer show

@@ -167,7 +167,7 @@ pub enum NoStamp {
     MarkReached(Hlc),
     /// The clock has reached the end of year 9999.
     EndOfTime,
-    /// The epoch's transaction is committing; the caller must first find out whether its snapshot includes it.
+    /// The epoch's transaction is committing; the caller must first find out whether it is visible.
     EpochDrawn(u64),
 }
 
@@ -480,8 +480,8 @@ impl Database {
         (running.run != 0).then(|| SiteId(Uuid::from_bytes(running.site)))
     }
 
-    /// Returns the next stamp, greater than all earlier ones. `unseen` is an epoch that the caller's snapshot does not
-    /// include. A `target` is noted before any greater stamp is drawn.
+    /// Returns the next stamp, greater than all earlier ones. `unseen` is an epoch that the caller has found not to be
+    /// visible. A `target` is noted before any greater stamp is drawn.
     pub fn stamp(
         &self,
         now_ms: u64,

@@ -240,6 +240,25 @@ unsafe fn stamp_of<'a>(relation: pg_sys::Relation, function: Oid) -> Option<&'a 
     }
 }
 
+/// Returns whether gundb's triggers see every change of a stream's table. Otherwise nothing may be cached of its rows.
+///
+/// # Safety
+/// `relation` is open.
+pub unsafe fn is_guarded(relation: pg_sys::Relation) -> Result<bool> {
+    /// Values of `pg_trigger.tgtype`: BEFORE UPDATE OR DELETE for each row, and BEFORE TRUNCATE.
+    const BEFORE_CHANGE_ROW: i16 = 27;
+    const BEFORE_TRUNCATE: i16 = 34;
+    let catalog::Extension { stamp_function, guard_function, .. } = catalog::extension()?;
+    // SAFETY: the caller's promise.
+    let all = unsafe { triggers(relation) };
+    let fires = |function: Oid, kind: i16| {
+        all.iter().any(|it| (it.tgfoid, it.tgtype, it.tgenabled as u8) == (function, kind, b'A') && it.tgqual.is_null())
+    };
+    Ok(fires(stamp_function, BEFORE_INSERT_ROW)
+        && fires(guard_function, BEFORE_CHANGE_ROW)
+        && fires(guard_function, BEFORE_TRUNCATE))
+}
+
 unsafe fn read(relation: pg_sys::Relation) -> Result<Stream> {
     unsafe {
         let table = (*relation).rd_id;

@@ -26,6 +26,8 @@ pub struct HeldLane {
     /// Seq (0 if none) and chain of the last event in the lane.
     pub seq: u64,
     pub chain: Chain,
+    /// Generation of the cache of heads when the lane was taken. None if the head must not be cached.
+    pub generation: Option<lane_heads::Generation>,
 }
 
 #[derive(Default)]

@@ -71,6 +71,21 @@ INSERT INTO moves TABLE kept;
 ALTER TABLE moves ENABLE ALWAYS TRIGGER zz_gundb_stamp;
 TABLE state;
 
+-- The lane's last event is deleted by hand: while the guard is still disabled, and before it is enabled again.
+ALTER TABLE moves DISABLE TRIGGER gundb_guard;
+SELECT next_seq();
+TABLE state;
+DELETE FROM moves WHERE seq = 11;
+TABLE state;
+SELECT next_seq();
+ALTER TABLE moves ENABLE ALWAYS TRIGGER gundb_guard;
+SELECT next_seq();
+ALTER TABLE moves DISABLE TRIGGER gundb_guard;
+DELETE FROM moves WHERE seq = 12;
+ALTER TABLE moves ENABLE ALWAYS TRIGGER gundb_guard;
+SELECT next_seq();
+TABLE state;
+
 -- A reset, rolled back and committed.
 BEGIN;
 SELECT gundb.reset();
