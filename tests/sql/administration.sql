@@ -38,8 +38,11 @@ SELECT state FROM pg_temp.attempt($$INSERT INTO loaded (site, type) VALUES ('111
 SELECT restoring FROM gundb.status();
 -- Appended events sort after all loaded ones, whatever the stamps of those.
 SELECT gundb.begin_restore();
+-- The clock follows the rows while they are loaded.
+SELECT seq AS in_clock FROM gundb.clock_entries(gundb.site_clock()) WHERE stream = gundb.stream_id('loaded');
 INSERT INTO loaded (site, lane, seq, hlc, xact, epoch, id, chain, salt, type)
     SELECT site, lane, 2, (now() + interval '1 minute')::gundb.hlc, (now() + interval '1 minute')::gundb.hlc, 0, gen_random_uuid(), chain, salt, 'From a clock that was fast' FROM loaded;
+SELECT seq AS in_clock FROM gundb.clock_entries(gundb.site_clock()) WHERE stream = gundb.stream_id('loaded');
 -- The first append ends the restore, even after failed and rolled-back attempts.
 SELECT duplicate FROM gundb.append('loaded', 'Own');
 SELECT restoring FROM gundb.status();
