@@ -50,7 +50,9 @@ async fn pages_and_buttons_have_the_rights_of_their_role() {
         session.run(&format!("BEGIN; UPDATE {table} SET n = 3; SELECT gundb.close_conflicts($${table}$$)")).await;
         other.run(&format!("INSERT INTO {table} VALUES ('b', 1)")).await;
         session.run("COMMIT").await;
-        let ids = session.value("SELECT string_agg(id::text, ' ' ORDER BY hlc DESC) FROM gundb.read('odd')").await;
+        let ids =
+            "SELECT string_agg(id::text, ' ' ORDER BY hlc DESC) FROM gundb.read('odd', types => '{Inserted,Updated}')";
+        let ids = session.value(ids).await;
         let page = browser.page("/events?stream=odd", &cookie);
         assert!(ids.split(' ').map(|id| page.find(id).expect("the page has the id")).is_sorted(), "{ids}: {page}");
 
