@@ -49,7 +49,7 @@ pub fn is_between(column: usize, least: i64, greatest: i64) -> Vec<ScanKeyData> 
     ]
 }
 
-/// Passes the first `N` columns of the rows that meet the conditions to `found`. Without the index, the table is scanned.
+/// Passes the first `N` columns of the rows that meet the conditions to `found`. Scans the table if it lacks the index.
 ///
 /// # Safety
 /// The table has `N` columns or more. The conditions fit their types, and are in the order of the index's columns.

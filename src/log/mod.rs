@@ -6,7 +6,8 @@
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
 //! | `heads` | the events held |
 //! | `append`, `plain_insert`, `version`, `direct`, `revert`, `restore` | writing |
-//! | `query`, `transactions`, `lane_rows`, `read`, `consumer` | reading: the request, the order, rows, pages, durable positions |
+//! | `query`, `transactions`, `lane_rows` | reading: the request, the order, rows without a statement |
+//! | `read`, `consumer` | reading: pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
 //! | `hidden_orders` | orders to forget that consumers get in spite of row security |
 //! | `closed` | notices about types that a closed stream does not accept |

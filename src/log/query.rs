@@ -58,7 +58,7 @@ pub struct Selected {
 enum Memory {
     /// None, since later rows of the statement share it.
     Shared,
-    /// That of a statement, whose last row this is.
+    /// The rows of a statement, whose last row this is.
     Statement(Row),
     Tuple(pg_sys::HeapTuple),
 }

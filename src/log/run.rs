@@ -139,8 +139,8 @@ pub fn stamp(database: &Database, now_ms: u64, target: Option<Target>) -> Result
     }
 }
 
-/// Publishes an epoch if its transaction has committed. Returns whether it has. The active snapshot would not do: it may
-/// be older than what the statement has read as of now, such as the events that `depends_on` names.
+/// Publishes an epoch if its transaction has committed. Returns whether it has. The active snapshot would not do: it
+/// may be older than what the statement has read as of now, such as the events that `depends_on` names.
 fn publish_if_seen(database: &Database, number: u64) -> Result<bool> {
     let running = database.running();
     let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run));

@@ -2,7 +2,8 @@
 //!
 //! | file | lifetime |
 //! |---|---|
-//! | `shared`, `mailbox`, `writers`, `lane_heads`, `last_writers`, `preload` | from start to stop of the server, in shared memory |
+//! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
+//! | `lane_heads`, `last_writers` | the same |
 //! | `transaction`, `changes`, `event_cache` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |

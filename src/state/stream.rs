@@ -41,7 +41,7 @@ pub struct Stream {
     pub views: Vec<ViewTable>,
     /// True if orders to forget name events of the stream.
     pub has_orders: bool,
-    /// Whether appended events may reach a view, or a trigger, constraint or index of a user's. Set on first use.
+    /// True if appended events may reach a view, or a trigger, constraint or index of a user's. Set on first use.
     pub has_user_code: OnceCell<bool>,
     /// True if only defined event types may be appended.
     pub closed: bool,
