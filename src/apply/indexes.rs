@@ -61,7 +61,7 @@ pub unsafe fn insert(relation: pg_sys::Relation, stream: &Stream, rows: &mut [Ro
 /// exist twice; the rows then lack entries, and must be removed.
 ///
 /// # Safety
-/// As for [`insert`].
+/// `relation` is the stream's open table, whose indexes [`are_own`].
 pub unsafe fn insert_unless_id_conflicts(
     relation: pg_sys::Relation,
     stream: &Stream,

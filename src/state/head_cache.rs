@@ -2,8 +2,8 @@
 //!
 //! Must hold: an entry is what the index shows to any snapshot that gets it. Inserts and deletes change the stream's
 //! version ([`crate::state::last_writers`]). Other changes need a trigger to be disabled, which invalidates the table.
-//! That removes its entry. A new one is made once the triggers are enabled again, and is neither made nor used by a
-//! snapshot that may be older than that.
+//! The invalidation removes its entry. A new one is made once the triggers are enabled again, and is neither made nor
+//! used by a snapshot that may be older than that.
 //! Debug builds compare each entry that is used with the index ([`crate::log::heads`]).
 
 use crate::pg::scan::Head;
