@@ -193,6 +193,11 @@ pub fn types_if_closed(stream: &str) -> Result<Option<Vec<String>>> {
     newest(stream).map(|(closed, types)| closed.then(|| types.into_keys().collect()))
 }
 
+/// Returns the defined types of a stream.
+pub fn defined_types(stream: &str) -> Result<Vec<String>> {
+    newest(stream).map(|(_, types)| types.into_keys().collect())
+}
+
 /// Returns whether a stream is closed, and the newest schema of each defined type; None accepts any data.
 pub fn definitions(stream: &str) -> Result<(bool, HashMap<String, Option<Schema>>)> {
     let (closed, types) = newest(stream)?;

@@ -59,6 +59,23 @@ pub struct Binary<'a>(pub &'a [u8]);
 impl Document for Binary<'_> {
     /// Returns None if the value is damaged; `verify` finds the damage.
     fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>> {
+        let (kind, value) = self.follow(steps)?;
+        leaf(kind, value).map(Cow::Owned)
+    }
+
+    fn find_name(&self, steps: &[Step], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
+        let (_, object) = self.follow(steps).filter(|(kind, _)| *kind == IS_CONTAINER)?;
+        members_where(object, is_wanted)?.into_iter().next().map(|(name, _)| name)
+    }
+
+    fn is_object(&self) -> bool {
+        is_object(self.0)
+    }
+}
+
+impl Binary<'_> {
+    /// Returns the kind and the bytes of the value at the end of these steps.
+    fn follow(&self, steps: &[Step]) -> Option<(u32, &[u8])> {
         let mut kind = IS_CONTAINER;
         let mut value = self.0;
         if word(value, 0).ok()? & SCALAR != 0 {
@@ -73,11 +90,7 @@ impl Document for Binary<'_> {
                 Step::Index(index) => element(value, *index as usize)?,
             };
         }
-        leaf(kind, value).map(Cow::Owned)
-    }
-
-    fn is_object(&self) -> bool {
-        is_object(self.0)
+        Some((kind, value))
     }
 }
 

@@ -43,7 +43,11 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
         data: &Binary(event.data),
         meta: &Binary(event.meta),
     };
-    ReadEvent { id: event.id, mark: event.mark, reading: view.upcasts.read(&view.view, &seen) }
+    let reading = view.upcasts.read(&view.view, &seen);
+    if !view.upcasts.has_type(event.kind) {
+        view.misspellings.borrow_mut().check(&view.view, &seen, &reading);
+    }
+    ReadEvent { id: event.id, mark: event.mark, reading }
 }
 
 /// Adds an event to a batch, unless its key is one that `fits` does not accept.

@@ -2,7 +2,7 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
-use crate::pg::boundary::warn_client;
+use crate::pg::boundary::{warn_client, warning_with_hint};
 use crate::view::table::ViewTable;
 use gundb_core::view::not_updated;
 use gundb_core::{Clock, Dot};
@@ -21,9 +21,25 @@ pub fn warn_of_appended(view: &ViewTable, left_out: &BTreeMap<Dot, String>) -> R
     )
 }
 
+/// Warns of probable misspellings in the events that were just read for a view. The warning goes to the server's log
+/// too, since events of other sites have no client here.
+pub fn warn_of_misspellings(view: &ViewTable) -> Result<()> {
+    let found = view.misspellings.borrow_mut().take();
+    // The warning quotes the view's definition.
+    if found.is_empty() || !catalog::has_privilege(view.relation, "SELECT")? {
+        return Ok(());
+    }
+    let (label, defined) = (catalog::table_label(view.relation)?, catalog::defined_types(&view.record.stream)?);
+    let hint = "Correct the view with gundb.alter_view, or revert the event. If both names are right, define the \
+                event's type with gundb.define_event.";
+    let mut undefined = found.iter().filter(|found| !defined.contains(&found.kind));
+    undefined.try_for_each(|found| warning_with_hint(found.warning(&label), hint))
+}
+
 /// Warns whoever creates or rebuilds a view if it lacks some of the stream's events, which `clock` covers. Returns
 /// whether it does.
 pub fn warn_of_built(view: &ViewTable, clock: &Clock) -> Result<bool> {
+    warn_of_misspellings(view)?;
     let Some((count, first)) = catalog::first_left_out(view.number)? else { return Ok(false) };
     let events: u64 = clock.iter().map(|head| head.seq).sum();
     let label = catalog::table_label(view.relation)?;

@@ -97,6 +97,7 @@ pub unsafe fn merge(
     origin: Origin,
     tried: &BTreeMap<Dot, Tried>,
 ) -> Result<usize> {
+    left_out::warn_of_misspellings(view)?;
     let nothing = BTreeSet::new();
     let source = Source { relation, stream, view, counted: Counted::Brought { but: &nothing } };
     let may_be_late = origin != Origin::Own || transaction::with(|t| t.gave_ids);

@@ -11,7 +11,7 @@ use crate::view::reduction;
 use gundb_core::Datum;
 use gundb_core::fold::{Causality, FoldValue, RowState, Shape};
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::{Column, Columns, Filter, Folder, Key, View, example};
+use gundb_core::view::{Column, Columns, Filter, Folder, Key, Misspellings, View, example};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -28,6 +28,8 @@ pub struct ViewTable {
     /// The upcasts that the view was built with.
     pub upcasts: Rc<Upcasts>,
     pub record: ViewRecord,
+    /// Probable misspellings in the events that this backend has read for the view.
+    pub misspellings: RefCell<Misspellings>,
     statements: OnceCell<RowStatements>,
     found: RefCell<Option<Rc<Found>>>,
 }
@@ -66,6 +68,7 @@ impl ViewTable {
             shape,
             upcasts: Rc::new(Upcasts::from_texts(&record.upcasts)),
             record,
+            misspellings: RefCell::default(),
             statements: OnceCell::new(),
             found: RefCell::default(),
         })
@@ -106,6 +109,7 @@ impl ViewTable {
                 view,
                 shape,
                 upcasts: self.upcasts.clone(),
+                misspellings: RefCell::default(),
                 record,
                 statements,
                 found,

@@ -419,6 +419,25 @@ fn append_warns_when_a_view_was_not_updated() {
     assert!(warned(&again).starts_with("gundb: warning: view \"again\" lacks 1 event, "), "{again:?}");
 }
 
+#[test]
+fn append_warns_of_a_name_that_nearly_matches_a_view() {
+    let directory = tempdir().unwrap();
+    let store = Store(directory.path());
+    store.says(&["init", "--name", "till"]);
+    store.says(&["stream", "create", "moves"]);
+    store.says(&["view", "create", "stock", "moves", r#"{"n": {"fold": "sum", "value": {"Sold": "-qty"}}}"#]);
+    let warned = |kind: &str, data: &str| {
+        let output = store.run(&["append", "moves", kind, "--key", "k", "--data", data]);
+        assert!(output.status.success());
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    };
+    assert_eq!(warned("Sold", r#"{"qty": 1}"#) + &warned("Counted", r#"{"qyt": 1}"#), "");
+    assert!(warned("Slod", "{}").contains(r#"type "Sold", but an event has the type "Slod""#));
+    assert!(warned("Sold", r#"{"qyt": 1}"#).contains(r#""qty", but an event of type "Sold" has "qyt""#));
+    store.says(&["event", "define", "moves", "Hold"]);
+    assert_eq!(warned("Hold", "{}"), "");
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn a_run_outlasts_the_logout_that_empties_dev_shm() {

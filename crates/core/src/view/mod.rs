@@ -17,6 +17,7 @@
 //! | `folder` | the state, row and history of a key |
 //! | `alteration` | dropping, changing and adding columns |
 //! | `left_out` | the warning about events that are missing from a view |
+//! | `misspelling` | warnings about types and properties that nearly match the definition |
 //! | `undefined_types` | notices about types that a closed stream does not accept |
 
 mod alteration;
@@ -30,6 +31,7 @@ mod key;
 mod language;
 mod left_out;
 mod life;
+mod misspelling;
 mod path;
 mod undefined_types;
 
@@ -46,5 +48,6 @@ pub use key::{Key, KeyPart, decode_key, encode_key};
 pub use language::{LanguageError, LanguageProblem};
 pub use left_out::not_updated;
 pub use life::BeginError;
+pub use misspelling::{Misspelling, Misspellings};
 pub use path::{Document, EventView, Path, Root, Step};
 pub use undefined_types::undefined_types;

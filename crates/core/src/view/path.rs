@@ -20,6 +20,12 @@ pub trait Document: fmt::Debug {
     /// Returns the value at the end of these steps, or None if they lead nowhere.
     fn at(&self, steps: &[Step]) -> Option<Cow<'_, Json>>;
 
+    /// Returns the first wanted name among the properties of the object at the end of these steps.
+    fn find_name(&self, steps: &[Step], is_wanted: &dyn Fn(&str) -> bool) -> Option<String> {
+        let Json::Object(object) = &*self.at(steps)? else { return None };
+        object.entries().iter().map(|(name, _)| name).find(|name| is_wanted(name)).cloned()
+    }
+
     /// Returns whether the whole document is an object.
     fn is_object(&self) -> bool {
         matches!(self.at(&[]).as_deref(), Some(Json::Object(_)))

@@ -62,7 +62,7 @@ impl Application for Counter {
         }
         let appended = self.edge.append(events, depends_on).map_err(refusal)?;
         let may_read = caller.configuration.push.matches(&stream);
-        let warnings = self.edge.left_out_warnings(&appended, may_read).map_err(refusal)?;
+        let warnings = self.edge.append_warnings(&appended, may_read).map_err(refusal)?;
         let appended = appended.into_iter().map(|appended| wire::Appended {
             id: appended.id.to_string(),
             site: appended.dot.site.to_string(),

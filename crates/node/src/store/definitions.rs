@@ -12,8 +12,10 @@ use gundb_core::fold::REVERTED;
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::tracked::{Layout, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
@@ -45,6 +47,8 @@ pub struct Stream {
     pub group: u32,
     /// True if the stream accepts only defined event types.
     pub closed: bool,
+    /// Columns that sites have declared, as events name them, if the stream is the history of a tracked table.
+    pub table_columns: BTreeSet<String>,
     pub types: BTreeMap<String, Type>,
     pub upcasts: Upcasts,
 }
@@ -66,9 +70,17 @@ impl Definitions {
         let mut definitions = Definitions::default();
         for (id, group, name) in reader.streams()? {
             definitions.known.insert(id, name.clone());
-            definitions
-                .streams
-                .insert(name, Stream { id, group, closed: false, types: BTreeMap::new(), upcasts: Upcasts::default() });
+            definitions.streams.insert(
+                name,
+                Stream {
+                    id,
+                    group,
+                    closed: false,
+                    table_columns: BTreeSet::new(),
+                    types: BTreeMap::new(),
+                    upcasts: Upcasts::default(),
+                },
+            );
         }
         let mut events = Vec::new();
         for (number, head) in reader.lanes(Some(system_stream()))? {
@@ -126,6 +138,11 @@ impl Definitions {
                     earlier.push(known.schema);
                 }
                 stream.types.insert(kind.to_owned(), Type { version, schema, earlier, compiled: OnceLock::new() });
+            }
+            TABLE_TRACKED => {
+                if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {
+                    stream.table_columns.extend(layout.columns.into_values());
+                }
             }
             SITE_NAMED => {
                 // A copy of a PostgreSQL site gets its first name from its former identity.

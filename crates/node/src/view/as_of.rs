@@ -5,14 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::fold::{FoldValue, REVERTED, RowState, revert_id};
-use gundb_core::view::{Folder, PastEvent, decode_key, encode_key, not_updated};
-use gundb_core::{Clock, Datum, Dot, Hlc, Json, LaneKey};
+use gundb_core::view::{Folder, PastEvent, decode_key, encode_key};
+use gundb_core::{Clock, Datum, Dot, Hlc, Json};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Reason, Result};
+use crate::store::Edge;
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::EventAddress;
-use crate::store::{Appended, Edge};
 use crate::view::View;
 use crate::view::folding::{Counted, contexts, events_of_key, is_out, refold};
 use crate::view::reading::{mark, read, reverts};
@@ -190,37 +189,6 @@ impl Edge {
             }
         }
         Ok(left_out)
-    }
-}
-
-impl Edge {
-    /// Returns a warning for each view that leaves out some of the events just appended, which must be of one stream.
-    pub fn views_not_updated(&self, appended: &[Appended]) -> Result<Vec<String>> {
-        self.left_out_warnings(appended, true)
-    }
-
-    /// Like [`Edge::views_not_updated`], optionally without the reasons, which may quote a view's definition.
-    pub(crate) fn left_out_warnings(&self, appended: &[Appended], with_reasons: bool) -> Result<Vec<String>> {
-        let Some(stream) = appended.first().map(|one| one.dot.stream) else { return Ok(Vec::new()) };
-        let views = self.shown().views;
-        let (mut snapshot, mut warnings) = (None, Vec::new());
-        for view in views.of_stream(stream) {
-            let snapshot = match &mut snapshot {
-                Some(snapshot) => snapshot,
-                none => none.insert(self.snapshot()?),
-            };
-            let mut reasons = Vec::new();
-            for Dot { site, stream, lane, seq } in appended.iter().filter(|one| !one.duplicate).map(|one| one.dot) {
-                let number = snapshot.lane(&LaneKey { site, stream, lane })?.map(|(number, _)| number);
-                if let Some(place) = number.and_then(|number| EventAddress::new(number, seq)) {
-                    reasons.extend(snapshot.left_out(view.group, place)?);
-                }
-            }
-            if let Some(first) = reasons.first() {
-                warnings.push(not_updated(&format!("\"{}\"", view.name), reasons.len(), with_reasons.then_some(first)));
-            }
-        }
-        Ok(warnings)
     }
 }
 

@@ -15,6 +15,7 @@
 //! | `revert` | events that revert others |
 //! | `self_check` | the daily comparison of rows with their events, and with other sites |
 //! | `upcast` | rebuilds for new upcasts |
+//! | `warnings` | warnings about events that were just appended |
 //! | `text` | values as printed by PostgreSQL, and digests |
 
 mod as_of;
@@ -28,6 +29,7 @@ mod revert;
 pub(crate) mod self_check;
 mod text;
 mod upcast;
+mod warnings;
 
 use gundb_core::StreamId;
 use gundb_core::fold::Shape;

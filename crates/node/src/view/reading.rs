@@ -15,8 +15,14 @@ pub fn mark(event: &Event) -> EventPosition {
 }
 
 pub fn read(view: &View, event: &Event) -> Result<ReadEvent> {
+    let reading = with_view_of(event, |seen| view.upcasts.read(&view.parsed, seen))?;
+    Ok(ReadEvent { id: event.id, mark: mark(event), reading })
+}
+
+/// Calls `f` with an event as views see it.
+pub fn with_view_of<T>(event: &Event, f: impl FnOnce(&EventView<'_>) -> T) -> Result<T> {
     // Parse both documents, although a view may not use them. Most views use `data`.
-    let seen = EventView {
+    Ok(f(&EventView {
         key: event.key.as_deref(),
         kind: &event.kind,
         id: event.id,
@@ -24,11 +30,10 @@ pub fn read(view: &View, event: &Event) -> Result<ReadEvent> {
         hlc: event.hlc,
         data: &document(&event.data)?,
         meta: &document(&event.meta)?,
-    };
-    Ok(ReadEvent { id: event.id, mark: mark(event), reading: view.upcasts.read(&view.parsed, &seen) })
+    }))
 }
 
-fn document(text: &str) -> Result<Json> {
+pub fn document(text: &str) -> Result<Json> {
     Json::parse(text, Limits { bytes: usize::MAX, ..json_limits() }).map_err(Error::damaged)
 }
 

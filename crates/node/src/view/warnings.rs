@@ -1,0 +1,79 @@
+//! Warnings about events that were just appended, and that views or a tracked table do not show as their author
+//! probably meant.
+
+use gundb_core::tracked::{Action, Change};
+use gundb_core::view::{Misspellings, not_updated};
+use gundb_core::{Dot, Event, Json, LaneKey};
+
+use crate::error::{Error, Result};
+use crate::store::definitions::Stream;
+use crate::store::reader::Reader;
+use crate::store::tables::EventAddress;
+use crate::store::{Appended, Edge};
+use crate::view::reading::{document, mark, with_view_of};
+
+impl Edge {
+    /// Returns warnings about the events just appended, which must be of one stream: for each view that leaves some of
+    /// them out, for probable misspellings, and for events that the stream's tracked table cannot use.
+    pub fn views_not_updated(&self, appended: &[Appended]) -> Result<Vec<String>> {
+        self.append_warnings(appended, true)
+    }
+
+    /// Like [`Edge::views_not_updated`], optionally without anything that may quote a view's definition.
+    pub(crate) fn append_warnings(&self, appended: &[Appended], may_quote: bool) -> Result<Vec<String>> {
+        let Some(id) = appended.first().map(|one| one.dot.stream) else { return Ok(Vec::new()) };
+        let shown = self.shown();
+        let Some(name) = shown.definitions.name(id) else { return Ok(Vec::new()) };
+        let stream = shown.definitions.stream(name)?;
+        let mut views: Vec<_> =
+            shown.views.of_stream(id).map(|view| (view, Vec::new(), Misspellings::default())).collect();
+        if views.is_empty() && stream.table_columns.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (snapshot, mut unusable) = (self.snapshot()?, Vec::new());
+        for Dot { site, stream: id, lane, seq } in appended.iter().filter(|one| !one.duplicate).map(|one| one.dot) {
+            let number = snapshot.lane(&LaneKey { site, stream: id, lane })?.map(|(number, _)| number);
+            let Some(place) = number.and_then(|number| EventAddress::new(number, seq)) else { continue };
+            let event = snapshot.event(place)?.ok_or_else(|| Error::damaged("an appended event is missing"))?;
+            unusable.extend(table_objection(stream, &event)?);
+            let may_be_misspelt = may_quote && !stream.types.contains_key(&event.kind);
+            for (view, reasons, misspellings) in &mut views {
+                reasons.extend(snapshot.left_out(view.group, place)?);
+                if may_be_misspelt && !view.upcasts.has_type(&event.kind) {
+                    with_view_of(&event, |event| misspellings.check(&view.parsed, event, &view.parsed.read(event)))?;
+                }
+            }
+        }
+        let mut warnings = Vec::from_iter(unusable.first().map(|first| match unusable.len() {
+            1 => format!("event stored, but table \"{name}\" cannot use it: {first}"),
+            count => format!("{count} events stored, but table \"{name}\" cannot use them; the first: {first}"),
+        }));
+        for (view, reasons, mut misspellings) in views {
+            let label = format!("\"{}\"", view.name);
+            warnings
+                .extend(reasons.first().map(|first| not_updated(&label, reasons.len(), may_quote.then_some(first))));
+            warnings.extend(misspellings.take().iter().map(|found| found.warning(&label)));
+        }
+        Ok(warnings)
+    }
+}
+
+/// Returns why sites that track a table cannot use an event of its history. None if the stream is no history.
+fn table_objection(stream: &Stream, event: &Event) -> Result<Option<String>> {
+    if stream.table_columns.is_empty() {
+        return Ok(None);
+    }
+    let members = match document(&event.data)? {
+        Json::Object(object) => Some(object.entries().to_vec()),
+        _ => None,
+    };
+    let change = Change::read(event.id, mark(event), &event.kind, members, Some(&document(&event.meta)?));
+    let mut columns = change.write().into_iter().flat_map(|write| write.columns());
+    Ok(match change.action {
+        Action::Invalid(reason) => Some(reason.to_owned()),
+        _ if event.key.is_none() => Some("it has no key".to_owned()),
+        _ => columns
+            .find(|name| !stream.table_columns.contains(*name))
+            .map(|name| format!("no site has a column \"{name}\"")),
+    })
+}

@@ -1,0 +1,22 @@
+-- A view warns of types and properties that nearly match its definition, once in a session.
+SELECT gundb.create_stream('moves');
+SELECT gundb.create_view('stock', 'moves', '{"on_hand": {"fold": "sum", "value": {"Received": "qty", "Sold": "-item.qty"}}}');
+INSERT INTO moves (type, key, data) VALUES ('Received', 'apples', '{"qty": 10}'), ('Recieved', 'apples', '{"qty": 5}');
+INSERT INTO moves (type, key, data) VALUES ('Recieved', 'apples', '{"qty": 1}');
+SELECT count(*) FROM gundb.append('moves', 'Sold', '{"item": {"Qty": 3}}', key => 'apples');
+-- Other types, and properties that are merely absent, get no warning.
+INSERT INTO moves (type, key, data) VALUES ('Counted', 'apples', '{"qty": 1}'), ('Sold', 'apples', '{"item": 7}'), ('Sold', 'apples', '[]');
+SELECT * FROM stock;
+-- A defined type is meant as it is written.
+SELECT gundb.define_event('moves', 'Hold', NULL);
+INSERT INTO moves (type, key, data) VALUES ('Hold', 'apples', '{"qty": 1}');
+-- The slip may be in the view. Its author is warned of the events that are there.
+SELECT gundb.create_view('counts', 'moves', '{"n": {"fold": "count"}, "last": {"fold": "lww", "value": "qty"}}', types => '{Received, Countd}');
+-- The warning quotes the definition, so only readers of the view get it.
+CREATE ROLE regress_misspeller;
+GRANT INSERT ON moves TO regress_misspeller;
+SET ROLE regress_misspeller;
+INSERT INTO moves (type, key, data) VALUES ('sold', 'apples', '{}');
+RESET ROLE;
+DROP OWNED BY regress_misspeller;
+DROP ROLE regress_misspeller;
