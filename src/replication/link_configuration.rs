@@ -5,26 +5,21 @@ use crate::error::{Error, Failure, Result, state};
 use crate::replication::peer::Options;
 use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Accept;
-use gundb_replication::{LinkConfiguration, row_security};
+use gundb_replication::{LinkConfiguration, left_streams, row_security};
 use pgrx::pg_sys::{self, Oid};
 
 /// Returns the link configuration for a peer that this site connects to.
 pub fn of_peer(peer: &Peer) -> Result<LinkConfiguration> {
-    let left = excluded(&catalog::left_streams()?);
-    configuration(
-        filter(&peer.push, &[])?,
-        filter(&peer.pull, &left)?,
-        peer.accepts_any,
-        Options::parse(&peer.options)?,
-    )
+    let pull = accepted(&peer.pull, &catalog::left_streams()?)?;
+    configuration(filter(&peer.push)?, pull, peer.accepts_any, Options::parse(&peer.options)?)
 }
 
 /// Returns the link configuration for a site that connects as this role. Push and pull are seen from that site. Streams
 /// whose row security applies to the role are excluded, because the peer would receive lanes with gaps.
 pub fn of_grant(grant: &Grant, role: Oid) -> Result<LinkConfiguration> {
-    let (bound, left) = (bound_streams(role)?, excluded(&catalog::left_streams()?));
+    let (bound, left) = (bound_streams(role)?, catalog::left_streams()?);
     let restricted = |filter| row_security::restrict(filter, &bound).map_err(invalid);
-    let (push, pull) = (restricted(filter(&grant.pull, &[])?)?, restricted(filter(&grant.push, &left)?)?);
+    let (push, pull) = (restricted(filter(&grant.pull)?)?, restricted(accepted(&grant.push, &left)?)?);
     configuration(push, pull, grant.accepts_any, Options::default())
 }
 
@@ -34,17 +29,17 @@ fn configuration(push: Filter, pull: Filter, accepts_any: bool, options: Options
     Ok(LinkConfiguration { push, pull, accept, bundle_bytes_max: bundle_bytes, compression })
 }
 
-/// Parses the patterns, followed by additional ones.
-fn filter(patterns: &[String], more: &[String]) -> Result<Filter> {
-    Filter::parse(&[patterns, more].concat()).map_err(invalid)
+fn filter(patterns: &[String]) -> Result<Filter> {
+    Filter::parse(patterns).map_err(invalid)
+}
+
+/// Parses the patterns of incoming streams, and excludes the streams that this site has left.
+fn accepted(patterns: &[String], left: &[String]) -> Result<Filter> {
+    left_streams::restrict(filter(patterns)?, left).map_err(invalid)
 }
 
 fn invalid(why: FilterError) -> Failure {
     Error::new(state::INVALID_PARAMETER, "invalid stream pattern in the peer's push or pull list").because(why).into()
-}
-
-fn excluded(names: &[String]) -> Vec<String> {
-    names.iter().map(|name| format!("!{name}")).collect()
 }
 
 /// Returns the streams whose row security applies to a role.
@@ -61,7 +56,7 @@ pub fn stopped_streams() -> Result<Vec<(String, String)>> {
     let mut stopped = Vec::new();
     for (name, grant) in catalog::grants()? {
         let Some(role) = catalog::find_role(&name)? else { continue };
-        let (push, pull) = (filter(&grant.push, &[])?, filter(&grant.pull, &[])?);
+        let (push, pull) = (filter(&grant.push)?, filter(&grant.pull)?);
         let carried = bound_streams(role)?.into_iter().filter(|stream| push.matches(stream) || pull.matches(stream));
         stopped.extend(carried.map(|stream| (stream, name.clone())));
     }
@@ -75,11 +70,11 @@ fn is_bound(table: Oid, role: Oid) -> bool {
 
 /// Returns whether this site accepts the stream from any peer.
 pub fn is_taken(name: &str) -> Result<bool> {
-    let excluded = excluded(&catalog::left_streams()?);
+    let left = catalog::left_streams()?;
     let peers = catalog::peers()?.into_iter().filter(|peer| !peer.is_paused).map(|peer| peer.pull);
     let grants = catalog::grants()?.into_iter().map(|(_, grant)| grant.push);
     for patterns in peers.chain(grants) {
-        if filter(&patterns, &excluded)?.matches(name) {
+        if accepted(&patterns, &left)?.matches(name) {
             return Ok(true);
         }
     }

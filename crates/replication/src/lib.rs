@@ -12,6 +12,7 @@
 //! | `page_reader` | pages of events to send, read from a snapshot |
 //! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
 //! | [`row_security`] | streams that row-level security stops, as hellos announce them |
+//! | [`left_streams`] | streams that a site has no table for, as hellos announce them |
 //! | [`recovery`] | exchange with devices while this site lacks events of its own |
 //! | `epoch_deltas` | epochs encoded as differences |
 //! | `apply_plan` | the plan of what to write when transactions arrive |
@@ -26,6 +27,7 @@
 mod apply_plan;
 pub mod courier;
 mod epoch_deltas;
+pub mod left_streams;
 mod link_configuration;
 pub mod memory;
 mod page_reader;

@@ -8,7 +8,7 @@ use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Hello;
 
 /// A pattern that changes nothing, since no stream has such a long name.
-const MARKER: &str = "!(row-level security on the role of the peer stops the following streams)";
+pub(crate) const MARKER: &str = "!(row-level security on the role of the peer stops the following streams)";
 const _: () = assert!(MARKER.len() > StreamName::BYTES_MAX + 1);
 
 /// Returns a filter without the streams to which row security applies.
@@ -23,7 +23,7 @@ pub fn restrict(filter: Filter, bound: &[String]) -> Result<Filter, FilterError>
 
 /// Returns the patterns of a filter as they were before [`restrict`].
 pub fn configured(filter: &Filter) -> impl Iterator<Item = &str> {
-    filter.patterns().take_while(|pattern| *pattern != MARKER)
+    filter.patterns().take_while(|pattern| *pattern != MARKER).filter(|pattern| *pattern != crate::left_streams::MARKER)
 }
 
 /// Returns the reason why the sites with these hellos cannot exchange everything, if row security stops a stream.

@@ -234,7 +234,13 @@ fn row(peer: &Value) -> Vec<String> {
         text(&peer["pull"]),
         state,
         text(&now["synced"]),
-        text(if now["error"].is_null() { &now["waits"] } else { &now["error"] }),
+        match [&now["error"], &now["waits"]].into_iter().find(|why| !why.is_null()) {
+            Some(why) => text(why),
+            None => serde_json::from_value::<Vec<String>>(now["unsent_streams"].clone())
+                .ok()
+                .and_then(|streams| gundb_replication::left_streams::warning(&streams))
+                .unwrap_or_else(|| text(&Value::Null)),
+        },
     ];
     cells.to_vec()
 }

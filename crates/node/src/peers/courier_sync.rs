@@ -16,7 +16,9 @@ use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Dot, LaneKey, SiteId};
 use gundb_replication::courier::envelope::{Addressing, Sent};
 use gundb_replication::courier::peer_hello::PeerHello;
-use gundb_replication::{Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, recovery, withheld};
+use gundb_replication::{
+    Counts, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, left_streams, recovery, withheld,
+};
 use gundb_transport::courier::{Courier, CourierFault, Parcel};
 use gundb_trust::Expected;
 use std::collections::{HashMap, HashSet};
@@ -82,6 +84,8 @@ pub struct Round {
     pub wrong_name: Option<String>,
     /// Reason why events are withheld from the peer, if any are.
     pub withheld: Option<String>,
+    /// Streams whose events stay here, since the peer has no table for them.
+    pub unsent_streams: Vec<String>,
     /// Fault that stopped the writing. Everything written before it is flushed.
     pub stopped: Option<CourierFault>,
 }
@@ -379,6 +383,10 @@ impl CourierSync {
             names.get(&dot.stream).is_some_and(|name| scope.ships(name, &lane))
         };
         let holds = theirs.as_ref().map(|theirs| theirs.clock.clone()).unwrap_or_default();
+        if let Some(theirs) = &theirs {
+            round.unsent_streams =
+                left_streams::unsent(&mine.push, theirs, || Ok::<_, StoreError>(mine.clock.clone()))?;
+        }
         let (presumed, confirmed) = self.presumed(store, &holds, &mine.clock, ships, now_ms, round)?;
         let result = match self.addressing.is_awaited || self.addressing.is_withholding {
             true => Ok(presumed),

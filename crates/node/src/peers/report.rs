@@ -42,6 +42,7 @@ fn peer(state: &PeerState, to_send_max: Option<u64>) -> Value {
         "synced": (!dials_in).then_some(state.synced),
         "error": state.error,
         "waits": state.waits,
+        "unsent_streams": state.unsent_streams,
         "is_gap": state.is_gap,
         "since_ms": state.since_ms,
         "known_ms": Some(state.lasting.known_ms).filter(|at| *at > 0),

@@ -253,9 +253,14 @@ impl Peer {
         let (waits, holds) =
             (self.refusal().or_else(|| Some((self.session.withheld()?, false))), self.session.peer_has());
         let (waits, is_gap) = waits.unzip();
+        let unsent_streams = match self.session.unsent_streams(&*self.worker.store) {
+            Ok(streams) => streams,
+            Err(error) => return self.failed(&error.to_string()),
+        };
         self.worker.states.note(&self.worker.name, |state| {
             state.synced = !holds_back && waits.is_none();
             (state.waits, state.is_gap) = (waits, is_gap == Some(true));
+            state.unsent_streams = unsent_streams;
             if let Some(holds) = holds {
                 state.holds = holds;
             }

@@ -51,6 +51,8 @@ pub struct PeerState {
     pub waits: Option<String>,
     /// True if that reason is a refusal for lack of an earlier event, which may still arrive.
     pub is_gap: bool,
+    /// Streams whose events stay here, since the peer has no table for them.
+    pub unsent_streams: Vec<String>,
     /// Site, run and name of the peer, known from its hello.
     pub site: Option<(SiteId, Run, String)>,
     /// Software version of the peer.

@@ -12,7 +12,7 @@ use crate::peers::now_ms;
 use crate::peers::state::PeerState;
 use gundb_core::bundle::WireLimits;
 use gundb_core::quantity;
-use gundb_replication::SharedStore;
+use gundb_replication::{SharedStore, left_streams};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -119,6 +119,7 @@ pub(super) fn carried(
             useless: round.useless,
             wrong_name: round.wrong_name,
             withheld: round.withheld,
+            unsent_streams: round.unsent_streams,
             stopped: round.stopped,
             synced: round.synced,
             ..all
@@ -154,10 +155,12 @@ pub(super) fn carried(
     if let Some(waits) = waits {
         said.push_str(&format!("; {waits}"));
     }
+    let unsent = left_streams::warning(&all.unsent_streams);
+    said.extend(unsent.iter().map(|warning| format!("; {warning}")));
     match &all.stopped {
         Some(fault) => said.push_str(&format!("; not everything was written: {fault}")),
+        None if is_medium && (!is_done || unsent.is_some()) => said.push_str(". The rest is written: safe to remove"),
         None if is_medium && all.synced => said.push_str(". Everything is written and confirmed: safe to remove"),
-        None if is_medium && !is_done => said.push_str(". The rest is written: safe to remove"),
         None if is_medium => said.push_str(". Everything is written: safe to remove"),
         None => {}
     }
@@ -174,6 +177,7 @@ pub(super) fn carried(
         "synced": all.synced,
         "unreadable": all.useless,
         "waits": waits,
+        "unsent_streams": all.unsent_streams,
         "error": all.stopped.as_ref().map(ToString::to_string),
         "safe_to_remove": is_medium && all.stopped.is_none(),
     });
@@ -210,7 +214,10 @@ fn sessions(
 /// Returns the result of a session.
 pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Outcome {
     let said = match (&state.error, state.synced) {
-        (_, true) => "everything was exchanged".to_owned(),
+        (_, true) => match left_streams::warning(&state.unsent_streams) {
+            Some(warning) => format!("{warning}. The rest was exchanged"),
+            None => "everything was exchanged".to_owned(),
+        },
         (Some(error), _) => error.clone(),
         (None, _) => match &state.waits {
             Some(waits) => format!("not everything was exchanged: {waits}"),
@@ -225,6 +232,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "bytes_received": state.bytes_received,
         "error": state.error,
         "waits": state.waits,
+        "unsent_streams": state.unsent_streams,
         "clock_ahead_ms": state.ahead_ms,
     });
     Outcome { peer: peer.to_owned(), is_done: state.synced, said, details }

@@ -339,6 +339,11 @@ impl ClientSession {
         withheld.or_else(|| self.guard.obstacle()).or_else(|| sender.stopped_stream())
     }
 
+    /// Returns the streams whose events stay here, since the server end has [left](crate::left_streams) them.
+    pub fn unsent_streams<S: Store + ?Sized>(&self, store: &S) -> Result<Vec<String>, S::Error> {
+        self.client.sender().map_or(Ok(Vec::new()), |sender| sender.unsent_streams(|| store.clock()))
+    }
+
     /// Returns the events exchanged since the last call.
     pub fn take_exchanged(&mut self) -> Exchanged {
         std::mem::take(&mut self.exchanged)

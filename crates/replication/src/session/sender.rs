@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::has_come;
-use crate::{recovery, row_security, withheld};
+use crate::{left_streams, recovery, row_security, withheld};
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
 use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
@@ -315,6 +315,11 @@ impl Sender {
     /// Returns the reason why the session cannot exchange everything, if [row_security] stops a stream.
     pub(super) fn stopped_stream(&self) -> Option<String> {
         row_security::obstacle(&self.mine, &self.theirs)
+    }
+
+    /// Returns the streams whose events stay here, since the receiver has [left](left_streams) them.
+    pub(super) fn unsent_streams<E>(&self, holds: impl FnOnce() -> Result<Clock, E>) -> Result<Vec<String>, E> {
+        left_streams::unsent(&self.mine.push, &self.theirs, || Ok(holds()?.difference(&self.holds)))
     }
 
     /// Returns whether events are held back, since the receiver probably gets them from another peer.
