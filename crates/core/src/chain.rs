@@ -32,6 +32,9 @@ pub(crate) mod domain {
     pub const ROWS: [u8; 2] = [0x07, 1];
     /// The digests of the self-check.
     pub const CHECK: [u8; 2] = [0x08, 1];
+    /// The nodes of a clock's hash tree.
+    pub const CLOCK_LEAF: [u8; 2] = [0x09, 1];
+    pub const CLOCK_BRANCH: [u8; 2] = [0x0A, 1];
 }
 
 /// A hash of a lane up to and including one event. Text: 32 hexadecimal digits.

@@ -1,21 +1,21 @@
 //! The vector clock: the last event that is held, or was seen, of each (site, stream, lane).
 //!
 //! Invariants: a clock covers a prefix of each lane and has no entry of zero. Clocks form a lattice
-//! (`tests/clock_laws.rs`). The representation is private to this module: a later version collapses the lanes of
-//! complete runs.
+//! (`tests/clock_laws.rs`).
 //!
-//! `clock/encoding.rs` has the binary format, `clock/text.rs` the text format.
+//! `clock/trie.rs` has the representation, `clock/encoding.rs` the binary format, `clock/text.rs` the text format.
 
 mod encoded;
 mod encoding;
 mod text;
+mod trie;
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
-use std::iter::Peekable;
+use std::hash::{Hash, Hasher};
 
 use crate::chain::{domain, half, hash};
 use crate::id::{Dot, Lane, SEQ_MAX, Seq, SiteId, StreamId};
+use trie::{Key, Lanes, Merge, Trie};
 
 pub use encoded::EncodedClock;
 pub use encoding::ClockDecodeError;
@@ -23,39 +23,52 @@ pub use text::{ClockProblem, ClockTextError};
 
 type LaneId = (SiteId, StreamId, Lane);
 
-/// A vector clock. Each operation is linear in the entries of its operands, except `get`, `covers` and `advance`, which
-/// are logarithmic.
-#[derive(Clone, PartialEq, Eq, Default, Hash)]
-pub struct Clock {
-    entries: BTreeMap<LaneId, Seq>,
-}
+/// Number of dots that are sorted and added at once.
+const EXTENDED_AT_ONCE: usize = 4_096;
 
-/// The seqs of two clocks in one lane, zero if a clock has no entry.
-struct Pair {
-    place: LaneId,
-    a: Seq,
-    b: Seq,
+/// A vector clock. A copy shares its entries with the original, and so does the result of an operation. Operations on
+/// two clocks take time for the entries that they do not share; `get`, `covers` and `advance` are logarithmic.
+#[derive(Clone, Default)]
+pub struct Clock {
+    root: Trie,
 }
 
 impl Clock {
     /// Returns the clock that covers nothing.
     pub const fn new() -> Clock {
-        Clock { entries: BTreeMap::new() }
+        Clock { root: None }
+    }
+
+    /// Builds a clock of entries in strictly ascending order, whose seqs are in range.
+    fn of_sorted(entries: &[(LaneId, Seq)]) -> Clock {
+        let key = |((site, stream, _), _): &(LaneId, Seq)| (*site, *stream);
+        let leaf = |lanes: &[(LaneId, Seq)]| {
+            Some((key(lanes.first()?), lanes.iter().map(|((.., lane), seq)| (*lane, *seq)).collect()))
+        };
+        let mut leaves: Vec<(Key, Lanes)> = entries.chunk_by(|a, b| key(a) == key(b)).filter_map(leaf).collect();
+        Clock { root: trie::build(&mut leaves) }
     }
 
     /// Returns whether the clock covers nothing.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.root.is_none()
     }
 
     /// Returns the number of lanes in which the clock covers an event.
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.root.as_ref().map_or(0, |root| root.len)
     }
 
     /// Returns the last seq that the clock covers in a lane, or 0 if it covers none.
     pub fn get(&self, site: SiteId, stream: StreamId, lane: Lane) -> Seq {
-        self.entries.get(&(site, stream, lane)).copied().unwrap_or(0)
+        let lanes = self.lanes(site, stream);
+        let at = lanes.binary_search_by_key(&lane, |(lane, _)| *lane);
+        at.ok().and_then(|at| lanes.get(at)).map_or(0, |(_, seq)| *seq)
+    }
+
+    /// Returns the lanes of a site in a stream with their last seqs, in order.
+    pub fn lanes(&self, site: SiteId, stream: StreamId) -> &[(Lane, Seq)] {
+        trie::lanes(&self.root, &(site, stream))
     }
 
     /// Returns whether the clock covers a dot.
@@ -65,53 +78,77 @@ impl Clock {
 
     /// Extends the clock to a dot and all before it in its lane. Never lowers an entry.
     pub fn advance(&mut self, dot: &Dot) {
+        self.raise(dot);
+    }
+
+    /// Like [`Clock::advance`]. Returns the seq that the lane had.
+    fn raise(&mut self, dot: &Dot) -> Seq {
         // The fields of `Dot` are public. A seq out of range must not make a clock that cannot be decoded again.
-        let seq = dot.seq.min(SEQ_MAX);
-        if seq > 0 {
-            let entry = self.entries.entry((dot.site, dot.stream, dot.lane)).or_insert(0);
-            *entry = seq.max(*entry);
+        let (before, seq) = (self.get(dot.site, dot.stream, dot.lane), dot.seq.min(SEQ_MAX));
+        if seq > before {
+            trie::insert(&mut self.root, (dot.site, dot.stream), dot.lane, seq);
+        }
+        before
+    }
+
+    /// Makes a dot the last one that the clock covers in its lane. A seq of 0 removes the lane.
+    pub fn set(&mut self, dot: &Dot) {
+        let (key, before) = ((dot.site, dot.stream), self.raise(dot));
+        match dot.seq {
+            seq if seq >= before => {}
+            0 => self.root = self.root.as_ref().and_then(|root| trie::remove(root, &key, dot.lane)),
+            seq => trie::insert(&mut self.root, key, dot.lane, seq),
         }
     }
 
     /// Returns the last dot that the clock covers in each lane, in order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = Dot> + '_ {
-        self.entries.iter().map(|(&(site, stream, lane), &seq)| Dot { site, stream, lane, seq })
+        let dots = trie::leaves(&self.root)
+            .flat_map(|((site, stream), lanes)| lanes.iter().map(move |&(lane, seq)| Dot { site, stream, lane, seq }));
+        Counted { items: dots, left: self.len() }
+    }
+
+    /// Returns each site with each stream in which the clock covers events of it, in order.
+    pub fn origins(&self) -> impl Iterator<Item = (SiteId, StreamId)> + '_ {
+        trie::leaves(&self.root).map(|(key, _)| key)
     }
 
     /// Returns the clock that covers what either clock covers: the least upper bound.
     pub fn join(&self, other: &Clock) -> Clock {
-        self.merge_with(other, |a, b| a.max(b))
+        self.merge(other, Merge::Join)
     }
 
     /// Returns the clock that covers what both clocks cover: the greatest lower bound.
     pub fn meet(&self, other: &Clock) -> Clock {
-        self.merge_with(other, |a, b| a.min(b))
+        self.merge(other, Merge::Meet)
     }
 
     /// Returns the entries of this clock that the other does not cover. Joined with the other, they give the join of
     /// both.
     pub fn difference(&self, other: &Clock) -> Clock {
-        self.merge_with(other, |a, b| if a > b { a } else { 0 })
+        self.merge(other, Merge::Difference)
+    }
+
+    /// Returns the entries of one site.
+    pub fn of_site(&self, site: SiteId) -> Clock {
+        Clock { root: self.root.as_ref().and_then(|root| trie::of_site(root, site)) }
+    }
+
+    /// Returns the entries of those [origins](Clock::origins) for which `takes` returns true.
+    pub fn restrict(&self, mut takes: impl FnMut(SiteId, StreamId) -> bool) -> Clock {
+        Clock { root: self.root.as_ref().and_then(|root| trie::filter(root, &mut |key| takes(key.0, key.1))) }
     }
 
     /// Returns the entries of those streams for which `takes` returns true.
     pub fn restrict_to_streams(&self, takes: impl Fn(StreamId) -> bool) -> Clock {
-        let taken = self.entries.iter().filter(|((_, stream, _), _)| takes(*stream));
-        Clock { entries: taken.map(|(place, seq)| (*place, *seq)).collect() }
+        self.restrict(|_, stream| takes(stream))
     }
 
     /// Returns whether this clock covers more than the other, less or the same; None if each covers events that the
     /// other does not.
     pub fn compare(&self, other: &Clock) -> Option<Ordering> {
-        let (mut less, mut greater) = (false, false);
-        for pair in self.pairs(other) {
-            less |= pair.a < pair.b;
-            greater |= pair.a > pair.b;
-            if less && greater {
-                return None;
-            }
-        }
-        Some(greater.cmp(&less))
+        let (greater, less) = (self.is_ahead_of(other), other.is_ahead_of(self));
+        (!greater || !less).then(|| greater.cmp(&less))
     }
 
     /// Returns whether each clock covers events that the other does not.
@@ -124,42 +161,54 @@ impl Clock {
         half(&hash(&[&domain::CLOCK, &self.encode()]))
     }
 
-    fn merge_with(&self, other: &Clock, merge: impl Fn(Seq, Seq) -> Seq) -> Clock {
-        let merged = self.pairs(other).map(|pair| (pair.place, merge(pair.a, pair.b)));
-        // `collect` of sorted entries builds the tree in linear time.
-        Clock { entries: merged.filter(|(_, seq)| *seq > 0).collect() }
+    /// Returns the root of a hash tree over the entries. Equal clocks have equal roots. Unlike [`Clock::digest`], it
+    /// hashes only entries that have changed since the last call.
+    pub fn tree_digest(&self) -> [u8; 16] {
+        self.root.as_deref().map_or([0; 16], trie::digest)
     }
 
-    /// Returns the lanes of either clock, in order.
-    fn pairs<'a>(&'a self, other: &'a Clock) -> impl Iterator<Item = Pair> + 'a {
-        Pairs { a: self.entries.iter().peekable(), b: other.entries.iter().peekable() }
+    fn is_ahead_of(&self, other: &Clock) -> bool {
+        trie::is_ahead(self.root.as_ref(), other.root.as_ref())
+    }
+
+    fn merge(&self, other: &Clock, how: Merge) -> Clock {
+        Clock { root: trie::merge(self.root.as_ref(), other.root.as_ref(), how) }
     }
 }
 
-struct Pairs<A: Iterator, B: Iterator> {
-    a: Peekable<A>,
-    b: Peekable<B>,
+/// An iterator whose length is known.
+struct Counted<I> {
+    items: I,
+    left: usize,
 }
 
-impl<'a, A, B> Iterator for Pairs<A, B>
-where
-    A: Iterator<Item = (&'a LaneId, &'a Seq)>,
-    B: Iterator<Item = (&'a LaneId, &'a Seq)>,
-{
-    type Item = Pair;
+impl<I: Iterator> Iterator for Counted<I> {
+    type Item = I::Item;
 
-    fn next(&mut self) -> Option<Pair> {
-        let order = match (self.a.peek(), self.b.peek()) {
-            (None, None) => return None,
-            (Some(_), None) => Ordering::Less,
-            (None, Some(_)) => Ordering::Greater,
-            (Some((a, _)), Some((b, _))) => a.cmp(b),
-        };
-        let a = if order.is_le() { self.a.next() } else { None };
-        let b = if order.is_ge() { self.b.next() } else { None };
-        let (place, _) = a.or(b)?;
-        let seq = |entry: Option<(&LaneId, &Seq)>| entry.map_or(0, |(_, seq)| *seq);
-        Some(Pair { place: *place, a: seq(a), b: seq(b) })
+    fn next(&mut self) -> Option<I::Item> {
+        self.left = self.left.checked_sub(1)?;
+        self.items.next()
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.left, Some(self.left))
+    }
+}
+
+impl<I: Iterator> ExactSizeIterator for Counted<I> {}
+
+impl PartialEq for Clock {
+    fn eq(&self, other: &Clock) -> bool {
+        self.len() == other.len() && self.compare(other) == Some(Ordering::Equal)
+    }
+}
+
+impl Eq for Clock {}
+
+impl Hash for Clock {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.len().hash(state);
+        trie::leaves(&self.root).for_each(|leaf| leaf.hash(state));
     }
 }
 
@@ -181,6 +230,14 @@ impl FromIterator<Dot> for Clock {
 
 impl Extend<Dot> for Clock {
     fn extend<I: IntoIterator<Item = Dot>>(&mut self, dots: I) {
-        dots.into_iter().for_each(|dot| self.advance(&dot));
+        let entry = |dot: Dot| ((dot.site, dot.stream, dot.lane), dot.seq.min(SEQ_MAX));
+        let mut dots = dots.into_iter().filter(|dot| dot.seq > 0).map(entry).peekable();
+        // One by one, dots in descending order would shift a long list of lanes each.
+        while dots.peek().is_some() {
+            let mut entries: Vec<_> = dots.by_ref().take(EXTENDED_AT_ONCE).collect();
+            entries.sort_unstable();
+            entries.dedup_by(|later, kept| (later.0 == kept.0).then(|| kept.1 = later.1).is_some());
+            *self = self.join(&Clock::of_sorted(&entries));
+        }
     }
 }

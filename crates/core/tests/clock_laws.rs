@@ -3,6 +3,7 @@
 mod strategies;
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
 use gundb_core::*;
 use proptest::prelude::*;
@@ -105,6 +106,37 @@ proptest! {
         let restricted = clock.restrict_to_streams(|stream| stream == taken);
         let expected: Clock = clock.iter().filter(|dot| dot.stream == taken).collect();
         prop_assert_eq!(restricted, expected);
+    }
+
+    #[test]
+    fn a_clock_follows_a_plain_map_and_leaves_its_copies_alone(
+        start in any_clock(),
+        steps in prop::collection::vec((any_dot(), any::<prop::sample::Index>(), 0..3u64), 0..40),
+    ) {
+        let (bytes, mut clock) = (start.encode(), start.clone());
+        let mut model: BTreeMap<_, _> = start.iter().map(|dot| ((dot.site, dot.stream, dot.lane), dot)).collect();
+        for (new, known, seq) in steps {
+            let old = (seq < 2 && !model.is_empty()).then(|| *model.values().nth(known.index(model.len())).unwrap());
+            let dot = old.map_or(new, |old| Dot { seq, ..old });
+            clock.tree_digest();
+            clock.set(&dot);
+            model.insert((dot.site, dot.stream, dot.lane), dot);
+            model.retain(|_, dot| dot.seq > 0);
+            prop_assert_eq!(clock.iter().collect::<Vec<_>>(), model.values().copied().collect::<Vec<_>>());
+            prop_assert_eq!(clock.len(), model.len());
+            prop_assert_eq!(clock.tree_digest(), Clock::decode(&clock.encode()).unwrap().tree_digest());
+            let of_site: Clock = model.values().filter(|other| other.site == new.site).copied().collect();
+            prop_assert_eq!(clock.of_site(new.site).encode(), of_site.encode());
+        }
+        prop_assert_eq!(start.encode(), bytes);
+    }
+
+    #[test]
+    fn tree_digests_depend_only_on_the_entries(a in any_clock(), b in any_clock()) {
+        prop_assert_eq!(a == b, a.tree_digest() == b.tree_digest());
+        for clock in [a.join(&b), a.meet(&b), a.difference(&b), a.restrict(|site, _| !b.of_site(site).is_empty())] {
+            prop_assert_eq!(clock.tree_digest(), Clock::decode(&clock.encode()).unwrap().tree_digest());
+        }
     }
 
     #[test]

@@ -35,14 +35,10 @@ impl EncodedClock {
     /// Like [`Clock::advance`].
     pub fn advance(&mut self, dot: &Dot) {
         let (lane, seq) = ((dot.site, dot.stream, dot.lane), dot.seq.min(SEQ_MAX));
-        let Some(last) = self.clock.entries.get_mut(&lane) else {
-            self.bytes.clear();
-            return self.clock.advance(dot);
-        };
-        if seq <= *last {
+        let before = self.clock.raise(dot);
+        if seq <= before {
             return;
         }
-        let before = std::mem::replace(last, seq);
         match self.offsets.get(&lane) {
             Some(&offset) if !self.bytes.is_empty() && varint_bytes(before) == varint_bytes(seq) => {
                 // Encode the seq behind the clock, and move it over the old one.
@@ -60,7 +56,7 @@ impl EncodedClock {
         if self.bytes.is_empty() {
             let mut offsets = Vec::with_capacity(self.clock.len());
             self.bytes = self.clock.encode_noting(|offset| offsets.push(offset));
-            self.offsets = self.clock.entries.keys().copied().zip(offsets).collect();
+            self.offsets = self.clock.iter().map(|dot| (dot.site, dot.stream, dot.lane)).zip(offsets).collect();
         }
         &self.bytes
     }

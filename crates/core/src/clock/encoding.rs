@@ -5,7 +5,7 @@
 
 use uuid::Uuid;
 
-use super::Clock;
+use super::{Clock, trie};
 use crate::bytes::{VarintError, canonical_varint, put_varint};
 use crate::id::{Lane, Run, SEQ_MAX, SiteId, StreamId};
 
@@ -66,7 +66,7 @@ impl Clock {
 
     /// Encodes the clock, and passes the offset of each lane's seq to `note`, in the order of the lanes.
     pub(super) fn encode_noting(&self, mut note: impl FnMut(usize)) -> Vec<u8> {
-        let lanes: Vec<Entry> = self.entries.iter().map(|(place, seq)| (*place, *seq)).collect();
+        let lanes: Vec<Entry> = self.iter().map(|dot| ((dot.site, dot.stream, dot.lane), dot.seq)).collect();
         let mut bytes = vec![VERSION];
         put_groups(
             &mut bytes,
@@ -95,35 +95,46 @@ impl Clock {
         Clock::decode_within(bytes, usize::MAX)
     }
 
-    /// Decodes a clock of at most `lanes_max` lanes: a lane takes two bytes here, and a hundred in memory.
+    /// Decodes a clock of at most `lanes_max` lanes: a lane takes two bytes here, and up to 350 in memory.
     pub fn decode_within(bytes: &[u8], lanes_max: usize) -> Result<Clock, ClockDecodeError> {
+        Clock::decode_counting(bytes, lanes_max, &mut { usize::MAX })
+    }
+
+    /// Like [`Clock::decode_within`], and subtracts the clock's [origins](Clock::origins) from a second limit.
+    pub(crate) fn decode_counting(
+        bytes: &[u8],
+        lanes_max: usize,
+        origins_left: &mut usize,
+    ) -> Result<Clock, ClockDecodeError> {
         let mut reader = Reader { bytes, offset: 0 };
         let [version] = reader.array()?;
         if version != VERSION {
             return Err(ClockDecodeError::Version { found: version });
         }
-        let mut lanes: Vec<Entry> = Vec::new();
+        let (mut leaves, mut left) = (Vec::new(), lanes_max);
         let mut sites = Ascending::default();
         for _ in 0..reader.count_at_least(0, SITE_BYTES_MIN)? {
             let site = SiteId(reader.uuid(&mut sites)?);
             let mut streams = Ascending::default();
             for _ in 0..reader.count_at_least(1, STREAM_BYTES_MIN)? {
                 let stream = StreamId(reader.uuid(&mut streams)?);
-                let mut runs = Ascending::default();
+                *origins_left = origins_left.checked_sub(1).ok_or(ClockDecodeError::TooMany { lanes_max })?;
+                let (mut runs, mut lanes) = (Ascending::default(), Vec::new());
                 for _ in 0..reader.count_at_least(1, RUN_BYTES_MIN)? {
                     let run = reader.run(&mut runs)?;
-                    let left = lanes_max.saturating_sub(lanes.len());
-                    if !reader.lanes_of_run(run, left, |lane, seq| lanes.push(((site, stream, lane), seq)))? {
+                    if !reader.lanes_of_run(run, left - lanes.len(), |lane, seq| lanes.push((lane, seq)))? {
                         return Err(ClockDecodeError::TooMany { lanes_max });
                     }
                 }
+                left -= lanes.len();
+                lanes.shrink_to_fit();
+                leaves.push(((site, stream), lanes));
             }
         }
         if reader.offset < bytes.len() {
             return Err(ClockDecodeError::Trailing { offset: reader.offset });
         }
-        // `collect` of sorted entries builds the tree in linear time.
-        Ok(Clock { entries: lanes.into_iter().collect() })
+        Ok(Clock { root: trie::build(&mut leaves) })
     }
 }
 

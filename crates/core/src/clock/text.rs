@@ -150,6 +150,6 @@ impl FromStr for Clock {
         if let Some([_, ((_, _, lane), _, offset)]) = twice {
             return Err(ClockTextError { offset: *offset, problem: ClockProblem::Twice { lane: *lane } });
         }
-        Ok(Clock { entries: entries.into_iter().map(|(place, seq, _)| (place, seq)).collect() })
+        Ok(Clock::of_sorted(&entries.into_iter().map(|(place, seq, _)| (place, seq)).collect::<Vec<_>>()))
     }
 }

@@ -6,16 +6,18 @@
 //!
 //! Invariant: unpacking returns exactly what was packed, except that `since` is rounded down to the millisecond.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::bytes::{DecodeError, DecodeProblem, Reader, put_varint};
 use crate::clock::Clock;
 use crate::hlc::Hlc;
-use crate::id::{Dot, Lane, SEQ_MAX, Seq, SiteId, StreamId};
+use crate::id::{Dot, Lane, SEQ_MAX, SiteId, StreamId};
 
 /// Bytes of a block's later epochs after which the next block begins. With a clock of a few lanes, such a block fits
 /// into a quarter of a PostgreSQL page, and is stored inline.
 const LATER_BYTES_MAX: usize = 1_400;
+/// The same for each lane of a large clock, so that whole clocks never take much more room than differences.
+const LATER_BYTES_A_LANE: usize = 4;
 
 /// First byte of an encoded block with later epochs. A block without any is encoded as a clock, which begins with 1.
 const VERSION: u8 = 2;
@@ -55,6 +57,11 @@ struct Position {
     since_ms: u64,
     /// The lanes of its clock, in the order of their first use in the block.
     lanes: Vec<Dot>,
+    /// Number of the lanes that the block's first clock has. They are in ascending order.
+    first_lanes: usize,
+    /// Indices of the other lanes.
+    added: BTreeMap<(SiteId, StreamId, Lane), usize>,
+    clock: Clock,
 }
 
 /// Blocks that are being written, and the position at the end of the last one.
@@ -236,21 +243,43 @@ impl Position {
     fn of(epoch: &StoredEpoch) -> Position {
         let StoredEpoch { number, since, clock } = epoch;
         let since_ms = since.map_or(0, Hlc::millis);
-        Position { number: *number, since: *since, since_ms, lanes: clock.iter().collect() }
+        let (lanes, first_lanes, added) = (clock.iter().collect(), clock.len(), BTreeMap::new());
+        Position { number: *number, since: *since, since_ms, lanes, first_lanes, added, clock: clock.clone() }
     }
 
     fn epoch(&self) -> StoredEpoch {
-        StoredEpoch { number: self.number, since: self.since, clock: self.lanes.iter().copied().collect() }
+        StoredEpoch { number: self.number, since: self.since, clock: self.clock.clone() }
+    }
+
+    /// Returns the lanes in which a clock is ahead, with their indices, in the order of these. New lanes get the next
+    /// indices.
+    fn moves(&self, clock: &Clock) -> Vec<(usize, Dot)> {
+        let (first, _) = self.lanes.split_at(self.first_lanes);
+        let mut new = self.lanes.len()..;
+        let indexed = |to: Dot| {
+            let lane = (to.site, to.stream, to.lane);
+            let known = first.binary_search_by_key(&lane, |dot| (dot.site, dot.stream, dot.lane)).ok();
+            Some((known.or_else(|| self.added.get(&lane).copied()).or_else(|| new.next())?, to))
+        };
+        let mut moves: Vec<_> = clock.difference(&self.clock).iter().filter_map(indexed).collect();
+        moves.sort_unstable_by_key(|(index, _)| *index);
+        moves
+    }
+
+    fn add_lane(&mut self, dot: Dot) {
+        self.added.insert((dot.site, dot.stream, dot.lane), self.lanes.len());
+        self.lanes.push(dot);
     }
 
     /// Appends a later epoch and moves to it, if it fits into the block.
     fn add(&mut self, later: &mut Vec<u8>, epoch: &StoredEpoch) -> bool {
         let Some(skipped) = epoch.number.checked_sub(self.number + 1) else { return false };
         let after_ms = epoch.since.map(|since| since.millis().checked_sub(self.since_ms));
-        if later.len() >= LATER_BYTES_MAX || after_ms == Some(None) {
+        let is_full = later.len() >= LATER_BYTES_MAX.max(LATER_BYTES_A_LANE * self.first_lanes);
+        if is_full || after_ms == Some(None) || !self.clock.difference(&epoch.clock).is_empty() {
             return false;
         }
-        let Some(moves) = moves(&self.lanes, &epoch.clock) else { return false };
+        let moves = self.moves(&epoch.clock);
         put_varint(later, skipped);
         put_varint(later, (moves.len() as u64) << 1 | u64::from(after_ms.is_some()));
         if let Some(after_ms) = after_ms.flatten() {
@@ -271,11 +300,11 @@ impl Position {
                     later.extend_from_slice(to.stream.0.as_bytes());
                     later.extend_from_slice(&to.lane.to_bits().to_be_bytes());
                     put_varint(later, to.seq);
-                    self.lanes.push(to);
+                    self.add_lane(to);
                 }
             }
         }
-        self.number = epoch.number;
+        (self.number, self.clock) = (epoch.number, epoch.clock.clone());
         true
     }
 }
@@ -304,7 +333,7 @@ impl Walk<'_> {
             if known == at.lanes.len() {
                 let (site, stream) = (SiteId(reader.uuid()?), StreamId(reader.uuid()?));
                 let lane = Lane::from_bits(reader.u64()?).ok_or(Reader::error_at(offset, DecodeProblem::Integer))?;
-                at.lanes.push(Dot { site, stream, lane, seq: 0 });
+                at.add_lane(Dot { site, stream, lane, seq: 0 });
             }
             let moved = reader.positive()?;
             if let Some(lane) = at.lanes.get_mut(known) {
@@ -312,30 +341,10 @@ impl Walk<'_> {
                 if lane.seq > SEQ_MAX {
                     return Err(Reader::error_at(offset, DecodeProblem::Integer));
                 }
+                at.clock.advance(lane);
             }
             index += 1;
         }
         Ok(true)
     }
-}
-
-/// Returns the lanes in which a clock is ahead, with their indices in the block; new lanes get the next indices.
-/// Returns None if the clock is behind in a lane.
-fn moves(lanes: &[Dot], clock: &Clock) -> Option<Vec<(usize, Dot)>> {
-    let mut moves: Vec<(usize, Dot)> = Vec::new();
-    for (index, lane) in lanes.iter().enumerate() {
-        let seq: Seq = clock.get(lane.site, lane.stream, lane.lane);
-        if seq < lane.seq {
-            return None;
-        }
-        if seq > lane.seq {
-            moves.push((index, Dot { seq, ..*lane }));
-        }
-    }
-    if clock.len() > lanes.len() {
-        let known: Clock = lanes.iter().copied().collect();
-        let new = clock.iter().filter(|dot| known.get(dot.site, dot.stream, dot.lane) == 0);
-        moves.extend((lanes.len()..).zip(new));
-    }
-    Some(moves)
 }
