@@ -164,6 +164,9 @@ $$;
 
 -- include 620-contacts.sql
 
+-- include 640-large-clocks.sql
+
+
 -- The last contact of a courier's peer was only this site's own look into the directory.
 UPDATE gundb.peer_state s SET last_contact = NULL
   FROM gundb.peer p WHERE p.name = s.name AND s.role = '' AND p.url ~ '^(file|exec):';

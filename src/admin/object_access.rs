@@ -8,6 +8,7 @@ use crate::catalog;
 use crate::catalog::Needed;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary;
+use crate::state::change_log::{self, Change};
 use crate::state::{drop_permission, lane_heads, transaction};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
@@ -57,6 +58,7 @@ unsafe extern "C-unwind" fn object_access(
         }
         if class == pg_sys::TriggerRelationId {
             lane_heads::trigger_changed();
+            boundary::entry(|| change_log::note(&[Change::Anything]));
         }
         if access != pg_sys::ObjectAccessType::OAT_DROP || sub != 0 {
             return;

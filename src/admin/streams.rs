@@ -280,9 +280,7 @@ sql_function! {
             catalog::delete_waiting_and_refused()?;
             catalog::delete_orders(None)?;
             // All appenders are locked out, and later ones begin a new run, so no dot is issued twice.
-            shared::database()?.end_run();
-            transaction::with(transaction::Transaction::clear_run);
-            Ok(())
+            run::end()
         })?;
         Ok(call.void())
     }
@@ -352,8 +350,7 @@ sql_function! {
                        gundb.begin_restore().")
                 .into());
         }
-        shared::database()?.end_run();
-        transaction::with(transaction::Transaction::clear_run);
+        run::end()?;
         shared::database()?.set_restoring(true);
         Ok(call.void())
     }

@@ -8,6 +8,7 @@ use crate::forget::arrival;
 use crate::log::run;
 use crate::pg::attempt::AttemptError;
 use crate::pg::{spi, subtransaction};
+use crate::state::change_log::{self, Change};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::{last_writers, transaction};
@@ -77,6 +78,8 @@ pub fn store<'a>(local: &LocalState, events: impl Iterator<Item = &'a Event>) ->
 fn store_in(open: &OpenStream, events: &[&Event]) -> Result<()> {
     let stream = &open.stream;
     last_writers::note(stream.table)?;
+    let lanes: BTreeSet<_> = events.iter().map(|event| (event.dot.site, event.dot.lane)).collect();
+    change_log::note(&Vec::from_iter(lanes.into_iter().map(|(site, lane)| Change::Lane(stream.table, site, lane))))?;
     // SAFETY: the table is open.
     if unsafe { rows::are_plain(open.relation(), Fires::Replica)? } {
         // SAFETY: as above.

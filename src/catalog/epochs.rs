@@ -1,52 +1,102 @@
-//! Epochs: recent ones have a row each in `gundb.epoch`, older ones are packed into blocks in `gundb.epoch_block`.
+//! Epochs: recent ones have a row each in `gundb.epoch`, older ones are [packed](super::epoch_blocks).
 //!
-//! Must hold: in every snapshot an epoch is in one of the two tables, so both are read through the same snapshot.
+//! The row of a large clock has only the entries that it adds to an earlier epoch of the run, its *base*. Successive
+//! rows share a base until they are too large; then the last of them becomes the next base.
+//!
+//! Must hold: in every snapshot an epoch is in one of the two tables, and so is its base. Both are read through the
+//! same snapshot.
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
-use crate::catalog::{clock_arg, extension, hlc_arg, lookup};
+use crate::catalog::epoch_blocks::{blocks_around, damaged, packed_epochs};
+use crate::catalog::{extension, hlc_arg, keeps_contacts, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
-use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner};
-use crate::state::shared::Running;
-use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
-use gundb_core::{Clock, DecodeError, Epoch, EpochRecord, Hlc, Run, SiteId};
+use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use crate::state::epoch_cache;
+use gundb_core::epochs::{EpochBlock, StoredEpoch};
+use gundb_core::{Clock, Epoch, EpochRecord, Hlc, Run, SiteId};
 use pgrx::pg_sys::{self, Datum};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
-/// Maximum epochs packed in one transaction, and maximum bytes of their clocks. With ten thousand devices a clock takes
-/// half a megabyte.
-const PACKED_MAX: i64 = 1_000;
-const PACKED_BYTES_MAX: i64 = 2_000_000;
-/// Number of epochs of a run that are not packed, since transactions that apply events read and delete them.
-const RECENT: i64 = 8;
+/// Bytes of a row's clock beyond which the next row adds to it instead of repeating it.
+const REPEATED_BYTES_MAX: usize = 700;
+/// Entries up to which an epoch of another run is stored whole, which saves looking for a base.
+const WHOLE_MAX: usize = 64;
 
-/// Maximum blocks thinned in one transaction.
-const THINNED_MAX: i64 = 20;
-
-/// Returns whether the table of blocks exists. It does once the extension is updated to the library's version.
-fn has_blocks() -> bool {
-    blocks_table() != pg_sys::Oid::INVALID
+/// Returns whether rows can have a base. They can once the extension is updated to the library's version.
+pub(super) fn has_bases() -> Result<bool> {
+    keeps_contacts()
 }
 
-/// Returns whether the table of blocks has the column `thinned`. It does once the extension is updated to the library's
-/// version.
-fn can_thin() -> bool {
-    // SAFETY: a catalog cache lookup.
-    unsafe { pg_sys::get_attnum(blocks_table(), c"thinned".as_ptr()) != pg_sys::InvalidAttrNumber as i16 }
+/// A row of `gundb.epoch`.
+#[derive(Clone)]
+pub struct EpochRow {
+    pub epoch: Epoch,
+    /// Number of the epoch to whose clock this one adds.
+    pub base: Option<u64>,
+    /// The stamp at which the epoch began, if this site has drawn it.
+    pub since: Option<Hlc>,
+    clock: Clock,
 }
 
-fn blocks_table() -> pg_sys::Oid {
-    // SAFETY: catalog cache lookups.
-    unsafe {
-        let schema = pg_sys::get_namespace_oid(c"gundb".as_ptr(), true);
-        pg_sys::get_relname_relid(c"epoch_block".as_ptr(), schema)
+impl EpochRow {
+    /// Returns the row of a later epoch of the run, whose clock adds these entries.
+    pub fn followed_by(&self, number: u64, added: &Clock, since: Option<Hlc>) -> Result<EpochRow> {
+        let epoch = Epoch { number, ..self.epoch };
+        Ok(match self.is_large() && has_bases()? {
+            true => EpochRow { epoch, base: Some(self.epoch.number), since, clock: added.clone() },
+            false => EpochRow { epoch, base: self.base, since, clock: self.clock.join(added) },
+        })
+    }
+
+    fn is_large(&self) -> bool {
+        self.clock.len() > REPEATED_BYTES_MAX || self.clock.encode().len() > REPEATED_BYTES_MAX
+    }
+
+    fn whole_clock(&self) -> Result<Clock> {
+        match self.base {
+            Some(number) => Ok(base_clock(Epoch { number, ..self.epoch })?.join(&self.clock)),
+            None => Ok(self.clock.clone()),
+        }
     }
 }
 
-/// Passes the clock and the beginning of each row of these epochs in `gundb.epoch` to `found`, in order. An epoch that
+/// Returns the clock of an epoch to which rows add.
+pub(super) fn base_clock(base: Epoch) -> Result<Clock> {
+    let clock = follow_bases(base, epoch_cache::base)?;
+    debug_assert!(follow_bases(base, |_| None)? == clock, "stale base of an epoch");
+    epoch_cache::put_base(base, clock.clone());
+    Ok(clock)
+}
+
+/// Joins the rows from an epoch back to one whose whole clock is `known` or stored.
+fn follow_bases(mut epoch: Epoch, known: impl Fn(&Epoch) -> Option<Clock>) -> Result<Clock> {
+    let mut added = Clock::new();
+    loop {
+        if let Some(clock) = known(&epoch) {
+            return Ok(clock.join(&added));
+        }
+        let Some(row) = epoch_row(epoch)? else {
+            let packed = packed_epochs(&[epoch].into())?.pop();
+            let lost = || internal(format!("gundb.epoch lacks epoch {} of site {}, a base", epoch.number, epoch.site));
+            return Ok(packed.ok_or_else(lost)?.clock.join(&added));
+        };
+        added = row.clock.join(&added);
+        match row.base {
+            None => return Ok(added),
+            Some(base) if base < epoch.number => epoch.number = base,
+            Some(_) => return Err(incomplete()),
+        }
+    }
+}
+
+/// Passes each of these epochs that has a row to `found`, in order, with a function that reads the row. An epoch that
 /// has several rows is passed once.
-fn each_recent(epochs: &BTreeSet<Epoch>, mut found: impl FnMut(Epoch, Datum, Option<Hlc>) -> Result<()>) -> Result<()> {
+fn each_recent(
+    epochs: &BTreeSet<Epoch>,
+    mut found: impl FnMut(Epoch, &dyn Fn() -> Result<EpochRow>) -> Result<()>,
+) -> Result<()> {
     // The numbers that events refer to are mostly close to each other, so one scan serves many.
     const SKIPPED_MAX: u64 = 16;
     let is_near = |a: &Epoch, b: &Epoch| (a.site, a.run) == (b.site, b.run) && b.number - a.number <= SKIPPED_MAX;
@@ -59,11 +109,13 @@ fn each_recent(epochs: &BTreeSet<Epoch>, mut found: impl FnMut(Epoch, Datum, Opt
         conditions.extend(lookup::is_between(2, first.number as i64, last.number as i64));
         // SAFETY: the columns of the table and its index.
         unsafe {
-            lookup::each(("epoch", "epoch_number"), conditions, |[_, _, number, clock, since]| {
+            lookup::each(("epoch", "epoch_number"), conditions, |[_, _, number, clock, since, base]| {
                 let (number, clock) = number.zip(clock).ok_or_else(incomplete)?;
                 let epoch = Epoch { number: number.value() as u64, ..*first };
                 let since = since.map(|since| datum::stored_hlc(since.value() as i64));
-                if epochs.contains(&epoch) && passed.insert(epoch) { found(epoch, clock, since) } else { Ok(()) }
+                let base = base.map(|base| base.value() as u64);
+                let row = || Ok(EpochRow { epoch, base, since, clock: stored_clock(clock)? });
+                if epochs.contains(&epoch) && passed.insert(epoch) { found(epoch, &row) } else { Ok(()) }
             })?;
         }
     }
@@ -83,6 +135,13 @@ fn stored_clock(clock: Datum) -> Result<Clock> {
     }
 }
 
+/// Returns the row of an epoch in this transaction's snapshot. The last epochs of a run have one.
+pub fn epoch_row(epoch: Epoch) -> Result<Option<EpochRow>> {
+    let mut found = None;
+    each_recent(&[epoch].into(), |_, row| row().map(|row| found = Some(row)))?;
+    Ok(found)
+}
+
 /// Returns the clock of an epoch in this transaction's snapshot.
 pub fn epoch_clock(site: &SiteId, run: Run, number: u64) -> Result<Option<Clock>> {
     Ok(epoch_records(&BTreeSet::from([Epoch { site: *site, run, number }]))?.pop().map(|record| record.clock))
@@ -91,7 +150,14 @@ pub fn epoch_clock(site: &SiteId, run: Run, number: u64) -> Result<Option<Clock>
 /// Returns those of the epochs that exist in this transaction's snapshot.
 pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     let mut found = Vec::new();
-    each_recent(epochs, |epoch, clock, _| stored_clock(clock).map(|clock| found.push(EpochRecord { epoch, clock })))?;
+    each_recent(epochs, |epoch, row| {
+        let clock = match epoch_cache::base(&epoch) {
+            Some(clock) => clock,
+            None => row()?.whole_clock()?,
+        };
+        found.push(EpochRecord { epoch, clock });
+        Ok(())
+    })?;
     let recent = found.iter().map(|record| record.epoch).collect();
     found.extend(packed_epochs(&(epochs - &recent))?);
     Ok(found)
@@ -100,117 +166,101 @@ pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
 /// Returns those of the epochs that are known here.
 pub fn known_epochs(wanted: &BTreeSet<Epoch>) -> Result<BTreeSet<Epoch>> {
     spi::with_latest_snapshot(|| {
-        let mut known = BTreeSet::new();
-        each_recent(wanted, |epoch, _, _| {
-            known.insert(epoch);
-            Ok(())
-        })?;
+        let mut known = with_rows(wanted)?;
         known.extend(packed_epochs(&(wanted - &known))?.into_iter().map(|record| record.epoch));
         Ok(known)
     })
 }
 
-/// Returns those of the epochs that are packed.
-fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-    if wanted.is_empty() || !has_blocks() {
-        return Ok(Vec::new());
-    }
-    as_owner(|| spi::connect(|spi| find_in_blocks(spi, wanted)))
-}
-
-fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-    let rows = spi.run(
-        "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
-           FROM (SELECT DISTINCT w.site, w.run, (SELECT n.number FROM gundb.epoch_block n
-                                                  WHERE n.site = w.site AND n.run = w.run AND n.number <= w.number
-                                                  ORDER BY n.number DESC LIMIT 1) AS number
-                   FROM unnest($1, $2, $3) AS w (site, run, number)) AS wanted
-           JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number",
-        &epoch_args(wanted),
-        Mode::Read,
-        0,
-    )?;
-    let mut of_run: BTreeMap<(SiteId, Run), BTreeSet<u64>> = BTreeMap::new();
-    for Epoch { site, run, number } in wanted {
-        of_run.entry((*site, *run)).or_default().insert(*number);
-    }
-    let mut found = Vec::new();
-    for row in rows.iter() {
-        let (site, run) = run_of(row, 5)?;
-        let numbers = of_run.get(&(site, run)).ok_or_else(incomplete)?;
-        let epochs = block(row)?.find(numbers).map_err(damaged)?;
-        let record = |StoredEpoch { number, clock, .. }| EpochRecord { epoch: Epoch { site, run, number }, clock };
-        found.extend(epochs.into_iter().map(record));
-    }
-    Ok(found)
-}
-
-/// Stores epochs of other runs, unless they have a row already.
-pub fn store_epochs(records: &[&EpochRecord]) -> Result<()> {
-    if records.is_empty() {
-        return Ok(());
-    }
-    let clocks = records.iter().map(|record| Some(datum::varlena(&record.clock.encode())));
-    let args = [
-        uuids(records.iter().map(|record| record.epoch.site.0.as_bytes())),
-        int8s(records.iter().map(|record| record.epoch.run.number())),
-        int8s(records.iter().map(|record| record.epoch.number)),
-        arg::array(extension()?.clock_type, clocks),
-    ];
-    // An epoch that is packed already gets a row again, and is packed once more.
-    as_owner(|| {
-        spi::connect(|spi| {
-            spi.run(
-                "INSERT INTO gundb.epoch (site, run, number, clock)
-                 SELECT DISTINCT ON (site, run, number) site, run, number, clock
-                   FROM unnest($1, $2, $3, $4) AS new (site, run, number, clock)
-                  WHERE NOT EXISTS (SELECT FROM gundb.epoch e
-                                     WHERE e.site = new.site AND e.run = new.run AND e.number = new.number)",
-                &args,
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
-    })
-}
-
-/// Returns the clock and the beginning of one of the run's last epochs, which are not packed, in this transaction's
-/// snapshot.
-pub fn own_epoch(running: &Running, number: u64) -> Result<Option<(Clock, Hlc)>> {
-    let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run).ok_or_else(incomplete)?);
-    let mut found = None;
-    each_recent(&BTreeSet::from([Epoch { site, run, number }]), |_, clock, since| {
-        stored_clock(clock).map(|clock| found = Some(clock).zip(since))
+/// Returns those of the epochs that have a row.
+fn with_rows(epochs: &BTreeSet<Epoch>) -> Result<BTreeSet<Epoch>> {
+    let mut found = BTreeSet::new();
+    each_recent(epochs, |epoch, _| {
+        found.insert(epoch);
+        Ok(())
     })?;
     Ok(found)
 }
 
-/// Stores an epoch of the run.
-pub fn record_epoch(running: &Running, number: u64, clock: &Clock, since: Hlc) -> Result<()> {
-    let (clock, since) = (clock_arg(clock)?, hlc_arg(since)?);
-    as_owner(|| {
-        spi::connect(|spi| {
-            let run = arg::int8(running.run as i64);
-            spi.run(
-                "INSERT INTO gundb.epoch (site, run, number, clock, since) VALUES ($1, $2, $3, $4, $5)",
-                &[arg::uuid(&running.site), run, arg::int8(number as i64), clock, since],
-                Mode::Write,
-                0,
-            )
-            .map(drop)
-        })
+/// Stores epochs of other runs, unless they have a row already. One that is packed gets a row again, and is packed once
+/// more.
+pub fn store_epochs(records: &[&EpochRecord]) -> Result<()> {
+    if records.is_empty() {
+        return Ok(());
+    }
+    spi::with_latest_snapshot(|| {
+        let stored = with_rows(&records.iter().map(|record| record.epoch).collect())?;
+        let mut new: Vec<_> = records.iter().copied().filter(|record| !stored.contains(&record.epoch)).collect();
+        new.sort_by_key(|record| record.epoch);
+        new.dedup_by_key(|record| record.epoch);
+        let runs = new.chunk_by(|a, b| (a.epoch.site, a.epoch.run) == (b.epoch.site, b.epoch.run));
+        insert_epochs(&runs.map(rows_of_run).collect::<Result<Vec<_>>>()?.concat())
     })
 }
 
+/// Returns the rows for new epochs of one run, which ascend.
+fn rows_of_run(records: &[&EpochRecord]) -> Result<Vec<EpochRow>> {
+    let large = records.first().filter(|first| first.clock.len() > WHOLE_MAX);
+    let stored = large.map(|first| row_before(first.epoch)).transpose()?.flatten();
+    let mut last = stored.map(|row| row.whole_clock().map(|clock| (row, clock))).transpose()?;
+    let mut rows = Vec::new();
+    for &&EpochRecord { epoch, ref clock } in records {
+        let row = match last.filter(|(_, before)| clock.len() > WHOLE_MAX && before <= clock) {
+            Some((row, before)) => row.followed_by(epoch.number, &clock.difference(&before), None)?,
+            None => EpochRow { epoch, base: None, since: None, clock: clock.clone() },
+        };
+        // The session's next clock shares its entries with this one, and not with a decoded row.
+        if clock.len() > WHOLE_MAX && row.is_large() {
+            epoch_cache::put_base(epoch, clock.clone());
+        }
+        last = Some((row.clone(), clock.clone()));
+        rows.push(row);
+    }
+    Ok(rows)
+}
+
+/// Returns the last row of a run before an epoch, unless this site has drawn it: such epochs are thinned out.
+fn row_before(epoch: Epoch) -> Result<Option<EpochRow>> {
+    let args =
+        [arg::uuid(epoch.site.0.as_bytes()), arg::int8(epoch.run.number() as i64), arg::int8(epoch.number as i64)];
+    let statement =
+        "SELECT number FROM gundb.epoch WHERE site = $1 AND run = $2 AND number < $3 ORDER BY number DESC LIMIT 1";
+    let number = as_owner(|| {
+        spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.int8(1))))
+    })?;
+    let row = number.map(|number| epoch_row(Epoch { number: number as u64, ..epoch })).transpose()?.flatten();
+    Ok(row.filter(|row| row.since.is_none()))
+}
+
+/// Stores the rows of epochs.
+pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let args = [
+        uuids(rows.iter().map(|row| row.epoch.site.0.as_bytes())),
+        int8s(rows.iter().map(|row| row.epoch.run.number())),
+        int8s(rows.iter().map(|row| row.epoch.number)),
+        arg::array(extension()?.clock_type, rows.iter().map(|row| Some(datum::varlena(&row.clock.encode())))),
+        hlcs(rows.iter().map(|row| row.since))?,
+        arg::array(pg_sys::INT8OID, rows.iter().map(|row| row.base.map(|base| Datum::from(base as i64)))),
+    ];
+    let (column, value) = if has_bases()? { (", base", ", unnest($6)") } else { ("", "") };
+    let statement = format!(
+        "INSERT INTO gundb.epoch (site, run, number, clock, since{column})
+         SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5){value}"
+    );
+    as_owner(|| spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
+}
+
 /// Deletes an epoch of the run, if it did not begin before `since`.
-pub fn delete_epoch(running: &Running, number: u64, since: Hlc) -> Result<()> {
+pub fn delete_epoch(Epoch { site, run, number }: Epoch, since: Hlc) -> Result<()> {
     let since = hlc_arg(since)?;
     as_owner(|| {
         spi::connect(|spi| {
             spi.run(
                 "DELETE FROM gundb.epoch WHERE site = $1 AND run = $2 AND number = $3 AND since >= $4",
-                &[arg::uuid(&running.site), arg::int8(running.run as i64), arg::int8(number as i64), since],
+                &[arg::uuid(site.0.as_bytes()), arg::int8(run.number() as i64), arg::int8(number as i64), since],
                 Mode::Latest,
                 0,
             )
@@ -230,31 +280,22 @@ pub struct Around {
 /// zero.
 pub fn epochs_around(stamp: Hlc) -> Result<Around> {
     as_owner(|| {
-        let stamp_arg = [hlc_arg(stamp)?];
         spi::connect(|spi| {
             let recent = spi.run(
-                "(SELECT number, clock, since, ''::pg_catalog.bytea FROM gundb.epoch
-                   WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
+                "(SELECT number, since, site, run FROM gundb.epoch WHERE since < $1 ORDER BY since DESC, number DESC LIMIT 1)
                  UNION ALL
-                 (SELECT number, clock, since, ''::pg_catalog.bytea FROM gundb.epoch
-                   WHERE since >= $1 ORDER BY since, number LIMIT 1)",
-                &stamp_arg,
+                 (SELECT number, since, site, run FROM gundb.epoch WHERE since >= $1 ORDER BY since, number LIMIT 1)",
+                &[hlc_arg(stamp)?],
                 Mode::Read,
                 0,
             )?;
             let mut around = Around::default();
-            recent.iter().try_for_each(|row| around.add(block(row)?, stamp))?;
-            if has_blocks() {
-                let packed = spi.run(
-                    "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
-                     UNION ALL
-                     (SELECT number, clock, since, later FROM gundb.epoch_block WHERE since >= $1 ORDER BY since LIMIT 1)",
-                    &stamp_arg,
-                    Mode::Read,
-                    0,
-                )?;
-                packed.iter().try_for_each(|row| around.add(block(row)?, stamp))?;
+            for row in recent.iter() {
+                let Epoch { site, run, number } = epoch(row)?;
+                let clock = epoch_clock(&site, run, number)?.ok_or_else(incomplete)?;
+                around.add(EpochBlock::from(StoredEpoch { number, since: row.hlc(2), clock }), stamp)?;
             }
+            blocks_around(spi, stamp)?.into_iter().try_for_each(|block| around.add(block, stamp))?;
             Ok(around)
         })
     })
@@ -276,210 +317,19 @@ impl Around {
     }
 }
 
-/// Packs some epochs of a run that has at least `rows_min` rows. Returns false if there is no such run. Only one
-/// transaction may pack at a time.
-pub fn pack_epochs(rows_min: i64) -> Result<bool> {
-    if !has_blocks() {
-        return Ok(false);
-    }
-    spi::connect(|spi| {
-        // Reads one row for each run, and `rows_min` rows of the first run with enough.
-        let rows = spi.run(
-            "WITH RECURSIVE runs AS (
-                 (SELECT site, run FROM gundb.epoch ORDER BY site, run LIMIT 1)
-                 UNION ALL
-                 SELECT next.site, next.run
-                   FROM runs r, LATERAL (SELECT e.site, e.run FROM gundb.epoch e WHERE (e.site, e.run) > (r.site, r.run)
-                                          ORDER BY e.site, e.run LIMIT 1) AS next)
-             SELECT first.number, NULL, r.site, r.run, recent.number
-               FROM runs r,
-                    LATERAL (SELECT e.number FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
-                              ORDER BY e.number LIMIT 1) AS first,
-                    LATERAL (SELECT FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
-                              ORDER BY e.number OFFSET $1 LIMIT 1) AS enough,
-                    LATERAL (SELECT e.number FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
-                              ORDER BY e.number DESC OFFSET $2 LIMIT 1) AS recent
-              WHERE first.number < recent.number LIMIT 1",
-            &[arg::int8(rows_min + RECENT - 1), arg::int8(RECENT - 1)],
-            Mode::Latest,
-            1,
-        )?;
-        let Some(row) = rows.first() else { return Ok(false) };
-        let Epoch { site, run, number: first } = epoch(row)?;
-        let recent = row.int8(5).ok_or_else(incomplete)?;
-        pack_run(spi, [arg::uuid(site.0.as_bytes()), arg::int8(run.number() as i64)], first as i64, recent)?;
-        Ok(true)
-    })
-}
-
-/// Packs epochs of a run from its first row up to `end`, together with the preceding block, and stops at the next
-/// block.
-fn pack_run(spi: &Spi, [site, run]: [Arg; 2], first: i64, end: i64) -> Result<()> {
-    let rows = spi.run(
-        "SELECT number, clock, since, later FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number <= $3
-          ORDER BY number DESC LIMIT 1",
-        &[site, run, arg::int8(first)],
-        Mode::Latest,
-        1,
-    )?;
-    let before = rows.first().map(block).transpose()?;
-    let taken = spi.run(
-        "DELETE FROM gundb.epoch WHERE ctid = ANY (ARRAY(
-             SELECT batch.ctid
-               FROM (SELECT e.ctid, row_number() OVER running AS place, sum(pg_column_size(e.clock)) OVER running AS bytes
-                       FROM gundb.epoch e
-                      WHERE e.site = $1 AND e.run = $2
-                        AND e.number < least($4, (SELECT min(b.number) FROM gundb.epoch_block b
-                                                   WHERE b.site = $1 AND b.run = $2 AND b.number > $3))
-                     WINDOW running AS (ORDER BY e.number ROWS UNBOUNDED PRECEDING)
-                      ORDER BY e.number LIMIT $5) AS batch
-              WHERE batch.place = 1 OR batch.bytes <= $6))
-         RETURNING number, clock, since, ''::pg_catalog.bytea",
-        &[site, run, arg::int8(first), arg::int8(end), arg::int8(PACKED_MAX), arg::int8(PACKED_BYTES_MAX)],
-        Mode::Latest,
-        0,
-    )?;
-    let epochs = taken.iter().map(|row| Ok(block(row)?.first)).collect::<Result<Vec<_>>>()?;
-    let mut blocks = match before.clone() {
-        Some(before) => before.with_epochs(epochs).map_err(damaged)?,
-        None => pack(epochs),
-    };
-    if let Some(before) = before {
-        // A full block remains unchanged.
-        if blocks.first() == Some(&before) {
-            blocks.remove(0);
-        } else {
-            spi.run(
-                "DELETE FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number = $3",
-                &[site, run, arg::int8(before.first.number as i64)],
-                Mode::Latest,
-                0,
-            )?;
-        }
-    }
-    spi.run(
-        "INSERT INTO gundb.epoch_block (site, run, number, clock, since, later)
-         SELECT $1, $2, number, clock, since, later FROM unnest($3, $4, $5, $6) AS new (number, clock, since, later)",
-        &block_args([site, run], &blocks)?,
-        Mode::Latest,
-        0,
-    )
-    .map(drop)
-}
-
-/// Packed epochs of a run that are old enough to be thinned.
-pub struct OldEpochs {
-    pub site: SiteId,
-    pub run: Run,
-    pub blocks: Vec<EpochBlock>,
-    /// Numbers of the epochs, with the stamps at which they began.
-    pub beginnings: Vec<(u64, Option<Hlc>)>,
-}
-
-/// Returns some epochs of one run that began before a stamp and have not been thinned. There are none while a
-/// transaction is open that began before the stamp, because its events may refer to any of them.
-pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
-    if !can_thin() {
-        return Ok(None);
-    }
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
-               FROM (SELECT o.site, o.run, o.number FROM gundb.epoch_block o
-                      WHERE o.since < $1 AND o.since IS NOT NULL AND NOT o.thinned ORDER BY o.since LIMIT 1) AS oldest
-               JOIN gundb.epoch_block b ON b.site = oldest.site AND b.run = oldest.run AND b.number >= oldest.number
-              WHERE b.since < $1 AND NOT b.thinned
-                AND NOT EXISTS (SELECT FROM pg_catalog.pg_prepared_xacts WHERE prepared < $1::timestamptz)
-                AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE xact_start < $1::timestamptz)
-              ORDER BY b.number LIMIT $2",
-            &[hlc_arg(before)?, arg::int8(THINNED_MAX)],
-            Mode::Latest,
-            0,
-        )?;
-        let Some(first) = rows.first() else { return Ok(None) };
-        let (site, run) = run_of(first, 5)?;
-        let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
-        for row in rows.iter() {
-            let block = block(row)?;
-            let beginnings = block.beginnings().map_err(damaged)?;
-            if beginnings.iter().any(|(_, since)| *since >= Some(before)) {
-                break;
-            }
-            old.blocks.push(block);
-            old.beginnings.extend(beginnings);
-        }
-        Ok((!old.blocks.is_empty()).then_some(old))
-    })
-}
-
-/// Replaces old epochs by those to keep.
-pub fn thin_epochs(old: &OldEpochs, kept: &BTreeSet<u64>) -> Result<()> {
-    let blocks = repack(&old.blocks, kept).map_err(damaged)?;
-    let run = [arg::uuid(old.site.0.as_bytes()), arg::int8(old.run.number() as i64)];
-    spi::connect(|spi| {
-        spi.run(
-            "DELETE FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number = ANY ($3)",
-            &[run[0], run[1], int8s(old.blocks.iter().map(|block| block.first.number))],
-            Mode::Latest,
-            0,
-        )?;
-        spi.run(
-            "INSERT INTO gundb.epoch_block (site, run, number, clock, since, later, thinned)
-             SELECT $1, $2, number, clock, since, later, true FROM unnest($3, $4, $5, $6) AS new (number, clock, since, later)",
-            &block_args(run, &blocks)?,
-            Mode::Latest,
-            0,
-        )
-        .map(drop)
-    })
-}
-
-/// Returns blocks of a run as arguments: site and run, then an array for each column.
-fn block_args([site, run]: [Arg; 2], blocks: &[EpochBlock]) -> Result<[Arg; 6]> {
-    let clocks = blocks.iter().map(|block| Some(datum::varlena(&block.first.clock.encode())));
-    Ok([
-        site,
-        run,
-        int8s(blocks.iter().map(|block| block.first.number)),
-        arg::array(extension()?.clock_type, clocks),
-        hlcs(blocks.iter().map(|block| block.first.since))?,
-        arg::array(pg_sys::BYTEAOID, blocks.iter().map(|block| Some(datum::varlena(&block.later)))),
-    ])
-}
-
-fn epoch_args(epochs: &BTreeSet<Epoch>) -> [Arg; 3] {
-    [
-        uuids(epochs.iter().map(|epoch| epoch.site.0.as_bytes())),
-        int8s(epochs.iter().map(|epoch| epoch.run.number())),
-        int8s(epochs.iter().map(|epoch| epoch.number)),
-    ]
-}
-
-fn incomplete() -> crate::error::Failure {
+pub(super) fn incomplete() -> crate::error::Failure {
     internal("gundb.epoch holds a damaged row")
 }
 
-fn damaged(why: DecodeError) -> crate::error::Failure {
-    internal(format!("gundb.epoch_block holds a damaged row: {why}"))
-}
-
 /// Reads an epoch from a row with the columns number, (any), site and run.
-fn epoch(row: Row) -> Result<Epoch> {
+pub(super) fn epoch(row: Row) -> Result<Epoch> {
     let (site, run) = run_of(row, 3)?;
     Ok(Epoch { site, run, number: row.int8(1).ok_or_else(incomplete)? as u64 })
 }
 
 /// Reads a site and run from two columns.
-fn run_of(row: Row, column: usize) -> Result<(SiteId, Run)> {
+pub(super) fn run_of(row: Row, column: usize) -> Result<(SiteId, Run)> {
     let run = row.int8(column + 1).and_then(|run| Run::new(run as u64));
     let run = row.uuid(column).map(|site| SiteId(Uuid::from_bytes(site))).zip(run);
     run.ok_or_else(incomplete)
-}
-
-/// Reads a block from a row with the columns number, clock, since and later.
-fn block(row: Row) -> Result<EpochBlock> {
-    let number = row.int8(1).ok_or_else(incomplete)? as u64;
-    let clock = row.clock(2)?.ok_or_else(incomplete)?;
-    let first = StoredEpoch { number, since: row.hlc(3), clock };
-    Ok(EpochBlock { first, later: row.bytes(4).unwrap_or_default() })
 }

@@ -50,9 +50,10 @@ pub fn is_between(column: usize, least: i64, greatest: i64) -> Vec<ScanKeyData> 
 }
 
 /// Passes the first `N` columns of the rows that meet the conditions to `found`. Scans the table if it lacks the index.
+/// Columns that the table lacks, before the extension is updated, are NULL.
 ///
 /// # Safety
-/// The table has `N` columns or more. The conditions fit their types, and are in the order of the index's columns.
+/// The conditions fit the types of the columns, and are in the order of the index's columns.
 pub unsafe fn each<const N: usize>(
     (table, index): (&str, &str),
     mut conditions: Vec<ScanKeyData>,
@@ -68,9 +69,11 @@ pub unsafe fn each<const N: usize>(
         let scan =
             try_pg(|| systable_beginscan(relation, index.unwrap_or_default(), index.is_some(), snapshot, count, keys))?;
         while !try_pg(|| systable_getnext(scan))?.is_null() {
-            let slot = (*scan).slot;
-            pg_sys::slot_getsomeattrs(slot, N as i32);
-            found(core::array::from_fn(|i| (!*(*slot).tts_isnull.add(i)).then(|| *(*slot).tts_values.add(i))))?;
+            let (slot, columns) = ((*scan).slot, N.min((*(*relation).rd_att).natts as usize));
+            pg_sys::slot_getsomeattrs(slot, columns as i32);
+            found(core::array::from_fn(|i| {
+                (i < columns && !*(*slot).tts_isnull.add(i)).then(|| *(*slot).tts_values.add(i))
+            }))?;
         }
         pg_sys::systable_endscan(scan);
         pg_sys::table_close(relation, pg_sys::NoLock as pg_sys::LOCKMODE);

@@ -2,7 +2,7 @@
 
 use crate::catalog::argument::{clock_arg, text_array_arg};
 use crate::catalog::contacts::{keep_contact, keeps_contacts, peer_records};
-use crate::catalog::extension;
+use crate::catalog::{extension, peer_clocks};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -88,7 +88,9 @@ impl PeerFilters {
 /// Updates the status of a peer.
 pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
     let clock_type = extension()?.clock_type;
-    let holds = note.holds.as_ref().map(clock_arg).transpose()?;
+    let is_current = keeps_contacts()?;
+    let large = note.holds.as_ref().filter(|holds| is_current && peer_clocks::is_large(holds));
+    let holds = note.holds.as_ref().filter(|_| large.is_none()).map(clock_arg).transpose()?;
     let args = [
         arg::text(&note.name),
         arg::text(&note.role),
@@ -114,9 +116,15 @@ pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
         arg::of(pg_sys::INT8OID, note.carried_contact_ms.map(|ms| Datum::from(ms.cast_signed()))),
         arg::bool(note.is_gap),
     ];
-    let is_current = keeps_contacts()?;
-    let (gap_column, gap_value, was_gap, set_gap) = match is_current {
-        true => (", is_gap", ", $23", "s.is_gap", ", is_gap = CASE WHEN $9 IS NULL THEN s.is_gap ELSE $23 END"),
+    let (gap_column, gap_value, was_gap, set_others) = match is_current {
+        true => (
+            ", is_gap",
+            ", $23",
+            "s.is_gap",
+            ", is_gap = CASE WHEN $9 IS NULL THEN s.is_gap ELSE $23 END,
+               holds_digest = CASE WHEN excluded.holds IS NULL THEN s.holds_digest END,
+               holds_more = CASE WHEN excluded.holds IS NULL THEN s.holds_more END",
+        ),
         // An extension before 0.4.0 has only the text.
         false => ("", "", "s.last_error LIKE '%: a gap: %'", ""),
     };
@@ -157,12 +165,12 @@ pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
                         lost = CASE WHEN $7 IS NULL THEN s.lost WHEN $7 <> 'connected' THEN coalesce(s.lost, excluded.lost) END,
                         their_push = coalesce(excluded.their_push, s.their_push),
                         their_pull = coalesce(excluded.their_pull, s.their_pull),
-                        their_accept = coalesce(excluded.their_accept, s.their_accept){set_gap}"),
+                        their_accept = coalesce(excluded.their_accept, s.their_accept){set_others}"),
                 &args,
                 Mode::Latest,
                 0,
-            )
-            .map(drop)
+            )?;
+            large.map_or(Ok(()), |holds| peer_clocks::store_large(spi, &note.name, &note.role, holds))
         })
     })?;
     if note.is_contact && is_current { keep_contact(&note.name, &note.role) } else { Ok(()) }
@@ -192,7 +200,7 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
         Ok(PeerProgress {
             name: row.text(1).ok_or_else(damaged)?,
             role: row.text(2).ok_or_else(damaged)?,
-            holds: row.clock(3)?.ok_or_else(damaged)?,
+            holds: row.clock(3)?.ok_or_else(damaged)?.join(&row.clock(11)?.unwrap_or_default()),
             site: row.uuid(4).map(|site| SiteId(Uuid::from_bytes(site))),
             mine: filters(&row, 5).ok_or_else(damaged)?,
             theirs: filters(&row, 8),
@@ -200,10 +208,11 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
     };
     let invited = concat!(
         "UNION ALL SELECT s.name, s.role, s.holds, s.site, t.pull, t.push, t.accepts_any,
-                          s.their_push, s.their_pull, s.their_accept = 'any' FROM ",
+                          s.their_push, s.their_pull, s.their_accept = 'any', s.more FROM ",
         invited_sessions!("said")
     );
     let invited = if super::keeps_keys()? { invited } else { "" };
+    let more = if keeps_contacts()? { "s.holds_more" } else { "NULL::gundb.clock" };
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
@@ -212,15 +221,16 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                         "WITH said AS (
                          -- A site's last word counts, by whatever way it came.
                          SELECT s.name, s.role, s.site, s.their_push, s.their_pull, s.their_accept,
-                                first_value(s.holds) OVER (PARTITION BY coalesce(s.site::text, s.name)
-                                                               ORDER BY s.last_contact DESC NULLS LAST) AS holds
-                           FROM gundb.peer_state s WHERE s.holds IS NOT NULL)
+                                first_value(s.holds) OVER latest AS holds, first_value({more}) OVER latest AS more
+                           FROM gundb.peer_state s WHERE s.holds IS NOT NULL
+                         WINDOW latest AS (PARTITION BY coalesce(s.site::text, s.name)
+                                               ORDER BY s.last_contact DESC NULLS LAST))
                      SELECT s.name, s.role, s.holds, s.site, p.push, p.pull, p.accept = 'any',
-                            s.their_push, s.their_pull, s.their_accept = 'any'
+                            s.their_push, s.their_pull, s.their_accept = 'any', s.more
                        FROM said s JOIN gundb.peer p ON p.name = s.name AND s.role = ''
                       UNION ALL
                      SELECT s.name, s.role, s.holds, s.site, g.pull, g.push, g.accept = 'any',
-                            s.their_push, s.their_pull, s.their_accept = 'any'
+                            s.their_push, s.their_pull, s.their_accept = 'any', s.more
                        FROM said s JOIN gundb.peer_grant g ON g.role::text = s.role
                       {invited}
                       ORDER BY 1, 2"

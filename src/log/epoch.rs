@@ -10,7 +10,8 @@
 //! too, but name the epoch before: the new one is not drawn yet.)
 //!
 //! An epoch to which nothing refers, nor ever will, is deleted by the transaction that draws the next but one
-//! ([`gundb_core::epochs`]). The worker packs the others ([`pack`]), and after a month it thins them out ([`thin`]).
+//! ([`gundb_core::epochs`]), unless it is the base of later ones. The worker packs the others ([`pack`]), and after a
+//! month it thins them out ([`thin`]).
 
 use crate::catalog;
 use crate::catalog::OldEpochs;
@@ -23,8 +24,9 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::state::transaction;
 use gundb_core::epochs::kept_hourly;
-use gundb_core::{Clock, Hlc};
+use gundb_core::{Clock, Epoch, Hlc, Run, SiteId};
 use std::collections::BTreeSet;
+use uuid::Uuid;
 
 /// Writes the epoch of what this transaction has applied, if it has applied anything.
 pub fn before_commit() -> Result<()> {
@@ -36,20 +38,25 @@ pub fn before_commit() -> Result<()> {
     advisory::lock_epochs()?;
     // After the wait for the lock, a new snapshot is needed.
     spi::with_latest_snapshot(|| {
-        let (before, began) = catalog::own_epoch(&running, database.last_epoch())?.ok_or_else(|| {
+        let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run));
+        let run = run.ok_or_else(|| internal("a run was opened without a number"))?;
+        let last = catalog::epoch_row(Epoch { site, run, number: database.last_epoch() })?;
+        let (began, last) = last.and_then(|last| Some((last.since?, last))).ok_or_else(|| {
             Error::new(b"55P03", "cannot apply events because a stream is locked").hint("Run the transaction again.")
         })?;
         let number =
             database.draw_epoch(running.run).ok_or_else(|| internal("the run ended while it applied events"))?;
         transaction::with(|t| t.drawn = Some((running.run, number)));
-        if let Some((unused, since)) = database.unused_epoch(running.run, began) {
-            catalog::delete_epoch(&running, unused, since)?;
+        if let Some((unused, since)) = database.unused_epoch(running.run, began)
+            && last.base != Some(unused)
+        {
+            catalog::delete_epoch(Epoch { site, run, number: unused }, since)?;
         }
         // The last stamp of an idle site may be long past.
         if let Some(now) = Hlc::new(run::now_ms(), 0) {
             database.observe(now);
         }
-        catalog::record_epoch(&running, number, &before.join(&applied), database.hlc())
+        catalog::insert_epochs(&[last.followed_by(number, &applied, Some(database.hlc()))?])
     })
 }
 
@@ -74,7 +81,7 @@ pub fn thin(before: Hlc) -> Result<bool> {
     as_owner(|| {
         let Some(old) = catalog::old_epochs(before)? else { return Ok(false) };
         let Some(used) = used(&old)? else { return Ok(false) };
-        catalog::thin_epochs(&old, &kept_hourly(&old.beginnings, &used))?;
+        catalog::thin_epochs(&old, kept_hourly(&old.beginnings, &used))?;
         Ok(true)
     })
 }

@@ -6,11 +6,12 @@
 //!
 //! Cost: an index lookup for each lane of more than a hundred events; shorter ones are scanned together. In a
 //! snapshot, a stream that has not changed since this backend last read it costs neither a lock nor a lookup
-//! ([`head_cache`]).
+//! ([`head_cache`]). For the clock of all streams, only lanes that have moved are read ([`site_clock`]).
 
 use crate::catalog::lock_wait::{Blocked, Deadline, Parts, SESSION_WAIT_MS, for_reading, stream_label};
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
+use crate::log::site_clock;
 use crate::pg::scan::{Head, Scan, Visibility};
 use crate::pg::{relation, strong_locks};
 use crate::replication::settings;
@@ -26,33 +27,18 @@ pub fn each(
     at: Visibility,
     found: impl FnMut(&StreamTable, SiteId, Lane, Head),
 ) -> Result<()> {
+    let visit = |tables: &[StreamTable]| {
+        Reader::new(at, session_deadline()).visit(tables, found)?.map_or(Ok(()), error_for_peer)
+    };
     match only {
-        Some(table) => each_of(core::slice::from_ref(table), at, found),
-        None if settings::is_exchanging() => each_of(&catalog::current_streams()?, at, found),
-        None => each_of(&catalog::streams()?, at, found),
-    }
-}
-
-/// Calls `found` for every lane of these streams.
-pub fn each_of(
-    tables: &[StreamTable],
-    at: Visibility,
-    found: impl FnMut(&StreamTable, SiteId, Lane, Head),
-) -> Result<()> {
-    let deadline = settings::is_exchanging().then(|| Deadline::after_ms(SESSION_WAIT_MS));
-    match Reader::new(at, deadline).visit(tables, found)? {
-        Some((table, blocked)) => Err(blocked.error_for_peer(&stream_label(table))?.into()),
-        None => Ok(()),
+        Some(table) => visit(core::slice::from_ref(table)),
+        None => with_all(visit),
     }
 }
 
 /// Like [`each`] for all streams, but returns an error if one of them cannot be locked by the deadline.
 pub fn each_by(deadline: Deadline, at: Visibility, found: impl FnMut(&StreamTable, SiteId, Lane, Head)) -> Result<()> {
-    let tables = if settings::is_exchanging() { catalog::current_streams()?.to_vec() } else { catalog::streams()? };
-    match Reader::new(at, Some(deadline)).visit(&tables, found)? {
-        Some((table, blocked)) => Err(blocked.error(&stream_label(table))?.into()),
-        None => Ok(()),
-    }
+    with_all(|tables| Reader::new(at, Some(deadline)).visit(tables, found)?.map_or(Ok(()), error))
 }
 
 /// Like [`each`] for all streams, but waits for no lock. Returns false if it would have to.
@@ -61,7 +47,7 @@ pub fn each_now(at: Visibility, found: impl FnMut(&StreamTable, SiteId, Lane, He
 }
 
 /// Reads the heads of streams, from the cache where it can.
-struct Reader {
+pub(super) struct Reader {
     at: Visibility,
     /// None to wait for locks without a limit.
     deadline: Option<Deadline>,
@@ -115,58 +101,125 @@ impl Reader {
     }
 
     fn wait_and_read(&self, table: Oid) -> Result<core::result::Result<Heads, Blocked>> {
-        match self.deadline.map(|deadline| for_reading(table, Parts::Heads, deadline)).transpose()?.transpose() {
-            Ok(_readable) => self.read(table).map(Ok),
-            Err(blocked) => Ok(Err(blocked)),
-        }
+        let read = self.with_scan(table, |scan| {
+            // SAFETY: within `with_scan`.
+            let mut read = || Heads::from(unsafe { scan.heads() });
+            self.cached(table).inspect(|cached| debug_assert_eq!(*cached, read(), "stale heads")).unwrap_or_else(read)
+        })?;
+        Ok(read.map(|read| {
+            let (heads, is_guarded) = read.unwrap_or_default();
+            if let Some(horizon) = self.horizon.filter(|_| is_guarded) {
+                head_cache::put(table, horizon, heads.clone());
+            }
+            heads
+        }))
     }
 
-    fn read(&self, table: Oid) -> Result<Heads> {
+    /// Returns true if nobody has a lock that would keep readers out, so that a cache may answer without taking one.
+    pub(super) fn is_unlocked(&self) -> bool {
+        self.is_unlocked
+    }
+
+    /// Calls `read` with a scan of a table's lanes. Returns its result, and whether a cache may keep that, since
+    /// gundb's triggers guard the table. None if the table was dropped.
+    pub(super) fn with_scan<T>(
+        &self,
+        table: Oid,
+        read: impl FnOnce(&mut Scan) -> T,
+    ) -> Result<core::result::Result<Option<(T, bool)>, Blocked>> {
         const LOCK: pg_sys::LOCKMODE = pg_sys::AccessShareLock as pg_sys::LOCKMODE;
+        let readable = self.deadline.map(|deadline| for_reading(table, Parts::Heads, deadline)).transpose()?;
+        let _readable = match readable.transpose() {
+            Ok(readable) => readable,
+            Err(blocked) => return Ok(Err(blocked)),
+        };
         // SAFETY: the relation is open for as long as the scan. Its lock is released at once, since there may be more
         // streams than the lock table holds, and nothing read here needs it any longer.
         unsafe {
             let relation = pg_sys::try_relation_open(table, LOCK);
             if relation.is_null() {
-                return Ok(Heads::default());
+                return Ok(Ok(None));
             }
             // Do not load the streams' definitions: if there are many, that would take the most time.
-            let index = relation::primary_key(relation)?;
-            let read = || Heads::from(Scan::begin(relation, index, self.at).heads());
-            let cached = self.cached(table);
-            let heads = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale heads")).unwrap_or_else(read);
-            if let Some(horizon) = self.horizon
-                && stream::is_guarded(relation)?
-            {
-                head_cache::put(table, horizon, heads.clone());
-            }
+            let value = read(&mut Scan::begin(relation, relation::primary_key(relation)?, self.at));
+            let is_guarded = self.horizon.is_some() && stream::is_guarded(relation)?;
             pg_sys::relation_close(relation, LOCK);
-            Ok(heads)
+            Ok(Ok(Some((value, is_guarded))))
         }
+    }
+
+    /// Returns the clock of all streams, which are these.
+    fn clock<'a>(&self, tables: &'a [StreamTable]) -> Result<site_clock::Read<'a>> {
+        let Some(kept) = self.horizon.map(|horizon| site_clock::read(self, horizon, tables)).transpose()?.flatten()
+        else {
+            return self.read_clock(tables);
+        };
+        if let Some(kept) = kept.as_ref().ok().filter(|_| cfg!(debug_assertions)) {
+            self.compare_with_indexes(kept, tables)?;
+        }
+        Ok(kept)
+    }
+
+    /// Panics if a clock differs from the index of a stream that can be read at once.
+    fn compare_with_indexes(&self, kept: &Clock, tables: &[StreamTable]) -> Result<()> {
+        let reader = Reader { deadline: Some(Deadline::after_ms(0)), ..*self };
+        for &StreamTable { table, stream, .. } in tables {
+            // SAFETY: within `with_scan`.
+            if let Ok(Some((heads, _))) = reader.with_scan(table, |scan| unsafe { scan.heads() })? {
+                let read = heads.into_iter().map(|(site, lane, head)| Dot { site, stream, lane, seq: head.seq });
+                assert_eq!(kept.restrict_to_streams(|other| other == stream), read.collect(), "stale clock");
+            }
+        }
+        Ok(())
+    }
+
+    fn read_clock<'a>(&self, tables: &'a [StreamTable]) -> Result<site_clock::Read<'a>> {
+        let mut heads = Vec::new();
+        let blocked = self.visit(tables, |table, site, lane, head| {
+            heads.push(Dot { site, stream: table.stream, lane, seq: head.seq });
+        })?;
+        Ok(blocked.map_or_else(|| Ok(heads.into_iter().collect()), Err))
     }
 }
 
 /// Returns the clock of the events held.
 pub fn clock(only: Option<&StreamTable>, at: Visibility) -> Result<Clock> {
-    let mut clock = Clock::new();
-    each(only, at, |table, site, lane, head| advance(&mut clock, table, site, lane, head))?;
-    Ok(clock)
+    match only {
+        Some(table) => {
+            Reader::new(at, session_deadline()).read_clock(core::slice::from_ref(table))?.or_else(error_for_peer)
+        }
+        None => with_all(|tables| Reader::new(at, session_deadline()).clock(tables)?.or_else(error_for_peer)),
+    }
+}
+
+/// Returns the clock of all streams, which are these, in the active snapshot.
+pub fn clock_of(tables: &[StreamTable]) -> Result<Clock> {
+    Reader::new(Visibility::Snapshot, session_deadline()).clock(tables)?.or_else(error_for_peer)
 }
 
 /// Returns the clock of all events held, or an error if a stream cannot be locked by the deadline.
 pub fn clock_by(deadline: Deadline, at: Visibility) -> Result<Clock> {
-    let mut clock = Clock::new();
-    each_by(deadline, at, |table, site, lane, head| advance(&mut clock, table, site, lane, head))?;
-    Ok(clock)
+    with_all(|tables| Reader::new(at, Some(deadline)).clock(tables)?.or_else(error))
 }
 
 /// Returns the clock of all events held, or None if a lock would have to be waited for.
 pub fn clock_now(at: Visibility) -> Result<Option<Clock>> {
-    let mut clock = Clock::new();
-    let is_whole = each_now(at, |table, site, lane, head| advance(&mut clock, table, site, lane, head))?;
-    Ok(is_whole.then_some(clock))
+    Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(&catalog::streams()?)?.ok())
 }
 
-fn advance(clock: &mut Clock, table: &StreamTable, site: SiteId, lane: Lane, head: Head) {
-    clock.advance(&Dot { site, stream: table.stream, lane, seq: head.seq });
+/// Calls `f` with all streams.
+fn with_all<T>(f: impl FnOnce(&[StreamTable]) -> Result<T>) -> Result<T> {
+    if settings::is_exchanging() { f(&catalog::current_streams()?) } else { f(&catalog::streams()?) }
+}
+
+fn session_deadline() -> Option<Deadline> {
+    settings::is_exchanging().then(|| Deadline::after_ms(SESSION_WAIT_MS))
+}
+
+fn error<T>((table, blocked): (&StreamTable, Blocked)) -> Result<T> {
+    Err(blocked.error(&stream_label(table))?.into())
+}
+
+fn error_for_peer<T>((table, blocked): (&StreamTable, Blocked)) -> Result<T> {
+    Err(blocked.error_for_peer(&stream_label(table))?.into())
 }

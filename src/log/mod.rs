@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `stamp`, `lane`, `duplicate` | the trigger that makes an event of a row; lanes; repeated ids |
 //! | `run`, `epoch`, `multi_stream` | the site's clock; applied events; transactions over several streams |
-//! | `heads` | the events held |
+//! | `heads`, `site_clock` | the events held; their clock, kept between statements |
 //! | `append`, `plain_insert`, `version`, `direct`, `revert`, `restore` | writing |
 //! | `query`, `transactions`, `lane_rows` | reading: the request, the order, rows without a statement |
 //! | `read`, `consumer` | reading: pages, durable positions |
@@ -33,6 +33,7 @@ pub mod read;
 pub mod restore;
 pub mod revert;
 pub mod run;
+mod site_clock;
 pub mod skip;
 pub mod stamp;
 pub mod transactions;

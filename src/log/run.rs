@@ -8,11 +8,12 @@ use crate::error::{Error, Result, internal, state};
 use crate::log::heads;
 use crate::pg::datum::MICROSECONDS_1970_TO_2000;
 use crate::pg::scan::Visibility;
-use crate::pg::{advisory, random, spi};
+use crate::pg::{advisory, random};
+use crate::state::change_log::{self, Change};
 use crate::state::shared::{self, Database, NoStamp, Running, Stamp, database};
 use crate::state::transaction;
 use crate::state::writers::Target;
-use gundb_core::{Clock, Dot, Hlc, Run, SiteId};
+use gundb_core::{Clock, Dot, Epoch, Hlc, Run, SiteId};
 use pgrx::pg_sys;
 use uuid::Uuid;
 
@@ -105,6 +106,14 @@ fn draw(database: &Database) -> Result<()> {
     Ok(())
 }
 
+/// Ends the run at once; the next append draws another. The caller has locked out all appenders.
+pub fn end() -> Result<()> {
+    change_log::note(&[Change::Anything])?;
+    database()?.end_run();
+    transaction::with(transaction::Transaction::clear_run);
+    Ok(())
+}
+
 /// Returns a run's number: random, and not zero.
 pub fn random_run() -> Result<u64> {
     let mut run = 0;
@@ -145,7 +154,7 @@ fn publish_if_seen(database: &Database, number: u64) -> Result<bool> {
     let running = database.running();
     let (site, run) = (SiteId(Uuid::from_bytes(running.site)), Run::new(running.run));
     let run = run.ok_or_else(|| internal("a run was opened without a number"))?;
-    let seen = spi::with_latest_snapshot(|| catalog::epoch_clock(&site, run, number))?.is_some();
+    let seen = !catalog::known_epochs(&[Epoch { site, run, number }].into())?.is_empty();
     if seen {
         database.publish_epoch(running.run, number);
     }

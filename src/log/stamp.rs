@@ -20,6 +20,7 @@ use crate::pg::jsonb::{self, JsonbError};
 use crate::pg::random;
 use crate::pg::scan::{Stored, column};
 use crate::state::appending::is_appending;
+use crate::state::change_log::{self, Change};
 use crate::state::shared::Database;
 use crate::state::stream::{self, Stream};
 use crate::state::transaction::{self, HeldLane, Stamped};
@@ -82,6 +83,7 @@ crate::sql_function! {
             }
             if drop_permission::is_allowed() {
                 last_writers::note((*trigger.tg_relation).rd_id)?;
+                change_log::note(&[Change::Anything])?;
                 // A statement trigger returns nothing; a row trigger returns the row to be deleted.
                 let is_of_row = trigger.tg_event & pg_sys::TRIGGER_EVENT_ROW != 0;
                 return Ok(if is_of_row { Datum::from(trigger.tg_trigtuple) } else { Datum::null() });
@@ -150,6 +152,7 @@ unsafe fn stamp_tuple(trigger: &pg_sys::TriggerData, values: &mut [Datum], nulls
         if restore::is_open() && !nulls[column::CHAIN] {
             restore::check(nulls)?;
             last_writers::note(stream.table)?;
+            change_log::note(&[Change::Anything])?;
             return Ok(Datum::from(trigger.tg_trigtuple));
         }
         if apply::is_replicated_write(stream.table) {

@@ -10,6 +10,7 @@
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
+//! | `snapshot` | the transactions that a snapshot shows |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; flushing the write-ahead log |
 
 pub mod advisory;
@@ -31,6 +32,7 @@ pub mod relation;
 pub mod scan;
 pub mod sequence;
 pub mod shared_array;
+pub mod snapshot;
 pub mod spi;
 pub mod strong_locks;
 pub mod subtransaction;

@@ -11,7 +11,7 @@ use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
 use gundb_core::fold::EventPosition;
-use gundb_core::{Chain, Hlc, Lane, SiteId, page};
+use gundb_core::{Chain, Hlc, Lane, Run, SiteId, page};
 use pgrx::itemptr::item_pointer_get_both;
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::BTreeSet;
@@ -422,6 +422,32 @@ impl Scan {
         unsafe { self.first(&mut keys, false).then(|| self.row()) }
     }
 
+    /// Returns the lanes of a run, each with the seq of its last event.
+    ///
+    /// # Safety
+    /// The table is open, as for `head`.
+    pub unsafe fn heads_of_run(&mut self, site: &SiteId, run: Run) -> Vec<(Lane, u64)> {
+        let (site, mut heads) = (*site.0.as_bytes(), Vec::new());
+        let stored = |number| to_stored(Lane::new(run, number).to_bits());
+        let mut greatest = Some(u16::MAX);
+        while let Some(number) = greatest {
+            unsafe {
+                let from = compares(column::LANE, Strategy::AtLeast, stored(0));
+                if !self.first(
+                    &mut [equals_site(&site), from, compares(column::LANE, Strategy::AtMost, stored(number))],
+                    false,
+                ) {
+                    break;
+                }
+                let seq = self.row().seq;
+                let lane = stored_lane((*(*self.slot).tts_values.add(column::LANE)).value() as i64);
+                heads.push((lane, seq));
+                greatest = lane.number().checked_sub(1);
+            }
+        }
+        heads
+    }
+
     /// Every lane with its head, in order of (site, lane).
     ///
     /// # Safety
@@ -699,6 +725,7 @@ unsafe fn precedes(
 
 enum Strategy {
     Less,
+    AtMost,
     Equal,
     AtLeast,
     Greater,
@@ -708,6 +735,7 @@ impl Strategy {
     fn number(&self) -> u16 {
         match self {
             Strategy::Less => pg_sys::BTLessStrategyNumber as u16,
+            Strategy::AtMost => pg_sys::BTLessEqualStrategyNumber as u16,
             Strategy::Equal => pg_sys::BTEqualStrategyNumber as u16,
             Strategy::AtLeast => pg_sys::BTGreaterEqualStrategyNumber as u16,
             Strategy::Greater => pg_sys::BTGreaterStrategyNumber as u16,
@@ -743,6 +771,7 @@ unsafe fn equals_text(text: pg_sys::Datum) -> pg_sys::ScanKeyData {
 unsafe fn compares(column: usize, strategy: Strategy, value: i64) -> pg_sys::ScanKeyData {
     let function = match strategy {
         Strategy::Less => pg_sys::F_INT8LT,
+        Strategy::AtMost => pg_sys::F_INT8LE,
         Strategy::Equal => pg_sys::F_INT8EQ,
         Strategy::AtLeast => pg_sys::F_INT8GE,
         Strategy::Greater => pg_sys::F_INT8GT,

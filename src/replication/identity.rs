@@ -7,6 +7,7 @@ use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
 use crate::replication::copy_detection;
 use crate::sql_function;
+use crate::state::change_log::{self, Change};
 use crate::state::shared::Running;
 use crate::state::transaction;
 use crate::trust::keyring;
@@ -50,6 +51,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     catalog::add_definers(&[SiteId(Uuid::from_bytes(before.site))])?;
     copy_detection::settle(true)?;
     catalog::delete_inbound_contacts()?;
+    change_log::note(&[Change::Anything])?;
     transaction::with(|t| t.ends_run = true);
     Ok(SiteId(Uuid::from_bytes(site)))
 }

@@ -18,6 +18,7 @@
 //! | `incoming` | imports bundles into this database |
 //! | `stream_tables` | creates tables for the streams of peers |
 //! | `session` | functions that a connecting site calls |
+//! | `listening` | channels on which a connected peer hears of news |
 //! | `settings` | settings of replication connections and of the worker |
 //! | `gateway` | functions that `gundb run` calls for the peers that it serves |
 //! | `courier` | bundles transported by other means |
@@ -39,6 +40,7 @@ mod identity;
 mod incoming;
 pub mod lanes;
 pub mod link_configuration;
+pub mod listening;
 pub mod peer;
 mod reports;
 mod restamp;

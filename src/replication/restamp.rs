@@ -15,7 +15,7 @@ use crate::pg::spi::{self, as_owner};
 use crate::replication::lanes;
 use crate::settings;
 use crate::sql_function;
-use crate::state::shared::{self, Running};
+use crate::state::shared::Running;
 use crate::state::{drop_permission, transaction};
 use gundb_core::apply::{Incoming, Verdict};
 use gundb_core::restamp::{restamp, transactions};
@@ -114,9 +114,7 @@ fn begin_anew(before: &Running, new: Run, kept: &Clock, last: Hlc) -> Result<()>
     record.started = Hlc::tick(last, run::now_ms()).unwrap_or(Hlc::MAX);
     catalog::record_run(&record, Some(kept))?;
     catalog::set_mark_back(record.started)?;
-    shared::database()?.end_run();
-    transaction::with(transaction::Transaction::clear_run);
-    Ok(())
+    run::end()
 }
 
 /// Applies restamped transactions, none of which may be refused, and those of other sites, which wait.

@@ -15,6 +15,7 @@ use crate::pg::call::Call;
 use crate::pg::spi::as_owner;
 use crate::pg::{boundary, datum};
 use crate::replication::gateway::{self, ReportedStatus};
+use crate::replication::listening::Listening;
 use crate::replication::peer::Options;
 use crate::replication::store::Database;
 use crate::replication::{compare, copy_detection, incoming, link_configuration, settings};
@@ -22,8 +23,10 @@ use crate::state::{shared, transaction};
 use crate::{monitoring, sql_function};
 use gundb_core::apply::Problem;
 use gundb_core::bundle::{WireError, decode_question, encode_answer, encode_hello};
+use gundb_core::sync::filter::Flow;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Run, SiteId};
+use gundb_replication::session::abridgement::Hellos;
 use gundb_replication::session::handshake::{Arrival, Dialled, Guard};
 use gundb_replication::{LinkConfiguration, ServerSession, SessionError};
 use gundb_trust::{AuthMethod, Expected, Terms};
@@ -64,6 +67,8 @@ struct PeerSession {
     mine: (SiteId, Run),
     theirs: SiteId,
     server: ServerSession,
+    /// None for a peer that `gundb run` serves, whose connection hears of more than events.
+    listening: Option<Listening>,
     /// Key of the parts of transactions that the peer sends.
     buffer_owner: String,
     /// True once the session's start is recorded.
@@ -150,6 +155,8 @@ impl PeerSession {
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
         let mine = arrival.greet(configuration.hello(&Database::default(), run::now_ms())?);
+        let Hellos { mine, theirs, answer } =
+            Hellos::new(&Database::default(), mine, theirs.clone(), &incoming::limits())?;
         let name = theirs.site.0.to_string();
         if let Some(why) = catalog::begin_session_of(&name, &role_name)? {
             return Err(Error::new(state::WRONG_STATE, format!("this site has paused peer \"{}\"", theirs.name))
@@ -161,10 +168,9 @@ impl PeerSession {
                 .into());
         }
         let said_at = asked_at();
-        let greeting =
-            Greeting { said_at, role, generation, peer: name, configuration, mine: mine.clone(), keys: None };
-        let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, theirs)?;
-        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::default(), mine)?)?;
+        let greeting = Greeting { said_at, role, generation, peer: name, configuration, mine, keys: None };
+        let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, &theirs)?;
+        let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::default(), answer)?)?;
         session.secure(guard).map(|()| (session, answer))
     }
 
@@ -211,6 +217,8 @@ impl PeerSession {
             PeerKind::Inbound(role, _) => format!("{role}/{}", theirs.site.0),
             PeerKind::Gateway(name) => name.clone(),
         };
+        let flow = Flow { push: mine.push.clone(), pull: theirs.pull.clone() };
+        let listening = matches!(kind, PeerKind::Inbound(..)).then(|| Listening::begin(flow)).transpose()?;
         let mut server = ServerSession::new(&buffer_owner, configuration, incoming::limits());
         server
             .begin(&mine, theirs.clone())
@@ -227,7 +235,7 @@ impl PeerSession {
             is_contact: true,
             error: is_copy.then(|| "the peer is another copy of this site".to_owned()),
             skew_ms: Some(theirs.now_ms as i64 - run::now_ms() as i64),
-            holds: Some(theirs.clock.clone()),
+            holds: server.peer_has(),
             filters: Some(catalog::PeerFilters::of(theirs)),
             ..PeerStatusUpdate::default()
         };
@@ -239,6 +247,7 @@ impl PeerSession {
             mine: (mine.site, mine.run),
             theirs: theirs.site,
             server,
+            listening,
             buffer_owner,
             is_recorded: false,
             note,
@@ -313,7 +322,8 @@ impl PeerSession {
 
     /// Returns the next bundle, if there is one, and processes a receipt of earlier ones.
     fn pull(&mut self, receipt: Option<&[u8]>) -> Result<Option<Vec<u8>>> {
-        let was_withheld = self.server.withheld().is_some();
+        let (was_withheld, lacked_clock) = (self.server.withheld().is_some(), self.server.awaits_holds());
+        self.listening.iter_mut().try_for_each(Listening::follow_streams)?;
         let pulled = self.server.pull(&Database::default(), receipt, run::now_ms());
         let bundle = pulled.map_err(|why| failure("receipt", why))?;
         if bundle.is_none() {
@@ -323,7 +333,7 @@ impl PeerSession {
         self.note.bytes_sent += bundle.as_ref().map_or(0, Vec::len) as u64;
         self.note.events_sent += self.server.take_exchanged().sent;
         // The peer may not call again soon.
-        if !was_withheld && self.server.withheld().is_some() {
+        if !was_withheld && self.server.withheld().is_some() || lacked_clock && !self.server.awaits_holds() {
             self.note(true)?;
         }
         Ok(bundle)

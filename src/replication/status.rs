@@ -49,11 +49,16 @@ fn lags_of_peers() -> Result<Vec<PeerLags>> {
     if unsafe { pg_sys::RecoveryInProgress() } {
         return Ok(Vec::new());
     }
+    let peers = catalog::held_by_peers()?;
+    if peers.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ours = Held::read()?;
     let of_peer = |peer: PeerProgress| {
-        let (lags, problem) = lags(&peer.holds, &ExchangedStreams::with(&peer)?)?;
+        let (lags, problem) = lags(&ours, &peer.holds, &ExchangedStreams::with(&peer)?)?;
         Ok(PeerLags { peer, lags, problem })
     };
-    catalog::held_by_peers()?.into_iter().map(of_peer).collect()
+    peers.into_iter().map(of_peer).collect()
 }
 
 sql_function! {
@@ -147,45 +152,56 @@ impl ExchangedStreams {
     }
 }
 
+/// The events that this site holds, as far as its streams can be read now.
+struct Held {
+    clock: Clock,
+    tables: BTreeMap<StreamId, StreamTable>,
+    /// Names of the streams that are locked, each with the reason.
+    locked: Vec<(String, String)>,
+}
+
+impl Held {
+    fn read() -> Result<Held> {
+        let mut held = Held { clock: Clock::new(), tables: BTreeMap::new(), locked: Vec::new() };
+        for table in catalog::streams()? {
+            match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
+                Ok(_readable) => held.clock = held.clock.join(&heads::clock(Some(&table), Visibility::Snapshot)?),
+                Err(blocked) => held.locked.push((table.name.clone(), blocked.told(&stream_label(&table))?)),
+            }
+            held.tables.insert(table.stream, table);
+        }
+        Ok(held)
+    }
+}
+
 /// Returns the missing events at both ends by the site that wrote them, and an error if a stream in question is locked.
-fn lags(holds: &Clock, flows: &ExchangedStreams) -> Result<(BTreeMap<SiteId, Lag>, Option<String>)> {
-    let mut lags: BTreeMap<SiteId, Lag> = BTreeMap::new();
-    let mut ours = Clock::new();
-    let (mut names, mut problem) = (BTreeMap::new(), None);
-    for table in catalog::streams()? {
-        names.insert(table.stream, table.name.clone());
-        let _readable = match for_reading(table.table, Parts::Heads, Deadline::of_statement())? {
-            Ok(readable) => readable,
-            Err(blocked) => {
-                if problem.is_none() && flows.concern(&table.name) {
-                    problem = Some(blocked.told(&stream_label(&table))?);
-                    // Report at least one row, or the error would be lost.
-                    let own = flows.own.map_or_else(catalog::site_if_any, |own| Ok(Some(own)))?;
-                    lags.extend(own.map(|own| (own, Lag::default())));
-                }
-                continue;
-            }
-        };
-        let mut first_missing = Vec::new();
-        heads::each(Some(&table), Visibility::Snapshot, |table, site, lane, head| {
-            ours.advance(&Dot { site, stream: table.stream, lane, seq: head.seq });
-            let theirs = holds.get(site, table.stream, lane);
-            let lag = lags.entry(site).or_default();
-            if flows.is_sent(&table.name, site) && head.seq > theirs {
-                lag.missing += head.seq - theirs;
-                first_missing.push((site, lane, theirs + 1));
-            }
-        })?;
-        for (site, lane, seq) in first_missing {
-            let stamp = stamp_of(&table, &site, lane, seq)?;
-            let lag = lags.entry(site).or_default();
-            lag.oldest = lag.oldest.into_iter().chain(stamp).min();
+fn lags(ours: &Held, holds: &Clock, flows: &ExchangedStreams) -> Result<(BTreeMap<SiteId, Lag>, Option<String>)> {
+    let mut lags: BTreeMap<SiteId, Lag> = ours.clock.origins().map(|(site, _)| (site, Lag::default())).collect();
+    let mut problem = ours.locked.iter().find(|(name, _)| flows.concern(name)).map(|(_, why)| why.clone());
+    let only = |clock: &Clock, flows_in: &dyn Fn(&str, SiteId) -> bool| {
+        clock.restrict(|site, stream| ours.tables.get(&stream).is_some_and(|table| flows_in(&table.name, site)))
+    };
+    let missing = only(&ours.clock, &|name, site| flows.is_sent(name, site)).difference(holds);
+    for (site, stream) in missing.origins() {
+        let (Some(table), lag) = (ours.tables.get(&stream), lags.entry(site).or_default()) else { continue };
+        let readable = for_reading(table.table, Parts::Heads, Deadline::of_statement())?;
+        if let Err(blocked) = &readable {
+            problem = problem.or(Some(blocked.told(&stream_label(table))?));
+            continue;
+        }
+        for &(lane, seq) in missing.lanes(site, stream) {
+            let theirs = holds.get(site, stream, lane);
+            lag.missing += seq - theirs;
+            lag.oldest = lag.oldest.into_iter().chain(stamp_of(table, &site, lane, theirs + 1)?).min();
         }
     }
-    let is_taken = |dot: &Dot| names.get(&dot.stream).is_some_and(|name| flows.is_taken(name, dot.site));
-    for dot in holds.iter().filter(is_taken) {
-        let behind = dot.seq.saturating_sub(ours.get(dot.site, dot.stream, dot.lane));
-        lags.entry(dot.site).or_default().behind += behind;
+    for dot in only(holds, &|name, site| flows.is_taken(name, site)).difference(&ours.clock).iter() {
+        lags.entry(dot.site).or_default().behind += dot.seq - ours.clock.get(dot.site, dot.stream, dot.lane);
+    }
+    if problem.is_some() {
+        // Report at least one row, or the error would be lost.
+        let own = flows.own.map_or_else(catalog::site_if_any, |own| Ok(Some(own)))?;
+        lags.extend(own.map(|own| (own, Lag::default())));
     }
     Ok((lags, problem))
 }
@@ -297,5 +313,5 @@ pub fn is_here(clock: &Clock) -> Result<bool> {
 }
 
 fn covers(held: &Clock, clock: &Clock) -> bool {
-    clock.iter().all(|dot| held.covers(&dot))
+    clock.difference(held).is_empty()
 }

@@ -14,7 +14,7 @@ use crate::trust::keyring;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
@@ -79,6 +79,10 @@ impl Store for Database {
             NAMES.set(self.known_streams()?);
         }
         Ok(NAMES.with_borrow(|names| names.get(&stream).cloned()))
+    }
+
+    fn epoch_clock(&self, Epoch { site, run, number }: &Epoch) -> Result<Option<Clock>> {
+        spi::with_latest_snapshot(|| catalog::epoch_clock(site, *run, *number))
     }
 
     fn read(&self, query: &Query) -> Result<Page> {
@@ -158,11 +162,12 @@ impl Snapshot for ReadSnapshot {
     type Error = Failure;
 
     fn heads(&self) -> Result<Vec<(LaneKey, Seq)>> {
-        let mut found = Vec::new();
-        heads::each_of(&self.tables, Visibility::Snapshot, |table, site, lane, head| {
-            found.push((LaneKey { site, stream: table.stream, lane }, head.seq));
-        })?;
-        Ok(found)
+        let head = |Dot { site, stream, lane, seq }| (LaneKey { site, stream, lane }, seq);
+        Ok(self.clock()?.iter().map(head).collect())
+    }
+
+    fn clock(&self) -> Result<Clock> {
+        heads::clock_of(&self.tables)
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {

@@ -11,8 +11,8 @@
 //! Unsafe: transaction ids and snapshots.
 
 use crate::error::Result;
-use crate::pg::boundary::try_pg;
 use crate::pg::shared_array::SharedArray;
+use crate::pg::snapshot;
 use crate::state::writers::stream_number;
 use pgrx::pg_sys::{self, Oid};
 use std::sync::atomic::AtomicU64;
@@ -39,12 +39,7 @@ pub unsafe fn attach() {
 
 /// Notes that this transaction is about to insert or delete events of a stream.
 pub fn note(table: Oid) -> Result<()> {
-    // Unguarded binding, so that `try_pg` receives the complete error.
-    unsafe extern "C-unwind" {
-        fn GetTopFullTransactionId() -> pg_sys::FullTransactionId;
-    }
-    // SAFETY: in a transaction. It gets the id now that its first write would give it.
-    let transaction = try_pg(|| unsafe { GetTopFullTransactionId() })?.value;
+    let transaction = snapshot::own_transaction()?;
     if let Some(newest) = NEWEST.by_hash(stream_number(table), 0) {
         newest.fetch_max(transaction, SeqCst);
     }

@@ -11,7 +11,7 @@ use crate::settings;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::writers::{self, Target};
-use crate::state::{lane_heads, last_writers, preload};
+use crate::state::{change_log, lane_heads, last_writers, preload};
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -248,6 +248,7 @@ unsafe extern "C-unwind" fn request() {
         let arrays = writers::bytes() + lane_heads::bytes() + last_writers::bytes();
         pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + arrays);
         pg_sys::RequestNamedLWLockTranche(NAME.as_ptr(), 1);
+        change_log::request();
     }
 }
 
@@ -304,6 +305,7 @@ unsafe extern "C-unwind" fn startup() {
         writers::attach();
         lane_heads::attach();
         last_writers::attach();
+        change_log::attach();
         let lock = &raw mut (*pg_sys::GetNamedLWLockTranche(NAME.as_ptr())).lock;
         *MEMORY.0.get() = Some(Memory { databases, count, lock, launcher, costs });
     }

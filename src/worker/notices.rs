@@ -1,5 +1,5 @@
 //! NOTIFY on channel `gundb` for peers that connect to this site and for `gundb run`, and on `gundb_<stream>` for
-//! applications.
+//! applications and for peers that take few streams ([`crate::replication::listening`]).
 //!
 //! Must hold: a full NOTIFY queue blocks nothing else; unsent notifications are retried. The queue fills up while a
 //! listening session keeps a transaction open.
@@ -8,6 +8,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
+use crate::replication::listening::{CHANNEL, PEERS_CHANNEL, channel_of};
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
 use core::ffi::{CStr, c_char};
@@ -17,8 +18,6 @@ use std::collections::BTreeSet;
 use std::ffi::CString;
 use std::time::Duration;
 
-/// Channel that tells connected peers of new events, and `gundb run` also of [`PEERS`] and [`SYNC`].
-const CHANNEL: &CStr = c"gundb";
 /// Payload: peers or their permissions have changed.
 pub const PEERS: &CStr = c"peers";
 /// Payload: exchange everything with all peers now.
@@ -35,22 +34,27 @@ unsafe extern "C-unwind" {
 pub struct Notices {
     /// Channels and payloads.
     unsent: BTreeSet<(CString, &'static CStr)>,
+    /// Streams that have been announced.
+    announced: BTreeSet<String>,
     retries: RetrySchedule,
 }
 
 impl Notices {
-    /// Adds a notification for `gundb run`.
+    /// Adds a notification for all peers and for `gundb run`.
     pub fn add(&mut self, payload: &'static CStr) {
-        self.unsent.insert((CHANNEL.to_owned(), payload));
+        self.unsent.extend([(CHANNEL.to_owned(), payload), (PEERS_CHANNEL.to_owned(), c"")]);
     }
 
     /// Adds notifications of new events in these streams.
     pub fn add_streams(&mut self, streams: &[String]) {
-        if !streams.is_empty() {
-            self.add(c"");
+        for stream in streams {
+            if !self.announced.contains(stream) {
+                self.announced.insert(stream.clone());
+                self.add(c"");
+            }
+            self.unsent
+                .extend(channel_of(stream).into_iter().chain([CHANNEL.to_owned()]).map(|channel| (channel, c"")));
         }
-        let channel = |stream: &String| CString::new(format!("gundb_{stream}")).ok();
-        self.unsent.extend(streams.iter().filter_map(channel).map(|channel| (channel, c"")));
     }
 
     /// Sends all notifications in one transaction, unless the queue was full a moment ago.

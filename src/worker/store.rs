@@ -7,7 +7,7 @@ use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
 use gundb_core::report::{HeldReport, Report};
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, SiteId, StreamId};
+use gundb_core::{Clock, Epoch, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
@@ -58,6 +58,10 @@ impl Store for Transactions {
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, TransactionError> {
         Ok(self.names.get(&stream).cloned())
+    }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, TransactionError> {
+        transaction(|| Database::default().epoch_clock(epoch))
     }
 
     fn read(&self, query: &Query) -> Result<Page, TransactionError> {

@@ -165,11 +165,16 @@ fn repeated_fields_are_counted_before_decoding() {
     // A clock that takes a hundred times its bytes in memory.
     let lanes = [0, 1].repeat(60_000);
     let run = |run: u8| [&[0, 0, 0, 0, 0, run][..], &leb128(60_000), &lanes].concat();
-    let runs: Vec<u8> = (1..=20).flat_map(run).collect();
-    let clock = [&[1, 1][..], &[0; 16], &[1], &[0; 16], &[20], &runs].concat();
-    assert_eq!(Clock::decode(&clock).unwrap().len(), 1_200_000);
+    let runs: Vec<u8> = (1..=34).flat_map(run).collect();
+    let clock = [&[1, 1][..], &[0; 16], &[1], &[0; 16], &[34], &runs].concat();
+    assert_eq!(Clock::decode(&clock).unwrap().len(), 2_040_000);
     let hello = [field(4, &[0; 16]), vec![0x28, 1, 0x50, 1], field(11, &clock)].concat();
-    assert_eq!(of_hello(&plain(2, &hello)), too_many("entries of clocks", 1_000_000));
+    assert_eq!(of_hello(&plain(2, &hello)), too_many("entries of clocks", 2_000_000));
+    // A clock with a stream for each entry.
+    let stream = |stream: u128| [&stream.to_be_bytes()[..], &[1, 0, 0, 0, 0, 0, 1, 1, 0, 1]].concat();
+    let clock = [&[1, 1][..], &[0; 16], &leb128(500_001), &(0..=500_000).flat_map(stream).collect::<Vec<_>>()].concat();
+    let hello = [field(4, &[0; 16]), vec![0x28, 1, 0x50, 1], field(11, &clock)].concat();
+    assert_eq!(of_hello(&plain(2, &hello)), too_many("sites and streams in clocks", 500_000));
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! The last epoch of each run that was sent in a session. Later epochs are sent as differences from them.
 //!
 //! Invariant: the sender's epochs are among the receiver's. Both ends treat the same bundles in the same way, and
-//! forget the same runs. After the sender has forgotten all, it sends each run's next epoch whole.
+//! forget the same runs. The sender sends the next epoch of a run that it does not remember whole, or as a difference
+//! from one that the receiver has stored.
 
 use gundb_core::bundle::EpochPart;
-use gundb_core::{EpochRecord, Run, SiteId};
+use gundb_core::{Clock, Epoch, EpochRecord, Run, SiteId};
 
 /// Maximum number of runs whose last epoch is remembered.
 const RUNS_MAX: usize = 64;
@@ -20,20 +21,27 @@ pub(crate) struct EpochDeltas {
 
 impl EpochDeltas {
     /// Returns the epochs that still have to be sent, as differences where possible, sorted by run and number.
-    pub(crate) fn encode(&mut self, mut epochs: Vec<EpochRecord>) -> Vec<EpochPart> {
+    /// `stored` are epochs that the receiver has from earlier sessions.
+    pub(crate) fn encode(&mut self, mut epochs: Vec<EpochRecord>, stored: &[EpochRecord]) -> Vec<EpochPart> {
         epochs.sort_by_key(|record| record.epoch);
         epochs.dedup_by_key(|record| record.epoch);
-        epochs.into_iter().filter_map(|record| self.encode_one(record)).collect()
+        epochs.into_iter().filter_map(|record| self.encode_one(record, stored)).collect()
     }
 
-    fn encode_one(&mut self, record: EpochRecord) -> Option<EpochPart> {
+    /// Returns the runs of which an epoch is remembered.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (SiteId, Run)> {
+        self.last.iter().map(|record| (record.epoch.site, record.epoch.run))
+    }
+
+    fn encode_one(&mut self, record: EpochRecord, stored: &[EpochRecord]) -> Option<EpochPart> {
         let epoch = record.epoch;
         let at = self.of_run(epoch.site, epoch.run);
         if at.and_then(|at| self.last.get(at)).is_some_and(|last| last.epoch == epoch) {
             return None;
         }
-        let base = at.map(|at| self.last.remove(at));
-        let base = base.filter(|base| base.epoch.number < epoch.number && base.clock <= record.clock);
+        let is_of_run = |base: &&EpochRecord| (base.epoch.site, base.epoch.run) == (epoch.site, epoch.run);
+        let base = at.map(|at| self.last.remove(at)).or_else(|| stored.iter().find(is_of_run).cloned());
+        let base = base.filter(|base| base.epoch.number <= epoch.number && base.clock <= record.clock);
         let part = match &base {
             Some(base) => {
                 EpochPart { epoch, base: Some(base.epoch.number), clock: record.clock.difference(&base.clock) }
@@ -44,23 +52,30 @@ impl EpochDeltas {
         Some(part)
     }
 
-    /// Decodes epochs. Returns None if one is a difference from an epoch that is not remembered, or if they are far
-    /// larger than any sender makes them.
-    pub(crate) fn decode(&mut self, parts: &[EpochPart]) -> Option<Vec<EpochRecord>> {
+    /// Decodes epochs. Returns None if one is a difference from an epoch that is neither remembered nor found by
+    /// `stored`, or if they are far larger than any sender makes them.
+    pub(crate) fn decode(
+        &mut self,
+        parts: &[EpochPart],
+        stored: impl Fn(&Epoch) -> Option<Clock>,
+    ) -> Option<Vec<EpochRecord>> {
         let mut entries = 0;
         let record = |part| {
-            let record = self.decode_one(part)?;
+            let record = self.decode_one(part, &stored)?;
             entries += record.clock.len();
             (entries <= ENTRIES_MAX).then_some(record)
         };
         parts.iter().map(record).collect()
     }
 
-    fn decode_one(&mut self, part: &EpochPart) -> Option<EpochRecord> {
+    fn decode_one(&mut self, part: &EpochPart, stored: impl Fn(&Epoch) -> Option<Clock>) -> Option<EpochRecord> {
         let base = self.of_run(part.epoch.site, part.epoch.run).map(|at| self.last.remove(at));
         let clock = match part.base {
             None => part.clock.clone(),
-            Some(number) => base.filter(|base| base.epoch.number == number)?.clock.join(&part.clock),
+            Some(number) => {
+                let remembered = base.filter(|base| base.epoch.number == number).map(|base| base.clock);
+                remembered.or_else(|| stored(&Epoch { number, ..part.epoch }))?.join(&part.clock)
+            }
         };
         let record = EpochRecord { epoch: part.epoch, clock };
         self.remember(record.clone());

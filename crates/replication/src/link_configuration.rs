@@ -3,7 +3,7 @@
 use crate::{Store, StoreError};
 use gundb_core::bundle::WireError;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::{Accept, Hello, Mismatch, ON_POSTGRESQL, PROTOCOL, PROTOCOL_MIN};
+use gundb_core::sync::message::{Abridgement, Accept, Hello, Mismatch, ON_POSTGRESQL, PROTOCOL, PROTOCOL_MIN};
 use gundb_trust::{Denial, Terms};
 
 /// The configuration of a link to a peer.
@@ -53,6 +53,7 @@ impl LinkConfiguration {
             pull: self.pull.clone(),
             accept: self.accept,
             clock: store.clock()?,
+            abridgement: Abridgement::None,
             bundle_bytes_max: self.bundle_bytes_max,
             now_ms,
         })

@@ -274,6 +274,10 @@ impl Store for MemoryStore {
         Ok(self.contents().clock.clone())
     }
 
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, StoreError> {
+        Ok(self.contents().epochs.get(epoch).cloned())
+    }
+
     fn known_streams(&self) -> Result<BTreeMap<StreamId, String>, StoreError> {
         Ok(self.contents().streams.clone())
     }

@@ -3,6 +3,7 @@
 //! Invariant: memory is bounded by a page and a chunk of each lane, however large a transaction is. Of a transaction
 //! that is too large for a page, only the coordinates are kept, not the events.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::scope::{Page, PageFilter, Query, Range, ReplicationSet};
@@ -10,7 +11,7 @@ use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, STREAM_DECLARED, Seq, Transaction, TransactionId};
+use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, STREAM_DECLARED, Seq, SiteId, Transaction, TransactionId};
 
 /// Minimum bytes of a lane's chunk, however many lanes there are.
 const CHUNK_BYTES_MIN: u64 = 64 << 10;
@@ -62,6 +63,7 @@ impl Fetched {
 /// State of reading one page.
 struct PageReader<'a, S> {
     snapshot: &'a S,
+    after: &'a Clock,
     scope: &'a ReplicationSet,
     bytes_max: u64,
     cursors: Vec<Cursor>,
@@ -93,18 +95,21 @@ struct Found {
 
 impl<'a, S: Snapshot> PageReader<'a, S> {
     fn begin(snapshot: &'a S, after: &'a Clock, scope: &'a ReplicationSet, bytes_max: u64) -> Result<Self, S::Error> {
-        let mut cursors = Vec::new();
-        for (lane, last) in snapshot.heads()? {
-            let fetched = after.get(lane.site, lane.stream, lane.lane);
-            if last <= fetched {
-                continue;
-            }
-            let Some(name) = snapshot.stream_name(lane.stream)? else { continue };
-            if scope.ships(&name, &lane) {
-                cursors.push(Cursor { lane, fetched, last, rows: VecDeque::new(), bytes: 0, unreadable: None });
+        let (lacking, mut cursors, mut names) = (snapshot.clock()?.difference(after), Vec::new(), BTreeMap::new());
+        for (site, stream) in lacking.origins().filter(|(site, _)| scope.accepts(*site)) {
+            let name = match names.entry(stream) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(snapshot.stream_name(stream)?.filter(|name| scope.flow.matches(name))),
+            };
+            let Some(name) = name else { continue };
+            for &(lane, last) in lacking.lanes(site, stream) {
+                let (lane, fetched) = (LaneKey { site, stream, lane }, after.get(site, stream, lane));
+                if scope.ships(name, &lane) {
+                    cursors.push(Cursor { lane, fetched, last, rows: VecDeque::new(), bytes: 0, unreadable: None });
+                }
             }
         }
-        Ok(PageReader { snapshot, scope, bytes_max, cursors, clocks: BTreeMap::new() })
+        Ok(PageReader { snapshot, after, scope, bytes_max, cursors, clocks: BTreeMap::new() })
     }
 
     fn page(mut self) -> Result<Page, S::Error> {
@@ -117,11 +122,27 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
             if found.more && self.scope.has_receiver() {
                 end_after_declarations(&mut found.transactions);
             }
-            return Page::of(found.transactions, &filter, found.more, epochs_of);
+            let mut page = Page::of(found.transactions, &filter, found.more, epochs_of)?;
+            if let (Page::Transactions { epochs, bases, .. }, Some(known)) = (&mut page, &self.scope.runs_with_base) {
+                let runs: BTreeSet<_> = epochs.iter().map(|record| (record.epoch.site, record.epoch.run)).collect();
+                let stored = runs.difference(known).filter_map(|run| self.last_epoch_held(*run).transpose());
+                *bases = epochs_of(&stored.collect::<Result<_, _>>()?)?;
+            }
+            return Ok(page);
         };
         let (transaction, ends) = (placed.transaction, placed.greatest_stamp);
         let (epochs, requires) = (epochs_of(&found.epochs)?, filter.requires(ends));
         Ok(Page::Large { transaction, ends, ranges, epochs, requires })
+    }
+
+    /// Returns the last epoch of a run to which an event refers that the receiver holds.
+    fn last_epoch_held(&self, (site, run): (SiteId, Run)) -> Result<Option<Epoch>, S::Error> {
+        let mut last = None;
+        for Dot { stream, lane, seq, .. } in self.after.of_site(site).iter().filter(|head| head.lane.run() == run) {
+            let head = self.snapshot.coordinates(&LaneKey { site, stream, lane }, seq, seq)?;
+            last = last.max(head.first().map(|head| head.epoch));
+        }
+        Ok(last.map(|number| Epoch { site, run, number }))
     }
 
     fn merge(&mut self, filter: &mut PageFilter<'_>, found: &mut Found) -> Result<(), S::Error> {

@@ -37,6 +37,9 @@ pub struct ReplicationSet {
     pub blocked: BTreeMap<LaneKey, Seq>,
     /// Transactions that are held back for a moment, since the receiver probably gets them from another peer.
     pub hold_back: Option<HoldBack>,
+    /// Set if epochs may be sent as differences from stored ones. Lists the runs that need no such base, since an
+    /// epoch of theirs was sent in this session.
+    pub runs_with_base: Option<BTreeSet<(SiteId, Run)>>,
 }
 
 /// Transactions that are held back: those whose events are all in `streams`, and whose greatest stamp is `from` or
@@ -111,6 +114,8 @@ pub enum Page {
         transactions: Vec<Transaction>,
         /// The epochs that their events refer to.
         epochs: Vec<EpochRecord>,
+        /// Epochs that the receiver has stored, since it holds events that refer to them; at most one of a run.
+        bases: Vec<EpochRecord>,
         /// The result of [`PageFilter::requires`].
         requires: Clock,
         /// There may be more to read now.
@@ -179,6 +184,7 @@ impl Page {
         Ok(Page::Transactions {
             transactions,
             epochs,
+            bases: Vec::new(),
             requires,
             more,
             held_back: filter.holds_back(),
@@ -190,8 +196,8 @@ impl Page {
 impl Page {
     /// Returns the page of a store that has nothing to send.
     pub(crate) fn nothing() -> Page {
-        let (transactions, epochs, requires) = (Vec::new(), Vec::new(), Clock::new());
-        Page::Transactions { transactions, epochs, requires, more: false, held_back: false, withheld: None }
+        let (transactions, epochs, bases, requires) = (Vec::new(), Vec::new(), Vec::new(), Clock::new());
+        Page::Transactions { transactions, epochs, bases, requires, more: false, held_back: false, withheld: None }
     }
 }
 
@@ -206,6 +212,7 @@ impl ReplicationSet {
             reads_shortened: theirs.reads_shortened(),
             blocked: BTreeMap::new(),
             hold_back: None,
+            runs_with_base: None,
         }
     }
 
@@ -220,6 +227,7 @@ impl ReplicationSet {
             reads_shortened: true,
             blocked: BTreeMap::new(),
             hold_back: None,
+            runs_with_base: None,
         }
     }
 
@@ -235,8 +243,12 @@ impl ReplicationSet {
 
     /// Returns whether the events of a lane are sent. `stream_name` is the name of the lane's stream.
     pub fn ships(&self, stream_name: &str, lane: &LaneKey) -> bool {
-        let is_accepted = lane.site == self.own || self.receiver_accepts == Some(Accept::Any);
-        is_accepted && self.may_ship(stream_name, lane)
+        self.accepts(lane.site) && self.may_ship(stream_name, lane)
+    }
+
+    /// Returns whether the receiver accepts the events of a site.
+    pub(crate) fn accepts(&self, site: SiteId) -> bool {
+        site == self.own || self.receiver_accepts == Some(Accept::Any)
     }
 
     /// Returns whether the events of a lane are sent if the receiver accepts them.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::StoreError;
-use gundb_core::{Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 
 /// Bytes of events that are read at once if only their coordinates are needed.
 const COORDINATES_BYTES: u64 = 1 << 20;
@@ -35,6 +35,12 @@ pub trait Snapshot {
 
     /// Returns the lanes that have events, each with the seq of its last one.
     fn heads(&self) -> Result<Vec<(LaneKey, Seq)>, Self::Error>;
+
+    /// Returns the same as a clock. A store that keeps one makes reading independent of its size.
+    fn clock(&self) -> Result<Clock, Self::Error> {
+        let head = |(LaneKey { site, stream, lane }, seq)| Dot { site, stream, lane, seq };
+        Ok(self.heads()?.into_iter().map(head).collect())
+    }
 
     /// Returns the name of a stream, if it is known.
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, Self::Error>;

@@ -13,7 +13,7 @@ use crate::session::receiver::{Delivery, Stage};
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
-use gundb_core::{Clock, Run, SiteId, StreamId};
+use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
 use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery};
 
 /// The site that a store belongs to.
@@ -63,6 +63,11 @@ pub trait Store {
     /// Returns the name of a stream, if it is known.
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, Self::Error> {
         Ok(self.known_streams()?.remove(&stream))
+    }
+
+    /// Returns the clock of an epoch, if it is stored. A store that always returns None is sent whole epochs.
+    fn epoch_clock(&self, _: &Epoch) -> Result<Option<Clock>, Self::Error> {
+        Ok(None)
     }
 
     /// Answers a sender's query, as of one moment. [`crate::read`] does it over a snapshot.

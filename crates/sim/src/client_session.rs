@@ -38,6 +38,12 @@ impl World {
         }
     }
 
+    /// Returns the limits of both ends of a link. Over every other link, all clocks count as large.
+    pub fn limits(&self, link: usize) -> WireLimits {
+        let usual = WireLimits::default();
+        if link.is_multiple_of(2) { WireLimits { whole_clock_max: 0, ..usual } } else { usual }
+    }
+
     /// Returns the wall clock of the node at an end of a link.
     pub fn wall_ms_at(&self, link: usize, end: usize) -> u64 {
         self.nodes[self.links[link].nodes[end]].wall_ms(self.now_ms())

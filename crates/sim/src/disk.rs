@@ -131,6 +131,10 @@ impl gundb_replication::Store for Disk<'_> {
         Ok(self.read_store(|store| store.known.iter().map(|(id, name)| (*id, name.to_string())).collect()))
     }
 
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, StoreError> {
+        Ok(self.read_store(|store| store.epochs.get(epoch).map(|clock| (**clock).clone())))
+    }
+
     fn read(&self, query: &Query) -> Result<Page, StoreError> {
         self.with(|world, node| read(&world.nodes[node].store, query, world.mutation))
     }

@@ -71,8 +71,7 @@ impl World {
     ) -> Result<Option<T>, Failure> {
         let Some(connection) = self.connections.get_mut(&number) else { return Ok(None) };
         let (link, end) = (connection.link, connection.server.take());
-        let mut end =
-            end.unwrap_or_else(|| ServerSession::new("peer", self.configuration(link, 1), WireLimits::default()));
+        let mut end = end.unwrap_or_else(|| ServerSession::new("peer", self.configuration(link, 1), self.limits(link)));
         let wall_ms = self.wall_ms_at(link, 1);
         let Used { value, .. } = self.with_disk((link, 1), |disk| call(&mut end, disk, wall_ms))?;
         if let Some(connection) = self.connections.get_mut(&number) {
@@ -134,7 +133,7 @@ impl World {
         if let (Mutation::FromUnchecked, Outcome::Again(received), From::Session { digest, .. }) =
             (self.mutation, &outcome, &mut bundle.from)
         {
-            *digest = received.digest();
+            *digest = received.tree_digest();
             let Some(again) = self.push_bundle(number, &bundle)? else { return Ok(Packet::Failed) };
             outcome = decode_receipt(&again, &WireLimits::default()).map_err(unread)?.outcome;
             receipt = again;

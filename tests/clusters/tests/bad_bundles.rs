@@ -141,5 +141,6 @@ fn hello() -> Vec<u8> {
         clock: gundb_core::Clock::new(),
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
+        abridgement: Default::default(),
     })
 }

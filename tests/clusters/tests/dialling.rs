@@ -185,6 +185,7 @@ fn later_hello() -> Vec<u8> {
         clock: Clock::new(),
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
+        abridgement: Default::default(),
     })
 }
 

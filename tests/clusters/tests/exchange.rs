@@ -38,6 +38,7 @@ fn nobody() -> Hello {
         clock: Clock::new(),
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
+        abridgement: Default::default(),
     }
 }
 

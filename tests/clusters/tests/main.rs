@@ -23,6 +23,7 @@ mod history;
 mod history_model;
 mod kills;
 mod large;
+mod large_clocks;
 mod loading;
 mod lost_events;
 mod mixed;

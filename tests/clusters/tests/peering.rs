@@ -171,6 +171,7 @@ fn hello() -> String {
         clock: Clock::new(),
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
+        abridgement: Default::default(),
     }))
 }
 

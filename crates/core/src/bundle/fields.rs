@@ -41,22 +41,35 @@ pub(super) fn text(field: &'static str, text: String, limits: &WireLimits) -> Re
 
 /// Decodes the clocks of one message, which share a limit.
 pub(super) struct Clocks {
-    left: usize,
-    limit: u64,
+    lanes_left: usize,
+    origins_left: usize,
+    limits: WireLimits,
 }
 
 impl Clocks {
     pub(super) fn new(limits: &WireLimits) -> Clocks {
-        let limit = limits.clock_entries_max;
-        Clocks { left: usize::try_from(limit).unwrap_or(usize::MAX), limit }
+        let count = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
+        Clocks {
+            lanes_left: count(limits.clock_entries_max),
+            origins_left: count(limits.clock_origins_max),
+            limits: *limits,
+        }
     }
 
     pub(super) fn read(&mut self, field: &'static str, bytes: &[u8]) -> Result<Clock, WireError> {
-        let clock = Clock::decode_within(bytes, self.left).map_err(|problem| match problem {
-            ClockDecodeError::TooMany { .. } => WireError::TooMany { what: "entries of clocks", limit: self.limit },
-            problem => WireError::Clock { field, problem },
-        })?;
-        self.left = self.left.saturating_sub(clock.len());
+        let clock =
+            Clock::decode_counting(bytes, self.lanes_left, &mut self.origins_left).map_err(
+                |problem| match problem {
+                    ClockDecodeError::TooMany { .. } if self.origins_left == 0 => {
+                        WireError::TooMany { what: "sites and streams in clocks", limit: self.limits.clock_origins_max }
+                    }
+                    ClockDecodeError::TooMany { .. } => {
+                        WireError::TooMany { what: "entries of clocks", limit: self.limits.clock_entries_max }
+                    }
+                    problem => WireError::Clock { field, problem },
+                },
+            )?;
+        self.lanes_left = self.lanes_left.saturating_sub(clock.len());
         Ok(clock)
     }
 }

@@ -115,7 +115,7 @@ fn error_names_the_invalid_field() {
         (tables(|t| t.kinds = b"Received!".to_vec().into()), "tables.kinds is longer than its lengths say"),
         (tables(|t| t.lane_seq[1] = SEQ_MAX), "events.seq, entry 1, is out of range"),
         (tables(|t| t.lane_epoch[0] = u64::MAX), "events.epoch, entry 0, is out of range"),
-        (epochs(|e| e.base[1] = 4), "epochs.base, entry 1, is not earlier than the epoch"),
+        (epochs(|e| e.base[1] = 5), "epochs.base, entry 1, is later than the epoch"),
         (epochs(|e| e.clock_length[1] += 1), "epochs.clock_length, entry 1, exceeds the bytes that are left"),
         (epochs(|e| e.number.truncate(1)), "epochs.number has the wrong number of entries"),
         (

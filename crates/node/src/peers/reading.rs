@@ -52,6 +52,7 @@ pub fn read<F: Fn(&Event) -> bool>(
         reads_shortened: true,
         blocked: BTreeMap::new(),
         hold_back: None,
+        runs_with_base: None,
     };
     let (transactions, more) = match store.read(&Query::Next { after: after.clone(), scope, bytes_max: PAGE_BYTES })? {
         Page::Transactions { transactions, more, .. } => {

@@ -161,7 +161,7 @@ impl InboundSession {
         let is_due = is_new || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
         let holds = is_due.then(|| self.session.peer_has()).flatten();
         if is_due {
-            self.noted_ms = now_ms;
+            self.noted_ms = if self.session.awaits_holds() { 0 } else { now_ms };
         }
         let peer = self.session.peer();
         self.note_state(|state| {

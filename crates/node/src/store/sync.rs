@@ -8,7 +8,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
-use gundb_core::{Clock, StreamId};
+use gundb_core::{Clock, Epoch, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
@@ -47,6 +47,10 @@ impl Store for Edge {
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, StoreError> {
         Ok(self.shown().definitions.known.get(&stream).cloned())
+    }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, StoreError> {
+        Ok(Reader::epoch_clock(&self.snapshot()?, epoch)?)
     }
 
     fn read(&self, query: &Query) -> Result<Page, StoreError> {

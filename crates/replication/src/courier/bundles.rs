@@ -36,7 +36,7 @@ impl Courier {
     pub fn bundle(&mut self, transactions: Vec<Transaction>, epochs: Vec<EpochRecord>) -> Bundle {
         let follows = self.follows.clone();
         self.follows = self.follows.join(&content(&transactions));
-        self.frame(follows, transactions, EpochDeltas::default().encode(epochs), None)
+        self.frame(follows, transactions, EpochDeltas::default().encode(epochs, &[]), None)
     }
 
     /// Makes the next bundle of a part of a large transaction; its epochs belong to the first part. Bundles after the
@@ -50,7 +50,7 @@ impl Courier {
         if part.is_last {
             self.follows = self.follows.join(&std::mem::take(&mut self.begun));
         }
-        self.frame(follows, vec![transaction], EpochDeltas::default().encode(epochs), Some(part))
+        self.frame(follows, vec![transaction], EpochDeltas::default().encode(epochs, &[]), Some(part))
     }
 
     fn frame(
@@ -83,7 +83,7 @@ pub fn forbids(bundle: &Bundle, accept: Accept) -> Option<String> {
 /// Returns the content of a bundle that was carried here, to be applied. None if it contains epochs that only a session
 /// can read.
 pub fn delivery(bundle: Bundle) -> Option<Delivery> {
-    let epochs = EpochDeltas::default().decode(&bundle.epochs)?;
+    let epochs = EpochDeltas::default().decode(&bundle.epochs, |_| None)?;
     Some(Delivery { transactions: bundle.transactions, epochs, ..Delivery::default() })
 }
 

@@ -48,6 +48,7 @@ impl Export {
             reads_shortened: true,
             blocked: BTreeMap::new(),
             hold_back: None,
+            runs_with_base: None,
         };
         Export::beyond(store, own, scope, since)
     }

@@ -14,10 +14,11 @@ use std::collections::BTreeMap;
 
 use crate::scope::{Page, Query};
 use crate::session::exchange::{Exchange, FirstRefused};
-use crate::session::has_come;
 use crate::session::receiver::{Delivery, LocalState, Receiver, Stage};
 use crate::session::sender::{Sender, Turn};
+use crate::session::{abridgement, has_come};
 use crate::withheld;
+use gundb_core::Clock;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::Bundle;
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
@@ -90,6 +91,10 @@ pub struct Client {
     refused: Option<FirstRefused>,
     /// True if hellos tell the server end that events are withheld from it.
     gives_notice: bool,
+    /// Maximum entries of a clock that a hello has whole. None for any.
+    whole_clock_max: Option<u64>,
+    /// True if the server end needed the whole clock at the last hello.
+    needs_whole_clock: bool,
 }
 
 #[derive(Debug, Default)]
@@ -101,8 +106,8 @@ enum State {
     Wanted(u64),
     /// The caller is making a hello.
     Making,
-    /// The hello is to be sent, or was.
-    Saying { mine: Box<Hello>, said: bool },
+    /// The hello is to be sent, or was. `holds` is its clock before it was abridged.
+    Saying { mine: Box<Hello>, holds: Clock, said: bool },
     /// There can be no session.
     Unlike(Mismatch),
     /// There is a session.
@@ -122,6 +127,11 @@ impl Client {
         Client::default()
     }
 
+    /// Returns an end that abridges clocks with more entries than this.
+    pub fn abridging(whole_clock_max: u64) -> Client {
+        Client { whole_clock_max: Some(whole_clock_max), ..Client::default() }
+    }
+
     /// Notes that there is a connection.
     pub fn connected(&mut self) {
         self.begin_at(0);
@@ -137,7 +147,10 @@ impl Client {
     pub fn greet(&mut self, mine: Hello) {
         if matches!(self.state, State::Making) {
             let mine = if self.gives_notice { withheld::with_notice(mine) } else { mine };
-            self.state = State::Saying { mine: Box::new(mine), said: false };
+            let is_large = self.whole_clock_max.is_some_and(|max| mine.clock.len() as u64 > max);
+            let holds = mine.clock.clone();
+            let mine = if is_large && !self.needs_whole_clock { abridgement::summarize(&mine) } else { mine };
+            self.state = State::Saying { mine: Box::new(mine), holds, said: false };
         }
     }
 
@@ -177,10 +190,14 @@ impl Client {
     pub fn replied(&mut self, call: CallId, reply: Reply, now_ms: u64) {
         let Some(asked) = self.calls.remove(&call) else { return };
         match (&mut self.state, asked, reply) {
-            (State::Saying { mine, .. }, Asked::Hello, Reply::Hello(theirs)) => {
-                self.state = match mine.agree(&theirs) {
-                    Ok(_) => State::Live(Box::new(Exchange::new(mine, theirs, self.refused))),
-                    Err(mismatch) => State::Unlike(mismatch),
+            (State::Saying { mine, holds, .. }, Asked::Hello, Reply::Hello(theirs)) => {
+                let (agreed, is_old) = (mine.agree(&theirs), !theirs.knows_large_clocks());
+                let hellos = abridgement::complete(mine, holds, theirs);
+                self.needs_whole_clock = is_old || hellos.is_none();
+                self.state = match (agreed, hellos) {
+                    (Err(mismatch), _) => State::Unlike(mismatch),
+                    (Ok(_), Some((mine, theirs))) => State::Live(Box::new(Exchange::new(&mine, theirs, self.refused))),
+                    (Ok(_), None) => State::Wanted(0),
                 };
             }
             (State::Live(session), Asked::Push, Reply::Receipt(receipt)) => session.receipt(&receipt, now_ms),
@@ -229,7 +246,7 @@ impl Client {
                 Some(Action::Greet)
             }
             State::Saying { said: true, .. } => None,
-            State::Saying { mine, said } => {
+            State::Saying { mine, said, .. } => {
                 *said = true;
                 let hello = Call::Hello((**mine).clone());
                 Some(self.call(Asked::Hello, hello))

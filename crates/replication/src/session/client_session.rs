@@ -103,7 +103,7 @@ impl ClientSession {
             configuration,
             limits,
             origin,
-            client: Client::new(),
+            client: Client::abridging(limits.whole_clock_max),
             outcome: None,
             exchanged: Exchanged::default(),
             spoke_as: None,

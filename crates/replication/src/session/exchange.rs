@@ -216,7 +216,7 @@ impl Exchange {
             self.idle += 1;
         }
         (self.news, self.pulled_ms) = (false, now_ms);
-        if is_due {
+        if is_due || self.receiver.owes_holds() {
             self.pull_at = None;
             let says = self.receiver.says(local);
             self.owe(says);

@@ -15,10 +15,12 @@
 //! | [`client`] | the client end of a session |
 //! | `exchange` | the client's state of one session |
 //! | [`server`] | the server end of a session |
+//! | [`abridgement`] | hellos that leave out most of a large clock |
 //! | [`handshake`] | the keys in hellos, and the encryption of what follows |
 //! | [`bridge`] | a bridge between two server ends |
 //! | `client_session`, `server_session` | the two ends over a store, with messages as bytes |
 
+pub mod abridgement;
 pub mod bridge;
 pub mod client;
 pub(crate) mod client_session;

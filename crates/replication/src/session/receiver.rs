@@ -9,11 +9,14 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::epoch_deltas::EpochDeltas;
+use crate::session::abridgement::{Relevance, is_abridged};
 use gundb_core::apply::{BlockedTransactions, Verdict, firsts};
 use gundb_core::bundle::{Bundle, From, Part};
 use gundb_core::sync::filter::Flow;
-use gundb_core::sync::message::{Accept, Hello, Outcome, Receipt, Refused};
-use gundb_core::{Clock, Dot, EpochRecord, Event, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId};
+use gundb_core::sync::message::{Abridgement, Accept, Hello, Outcome, Receipt, Refused};
+use gundb_core::{
+    Clock, Dot, Epoch, EpochRecord, Event, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
+};
 use uuid::Uuid;
 
 /// Maximum number of lanes whose refusals are repeated: a receipt must stay readable.
@@ -25,6 +28,10 @@ pub trait LocalState {
     fn clock(&self) -> Clock;
     /// Returns the name of a stream, if it is known.
     fn stream_name(&self, stream: StreamId) -> Option<String>;
+    /// Returns the clock of an epoch, if it is stored.
+    fn epoch_clock(&self, _: &Epoch) -> Option<Clock> {
+        None
+    }
 }
 
 /// The receiving end of one direction.
@@ -36,8 +43,12 @@ pub struct Receiver {
     accept: Accept,
     /// Events that this site's hello named as held, joined with those that have come since.
     received: Clock,
-    /// Events that the sender was told are held here.
+    /// Events that the sender was told are held here, or need not be told of.
     told: Clock,
+    /// Set if the hellos were abridged: the sender is told only of the events that matter to the link.
+    relevance: Option<Relevance>,
+    /// True until the sender is told of the events that this site's hello has left out.
+    owes_holds: bool,
     deltas: EpochDeltas,
     /// Events that a bundle required and that were missing, and the number of the last such bundle. They are requested
     /// once: a sender that has them sends them next, and from any other they may never come.
@@ -130,6 +141,8 @@ impl Receiver {
             accept: mine.accept,
             received: mine.clock.clone(),
             told: mine.clock.clone(),
+            relevance: is_abridged(mine, theirs).then(|| Relevance::of(mine, theirs)),
+            owes_holds: matches!(mine.abridgement, Abridgement::Summary(_)),
             deltas: EpochDeltas::default(),
             requested: (Clock::new(), 0),
             refused: BlockedTransactions::default(),
@@ -164,7 +177,7 @@ impl Receiver {
     /// Checks a bundle.
     pub fn check(&mut self, bundle: Bundle, local: &impl LocalState) -> Check {
         let holds = local.clock();
-        let told = self.tell(&holds);
+        let told = self.tell(&holds, local);
         self.shown = self.shown_by(&bundle.transactions, &holds);
         let number = bundle.number;
         let answer = |outcome, holds| Check::Answer(Receipt { number, outcome, refusals: Vec::new(), holds });
@@ -173,7 +186,9 @@ impl Receiver {
         if !missing.is_empty() {
             return answer(Outcome::Early(missing), told);
         }
-        let Some(mut epochs) = self.deltas.decode(&bundle.epochs) else { return self.again(number, told) };
+        let Some(mut epochs) = self.deltas.decode(&bundle.epochs, |epoch| local.epoch_clock(epoch)) else {
+            return self.again(number, told);
+        };
         // A peer with accept = own may not bring epochs of other sites either.
         epochs.retain(|record| self.accept == Accept::Any || record.epoch.site == self.peer.0);
         if bundle.part.is_none() && bundle.transactions.is_empty() {
@@ -250,8 +265,13 @@ impl Receiver {
 
     /// Returns a receipt that answers no bundle and says what is held now.
     pub fn says(&mut self, local: &impl LocalState) -> Receipt {
-        let holds = self.tell(&local.clock());
+        let holds = self.tell(&local.clock(), local);
         Receipt { number: 0, outcome: Outcome::Taken, refusals: Vec::new(), holds }
+    }
+
+    /// Returns true until [`Receiver::says`] has completed this site's abridged hello.
+    pub(super) fn owes_holds(&self) -> bool {
+        self.owes_holds
     }
 
     /// Returns an event that was refused in this session, if any was.
@@ -265,19 +285,24 @@ impl Receiver {
     }
 
     fn taken(&mut self, pending: Pending) -> Receipt {
-        self.received.extend(pending.content.iter());
+        self.received = self.received.join(&pending.content);
         let refusals = least(pending.refusals);
         Receipt { number: pending.number, outcome: Outcome::Taken, refusals, holds: pending.told }
     }
 
     /// Returns events that came from elsewhere and that the sender has not been told of, and marks them as told. Events
-    /// of this site's own run are left out: no other site has to send them.
-    fn tell(&mut self, holds: &Clock) -> Clock {
-        let is_own = |dot: &Dot| (dot.site, dot.lane.run()) == self.own;
-        let news = holds.difference(&self.received).difference(&self.told);
-        let news: Clock = news.iter().filter(|dot| !is_own(dot)).collect();
-        self.told.extend(news.iter());
-        news
+    /// of this site's own run are left out, unless its hello lacked them: no other site has to send them.
+    fn tell(&mut self, holds: &Clock, local: &impl LocalState) -> Clock {
+        let mut news = holds.difference(&self.told).difference(&self.received);
+        self.told = holds.join(&self.told);
+        if let Some(relevance) = &self.relevance {
+            news = relevance.restrict(&news, |stream| local.stream_name(stream));
+        }
+        if std::mem::take(&mut self.owes_holds) {
+            return news;
+        }
+        let (site, run) = self.own;
+        news.difference(&news.of_site(site).iter().filter(|dot| dot.lane.run() == run).collect())
     }
 
     fn refuse(
@@ -336,7 +361,9 @@ impl Receiver {
     /// Returns the events that a bundle requires, or None if the bundle does not continue what has been received.
     fn fits<'a>(&self, bundle: &'a Bundle) -> Option<&'a Clock> {
         let From::Session { digest, requires } = &bundle.from else { return None };
-        let fits = (bundle.site, bundle.run) == self.peer && *digest == self.received.digest();
+        // Senders before version 4 hash the whole clock.
+        let is_digest = *digest == self.received.tree_digest() || *digest == self.received.digest();
+        let fits = (bundle.site, bundle.run) == self.peer && is_digest;
         (fits && self.is_next_part(bundle)).then_some(requires)
     }
 

@@ -4,14 +4,15 @@
 //! Pages are read from that clock on, so a bundle that the receiver accepts lacks no cause that this link carries. A
 //! page that was read before the sender had to go back is dropped, since it builds on bundles that did not arrive.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
+use crate::session::abridgement::is_abridged;
 use crate::session::has_come;
 use crate::{left_streams, recovery, row_security, withheld};
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
-use gundb_core::sync::message::{Hello, Outcome, Receipt, Refused};
+use gundb_core::sync::message::{Abridgement, Hello, Outcome, Receipt, Refused};
 use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
 
 /// Approximate maximum bytes of a bundle before compression.
@@ -50,6 +51,8 @@ pub struct Sender {
     on_the_way: VecDeque<Sent>,
     /// Events that the receiver holds, by its hello, its receipts and the bundles that it sent.
     holds: Clock,
+    /// True until the first receipt, if that completes an abridged hello.
+    awaits_holds: bool,
     deltas: EpochDeltas,
     large: Option<Large>,
     /// Streams that the receiver gets from another peer, each with the site that writes the events and the time until
@@ -110,9 +113,9 @@ pub enum Turn {
 impl Sender {
     /// Returns a sender of what the site with the hello `mine` holds to the one with the hello `theirs`.
     pub fn new(mine: &Hello, theirs: &Hello) -> Sender {
-        let told = theirs.clock.clone();
+        let (told, runs_with_base) = (theirs.clock.clone(), is_abridged(mine, theirs).then(BTreeSet::new));
         Sender {
-            scope: ReplicationSet::new(mine, theirs),
+            scope: ReplicationSet { runs_with_base, ..ReplicationSet::new(mine, theirs) },
             mine: Hello { clock: Clock::new(), ..mine.clone() },
             theirs: Hello { clock: Clock::new(), ..theirs.clone() },
             number: 0,
@@ -121,6 +124,7 @@ impl Sender {
             received: told.clone(),
             on_the_way: VecDeque::new(),
             holds: told,
+            awaits_holds: matches!(theirs.abridgement, Abridgement::Summary(_)),
             deltas: EpochDeltas::default(),
             large: None,
             elsewhere: BTreeMap::new(),
@@ -143,7 +147,7 @@ impl Sender {
 
     /// Notes events that the receiver holds, since it sent them.
     pub fn learn(&mut self, held: &Clock) {
-        self.holds.extend(held.iter());
+        self.holds = self.holds.join(held);
     }
 
     /// Returns what the sender wants done now, if anything.
@@ -193,7 +197,7 @@ impl Sender {
             return None;
         }
         match page {
-            Page::Transactions { transactions, epochs, requires, more, held_back, withheld } => {
+            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld } => {
                 self.withheld = withheld;
                 self.news |= more;
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
@@ -203,7 +207,7 @@ impl Sender {
                 let events = || transactions.iter().flat_map(|transaction| &transaction.events);
                 let count = events().count() as u64;
                 let (content, bytes) = (events().map(|event| event.dot).collect(), events().map(bytes_of).sum());
-                let epochs = self.deltas.encode(epochs);
+                let epochs = self.deltas.encode(epochs, &bases);
                 let bundle = self.bundle(transactions, epochs, None, requires.clone());
                 self.sent(content, bytes, requires);
                 self.gather_ms = (!more).then_some(now_ms + GATHER_MS.min(count / GATHER_EVENTS));
@@ -228,7 +232,7 @@ impl Sender {
         let part = Part { index: large.next, is_last: ranges_left.is_empty() };
         let bytes = events.iter().map(bytes_of).sum();
         let transaction = Transaction { id: large.transaction, events, ends: large.ends };
-        let epochs = self.deltas.encode(std::mem::take(&mut large.epochs));
+        let epochs = self.deltas.encode(std::mem::take(&mut large.epochs), &[]);
         let bundle = self.bundle(vec![transaction], epochs, Some(part), large.requires.clone());
         if part.is_last {
             self.news = true;
@@ -243,10 +247,11 @@ impl Sender {
     /// Handles a receipt: the outcome of a bundle, and news of what the receiver holds.
     pub fn receipt(&mut self, receipt: &Receipt, now_ms: u64) {
         self.heard_ms = now_ms;
-        for dot in receipt.holds.iter().filter(|dot| dot.site != self.scope.own) {
-            self.elsewhere.insert((dot.site, dot.stream), now_ms + ELSEWHERE_MS);
+        if !std::mem::take(&mut self.awaits_holds) {
+            let origins = receipt.holds.origins().filter(|(site, _)| *site != self.scope.own);
+            self.elsewhere.extend(origins.map(|origin| (origin, now_ms + ELSEWHERE_MS)));
         }
-        self.holds.extend(receipt.holds.iter());
+        self.learn(&receipt.holds);
         self.refusal = self.refusal.take().or_else(|| receipt.refusals.first().cloned());
         for refused in &receipt.refusals {
             let dot = refused.dot;
@@ -276,6 +281,8 @@ impl Sender {
                 // once.
                 let required = self.on_the_way.iter().flat_map(|sent| sent.requires.iter());
                 self.requested.extend(required);
+                // The receiver may have lacked the base of an epoch.
+                self.scope.runs_with_base = None;
                 self.begin_at(received.clone());
             }
             Outcome::Early(_) => self.begin_at(self.received.clone()),
@@ -330,14 +337,14 @@ impl Sender {
     /// Returns the events that the receiver has, by all that it said and all that it has received and kept.
     pub fn receiver_has(&self) -> Clock {
         if recovery::is_taking_back(&self.theirs) {
-            return self
-                .received
-                .iter()
-                .filter(|head| head.site == self.theirs.site)
-                .chain(self.holds.iter())
-                .collect();
+            return self.received.of_site(self.theirs.site).join(&self.holds);
         }
         self.received.join(&self.holds)
+    }
+
+    /// Returns true until the receiver has said all that it holds.
+    pub(super) fn awaits_holds(&self) -> bool {
+        self.awaits_holds
     }
 
     /// Returns the scope of what is sent.
@@ -365,6 +372,9 @@ impl Sender {
             from: Hlc::new(self.heard_ms.saturating_sub(HOLD_MS), 0).unwrap_or(Hlc::MAX),
             requested: self.requested.clone(),
         });
+        if let Some(runs) = &mut self.scope.runs_with_base {
+            *runs = self.deltas.runs().collect();
+        }
         let after = self.presumed.join(&self.holds);
         Query::Next { after, scope: self.scope.clone(), bytes_max: self.bundle_bytes() }
     }
@@ -381,7 +391,9 @@ impl Sender {
         requires: Clock,
     ) -> Bundle {
         self.number += 1;
-        let from = From::Session { digest: self.presumed.digest(), requires: requires.difference(&self.holds) };
+        let digest =
+            if self.theirs.knows_large_clocks() { self.presumed.tree_digest() } else { self.presumed.digest() };
+        let from = From::Session { digest, requires: requires.difference(&self.holds) };
         Bundle { site: self.mine.site, run: self.mine.run, number: self.number, from, epochs, transactions, part }
     }
 

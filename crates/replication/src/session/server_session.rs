@@ -6,6 +6,7 @@ use std::cell::{OnceCell, RefCell};
 
 use crate::reports::SentReports;
 use crate::scope::{Page, Query};
+use crate::session::abridgement::Hellos;
 use crate::session::handshake::{Arrival, Guard};
 use crate::session::receiver::{Check, LocalState};
 use crate::session::sender::BUNDLE_BYTES;
@@ -17,7 +18,7 @@ use gundb_core::bundle::{
     encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
-use gundb_core::{Clock, StreamId};
+use gundb_core::{Clock, Epoch, StreamId};
 use gundb_trust::AuthMethod;
 
 /// The server end of one connection.
@@ -97,6 +98,10 @@ impl<S: Store + ?Sized> LocalState for StoreState<'_, S> {
     fn stream_name(&self, stream: StreamId) -> Option<String> {
         self.or_note(self.store.stream_name(stream))
     }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Option<Clock> {
+        self.or_note(self.store.epoch_clock(epoch))
+    }
 }
 
 impl ServerSession {
@@ -137,11 +142,13 @@ impl ServerSession {
         }
         let theirs = arrival.hello.clone();
         let mine = arrival.greet(self.configuration.hello(store, now_ms).map_err(SessionError::Store)?);
+        let Hellos { mine, theirs, answer } =
+            Hellos::new(store, mine, theirs, &self.limits).map_err(SessionError::Store)?;
         // Two sites may connect under one name.
         let origin = Origin { peer: format!("{}/{}", self.origin.peer, theirs.site), ..self.origin.clone() };
         self.begin_as(origin, &mine, theirs)?;
         let answer =
-            self.answer_hello(store, mine).map_err(SessionError::Store).and_then(|mine| Ok(arrival.answer(mine)?));
+            self.answer_hello(store, answer).map_err(SessionError::Store).and_then(|mine| Ok(arrival.answer(mine)?));
         let answer = answer.inspect_err(|_| self.session = None)?;
         self.guard = answer.1;
         Ok(answer.0)
@@ -226,9 +233,15 @@ impl ServerSession {
         self.session.as_ref().map(|session| &session.theirs)
     }
 
-    /// Returns the events that the client has, by all that it said, while there is a session.
+    /// Returns the events that the client has, by all that it said. None without a session, and until the client has
+    /// completed an abridged hello.
     pub fn peer_has(&self) -> Option<Clock> {
-        self.session.as_ref().map(|session| session.server.sender().receiver_has())
+        self.session.as_ref().filter(|_| !self.awaits_holds()).map(|session| session.server.sender().receiver_has())
+    }
+
+    /// Returns true while the client has not completed its abridged hello.
+    pub fn awaits_holds(&self) -> bool {
+        self.session.as_ref().is_some_and(|session| session.server.sender().awaits_holds())
     }
 
     /// Returns the reason why events are [withheld] from the client, held up after a restore, or stopped by row

@@ -4,6 +4,7 @@ mod bridge;
 mod couriers;
 mod faults;
 mod forwarding;
+mod large_clocks;
 mod link;
 mod sessions;
 mod sites;

@@ -361,7 +361,7 @@ fn bundle_names_its_base_and_sends_epochs_as_deltas() {
     let [from, to] = &mut sites[..] else { unreachable!() };
     let mut direction = Direction::new(from, to);
     let whole = direction.sends(from).remove(0);
-    assert_eq!(whole.from, From::Session { digest: clock(to).digest(), requires: Clock::new() });
+    assert_eq!(whole.from, From::Session { digest: clock(to).tree_digest(), requires: Clock::new() });
     assert!(whole.epochs.iter().all(|part| part.base.is_none()));
     direction.receives(to, whole);
     let seen = to.writes(&[("s", 0)]);
@@ -380,10 +380,10 @@ fn bundle_names_its_base_and_sends_epochs_as_deltas() {
 fn incompatible_versions_are_reported() {
     let sites = two();
     let (mine, theirs) = (sites[0].hello(), sites[1].hello());
-    let newer = message(&theirs, (4, 5));
+    let newer = message(&theirs, (5, 6));
     let mismatch = mine.agree(&newer).unwrap_err().to_string();
-    assert!(mismatch.contains("versions 1 to 3") && mismatch.contains("versions 4 to 5"), "{mismatch}");
-    assert_eq!(message(&mine, (1, 6)).agree(&newer), Ok(5));
+    assert!(mismatch.contains("versions 1 to 4") && mismatch.contains("versions 5 to 6"), "{mismatch}");
+    assert_eq!(message(&mine, (1, 7)).agree(&newer), Ok(6));
     assert!(Problem::Cause.is_gap());
 }
 

@@ -61,7 +61,7 @@ fn only_bundles_with_shortened_events_have_frame_version_2() {
     let mut export = Export::begin(&site.store, Filter::all(), &Clock::new()).unwrap().with_bytes_max(PAGE_BYTES);
     let bundles = std::iter::from_fn(|| export.next(&site.store).unwrap());
     assert_eq!(bundles.map(|bundle| encode_bundle(&bundle, 0)[4]).collect::<Vec<_>>(), [1, 2, 1]);
-    assert_eq!(site.hello().protocol, (1, 3));
+    assert_eq!(site.hello().protocol, (1, 4));
 }
 
 #[test]

@@ -134,6 +134,7 @@ impl Site {
             clock: Clock::new(),
             bundle_bytes_max: 1 << 20,
             now_ms: self.now_ms,
+            abridgement: Default::default(),
         })
     }
 

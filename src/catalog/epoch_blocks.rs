@@ -1,0 +1,309 @@
+//! Older epochs, packed into blocks in `gundb.epoch_block`.
+//!
+//! Must hold: an epoch to which a row of `gundb.epoch` adds is kept.
+
+use crate::catalog::argument::{hlcs, int8s, uuids};
+use crate::catalog::epochs::{base_clock, epoch, has_bases, incomplete, run_of};
+use crate::catalog::{extension, hlc_arg};
+use crate::error::{Result, internal};
+use crate::pg::datum;
+use crate::pg::spi::{self, Arg, Mode, Row, Spi, arg, as_owner};
+use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
+use gundb_core::{Clock, DecodeError, Epoch, EpochRecord, Hlc, Run, SiteId};
+use pgrx::pg_sys;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Maximum epochs packed in one transaction, and maximum bytes of their clocks. With ten thousand devices a clock takes
+/// half a megabyte.
+const PACKED_MAX: i64 = 1_000;
+const PACKED_BYTES_MAX: i64 = 2_000_000;
+/// Number of epochs of a run that are not packed, since transactions that apply events read and delete them.
+const RECENT: i64 = 8;
+
+/// Maximum blocks thinned in one transaction.
+const THINNED_MAX: i64 = 20;
+
+/// Returns whether the table of blocks exists. It does once the extension is updated to the library's version.
+fn has_blocks() -> bool {
+    blocks_table() != pg_sys::Oid::INVALID
+}
+
+/// Returns whether the table of blocks has the column `thinned`. It does once the extension is updated to the library's
+/// version.
+fn can_thin() -> bool {
+    // SAFETY: a catalog cache lookup.
+    unsafe { pg_sys::get_attnum(blocks_table(), c"thinned".as_ptr()) != pg_sys::InvalidAttrNumber as i16 }
+}
+
+fn blocks_table() -> pg_sys::Oid {
+    // SAFETY: catalog cache lookups.
+    unsafe {
+        let schema = pg_sys::get_namespace_oid(c"gundb".as_ptr(), true);
+        pg_sys::get_relname_relid(c"epoch_block".as_ptr(), schema)
+    }
+}
+
+/// Returns those of the epochs that are packed.
+pub(super) fn packed_epochs(wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
+    if wanted.is_empty() || !has_blocks() {
+        return Ok(Vec::new());
+    }
+    as_owner(|| spi::connect(|spi| find_in_blocks(spi, wanted)))
+}
+
+fn find_in_blocks(spi: &Spi, wanted: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
+    let rows = spi.run(
+        "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
+           FROM (SELECT DISTINCT w.site, w.run, (SELECT n.number FROM gundb.epoch_block n
+                                                  WHERE n.site = w.site AND n.run = w.run AND n.number <= w.number
+                                                  ORDER BY n.number DESC LIMIT 1) AS number
+                   FROM unnest($1, $2, $3) AS w (site, run, number)) AS wanted
+           JOIN gundb.epoch_block b ON b.site = wanted.site AND b.run = wanted.run AND b.number = wanted.number",
+        &epoch_args(wanted),
+        Mode::Read,
+        0,
+    )?;
+    let mut of_run: BTreeMap<(SiteId, Run), BTreeSet<u64>> = BTreeMap::new();
+    for Epoch { site, run, number } in wanted {
+        of_run.entry((*site, *run)).or_default().insert(*number);
+    }
+    let mut found = Vec::new();
+    for row in rows.iter() {
+        let (site, run) = run_of(row, 5)?;
+        let numbers = of_run.get(&(site, run)).ok_or_else(incomplete)?;
+        let epochs = block(row)?.find(numbers).map_err(damaged)?;
+        let record = |StoredEpoch { number, clock, .. }| EpochRecord { epoch: Epoch { site, run, number }, clock };
+        found.extend(epochs.into_iter().map(record));
+    }
+    Ok(found)
+}
+
+/// Returns this site's blocks before and after a stamp.
+pub(super) fn blocks_around(spi: &Spi, stamp: Hlc) -> Result<Vec<EpochBlock>> {
+    if !has_blocks() {
+        return Ok(Vec::new());
+    }
+    let rows = spi.run(
+        "(SELECT number, clock, since, later FROM gundb.epoch_block WHERE since < $1 ORDER BY since DESC LIMIT 1)
+         UNION ALL
+         (SELECT number, clock, since, later FROM gundb.epoch_block WHERE since >= $1 ORDER BY since LIMIT 1)",
+        &[hlc_arg(stamp)?],
+        Mode::Read,
+        0,
+    )?;
+    rows.iter().map(block).collect()
+}
+
+/// Packs some epochs of a run that has at least `rows_min` rows. Returns false if there is no such run. Only one
+/// transaction may pack at a time.
+pub fn pack_epochs(rows_min: i64) -> Result<bool> {
+    if !has_blocks() {
+        return Ok(false);
+    }
+    spi::connect(|spi| {
+        // Reads one row for each run, and `rows_min` rows of the first run with enough.
+        let rows = spi.run(
+            "WITH RECURSIVE runs AS (
+                 (SELECT site, run FROM gundb.epoch ORDER BY site, run LIMIT 1)
+                 UNION ALL
+                 SELECT next.site, next.run
+                   FROM runs r, LATERAL (SELECT e.site, e.run FROM gundb.epoch e WHERE (e.site, e.run) > (r.site, r.run)
+                                          ORDER BY e.site, e.run LIMIT 1) AS next)
+             SELECT first.number, NULL, r.site, r.run, recent.number
+               FROM runs r,
+                    LATERAL (SELECT e.number FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
+                              ORDER BY e.number LIMIT 1) AS first,
+                    LATERAL (SELECT FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
+                              ORDER BY e.number OFFSET $1 LIMIT 1) AS enough,
+                    LATERAL (SELECT e.number FROM gundb.epoch e WHERE e.site = r.site AND e.run = r.run
+                              ORDER BY e.number DESC OFFSET $2 LIMIT 1) AS recent
+              WHERE first.number < recent.number LIMIT 1",
+            &[arg::int8(rows_min + RECENT - 1), arg::int8(RECENT - 1)],
+            Mode::Latest,
+            1,
+        )?;
+        let Some(row) = rows.first() else { return Ok(false) };
+        let recent = row.int8(5).ok_or_else(incomplete)?;
+        pack_run(spi, epoch(row)?, recent)?;
+        Ok(true)
+    })
+}
+
+/// Packs epochs of a run from its first row up to `end`, together with the preceding block, and stops at the next
+/// block.
+fn pack_run(spi: &Spi, of_run: Epoch, end: i64) -> Result<()> {
+    let (site, run, first) =
+        (arg::uuid(of_run.site.0.as_bytes()), arg::int8(of_run.run.number() as i64), of_run.number as i64);
+    let base = if has_bases()? { "base" } else { "NULL::pg_catalog.int8" };
+    let rows = spi.run(
+        "SELECT number, clock, since, later FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number <= $3
+          ORDER BY number DESC LIMIT 1",
+        &[site, run, arg::int8(first)],
+        Mode::Latest,
+        1,
+    )?;
+    let before = rows.first().map(block).transpose()?;
+    let taken = spi.run(
+        &format!("DELETE FROM gundb.epoch WHERE ctid = ANY (ARRAY(
+             SELECT batch.ctid
+               FROM (SELECT e.ctid, row_number() OVER running AS place, sum(pg_column_size(e.clock)) OVER running AS bytes
+                       FROM gundb.epoch e
+                      WHERE e.site = $1 AND e.run = $2
+                        AND e.number < least($4, (SELECT min(b.number) FROM gundb.epoch_block b
+                                                   WHERE b.site = $1 AND b.run = $2 AND b.number > $3))
+                     WINDOW running AS (ORDER BY e.number ROWS UNBOUNDED PRECEDING)
+                      ORDER BY e.number LIMIT $5) AS batch
+              WHERE batch.place = 1 OR batch.bytes <= $6))
+         RETURNING number, clock, since, ''::pg_catalog.bytea, {base}"),
+        &[site, run, arg::int8(first), arg::int8(end), arg::int8(PACKED_MAX), arg::int8(PACKED_BYTES_MAX)],
+        Mode::Latest,
+        0,
+    )?;
+    let taken = taken.iter().map(|row| Ok((block(row)?.first, row.int8(5))));
+    let epochs = made_whole(of_run, taken.collect::<Result<_>>()?)?;
+    let mut blocks = match before.clone() {
+        Some(before) => before.with_epochs(epochs).map_err(damaged)?,
+        None => pack(epochs),
+    };
+    if let Some(before) = before {
+        // A full block remains unchanged.
+        if blocks.first() == Some(&before) {
+            blocks.remove(0);
+        } else {
+            spi.run(
+                "DELETE FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number = $3",
+                &[site, run, arg::int8(before.first.number as i64)],
+                Mode::Latest,
+                0,
+            )?;
+        }
+    }
+    spi.run(
+        "INSERT INTO gundb.epoch_block (site, run, number, clock, since, later)
+         SELECT $1, $2, number, clock, since, later FROM unnest($3, $4, $5, $6) AS new (number, clock, since, later)",
+        &block_args([site, run], &blocks)?,
+        Mode::Latest,
+        0,
+    )
+    .map(drop)
+}
+
+/// Completes the clocks of a run's first rows, each with the number of its base. A base is among them, or packed.
+fn made_whole(of_run: Epoch, mut rows: Vec<(StoredEpoch, Option<i64>)>) -> Result<Vec<StoredEpoch>> {
+    rows.sort_by_key(|(epoch, _)| epoch.number);
+    let mut clocks = BTreeMap::<u64, Clock>::new();
+    for (epoch, base) in &mut rows {
+        if let Some(number) = base.map(|base| base as u64) {
+            let packed = || spi::with_latest_snapshot(|| base_clock(Epoch { number, ..of_run }));
+            let base = clocks.get(&number).cloned().map_or_else(packed, Ok)?;
+            epoch.clock = base.join(&epoch.clock);
+            clocks.insert(number, base);
+        }
+        clocks.insert(epoch.number, epoch.clock.clone());
+    }
+    Ok(rows.into_iter().map(|(epoch, _)| epoch).collect())
+}
+
+/// Packed epochs of a run that are old enough to be thinned.
+pub struct OldEpochs {
+    pub site: SiteId,
+    pub run: Run,
+    pub blocks: Vec<EpochBlock>,
+    /// Numbers of the epochs, with the stamps at which they began.
+    pub beginnings: Vec<(u64, Option<Hlc>)>,
+}
+
+/// Returns some epochs of one run that began before a stamp and have not been thinned. There are none while a
+/// transaction is open that began before the stamp, because its events may refer to any of them.
+pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
+    if !can_thin() {
+        return Ok(None);
+    }
+    spi::connect(|spi| {
+        let rows = spi.run(
+            "SELECT b.number, b.clock, b.since, b.later, b.site, b.run
+               FROM (SELECT o.site, o.run, o.number FROM gundb.epoch_block o
+                      WHERE o.since < $1 AND o.since IS NOT NULL AND NOT o.thinned ORDER BY o.since LIMIT 1) AS oldest
+               JOIN gundb.epoch_block b ON b.site = oldest.site AND b.run = oldest.run AND b.number >= oldest.number
+              WHERE b.since < $1 AND NOT b.thinned
+                AND NOT EXISTS (SELECT FROM pg_catalog.pg_prepared_xacts WHERE prepared < $1::timestamptz)
+                AND NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE xact_start < $1::timestamptz)
+              ORDER BY b.number LIMIT $2",
+            &[hlc_arg(before)?, arg::int8(THINNED_MAX)],
+            Mode::Latest,
+            0,
+        )?;
+        let Some(first) = rows.first() else { return Ok(None) };
+        let (site, run) = run_of(first, 5)?;
+        let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
+        for row in rows.iter() {
+            let block = block(row)?;
+            let beginnings = block.beginnings().map_err(damaged)?;
+            if beginnings.iter().any(|(_, since)| *since >= Some(before)) {
+                break;
+            }
+            old.blocks.push(block);
+            old.beginnings.extend(beginnings);
+        }
+        Ok((!old.blocks.is_empty()).then_some(old))
+    })
+}
+
+/// Replaces old epochs by those to keep, and those to which rows add.
+pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
+    let run = [arg::uuid(old.site.0.as_bytes()), arg::int8(old.run.number() as i64)];
+    spi::connect(|spi| {
+        if has_bases()? {
+            let bases = spi.run("SELECT base FROM gundb.epoch WHERE site = $1 AND run = $2", &run, Mode::Latest, 0)?;
+            kept.extend(bases.iter().filter_map(|row| row.int8(1)).map(|base| base as u64));
+        }
+        let blocks = repack(&old.blocks, &kept).map_err(damaged)?;
+        spi.run(
+            "DELETE FROM gundb.epoch_block WHERE site = $1 AND run = $2 AND number = ANY ($3)",
+            &[run[0], run[1], int8s(old.blocks.iter().map(|block| block.first.number))],
+            Mode::Latest,
+            0,
+        )?;
+        spi.run(
+            "INSERT INTO gundb.epoch_block (site, run, number, clock, since, later, thinned)
+             SELECT $1, $2, number, clock, since, later, true FROM unnest($3, $4, $5, $6) AS new (number, clock, since, later)",
+            &block_args(run, &blocks)?,
+            Mode::Latest,
+            0,
+        )
+        .map(drop)
+    })
+}
+
+/// Returns blocks of a run as arguments: site and run, then an array for each column.
+fn block_args([site, run]: [Arg; 2], blocks: &[EpochBlock]) -> Result<[Arg; 6]> {
+    let clocks = blocks.iter().map(|block| Some(datum::varlena(&block.first.clock.encode())));
+    Ok([
+        site,
+        run,
+        int8s(blocks.iter().map(|block| block.first.number)),
+        arg::array(extension()?.clock_type, clocks),
+        hlcs(blocks.iter().map(|block| block.first.since))?,
+        arg::array(pg_sys::BYTEAOID, blocks.iter().map(|block| Some(datum::varlena(&block.later)))),
+    ])
+}
+
+fn epoch_args(epochs: &BTreeSet<Epoch>) -> [Arg; 3] {
+    [
+        uuids(epochs.iter().map(|epoch| epoch.site.0.as_bytes())),
+        int8s(epochs.iter().map(|epoch| epoch.run.number())),
+        int8s(epochs.iter().map(|epoch| epoch.number)),
+    ]
+}
+
+pub(super) fn damaged(why: DecodeError) -> crate::error::Failure {
+    internal(format!("gundb.epoch_block holds a damaged row: {why}"))
+}
+
+/// Reads a block from a row with the columns number, clock, since and later.
+fn block(row: Row) -> Result<EpochBlock> {
+    let number = row.int8(1).ok_or_else(incomplete)? as u64;
+    let clock = row.clock(2)?.ok_or_else(incomplete)?;
+    let first = StoredEpoch { number, since: row.hlc(3), clock };
+    Ok(EpochBlock { first, later: row.bytes(4).unwrap_or_default() })
+}

@@ -1,0 +1,166 @@
+//! The clock of all streams in a snapshot. A backend keeps the last one, and reads only the lanes that may have moved
+//! since: those in the [`change_log`], and those of the present run in streams that were written.
+//!
+//! Must hold: the kept clock is what the indexes showed to its snapshot, and is only brought forward to a snapshot that
+//! shows all that this one did. Each change of a transaction that had not ended then is in `open`, or in the log from
+//! `position` on. Debug builds compare each result with the indexes.
+
+use crate::catalog::StreamTable;
+use crate::catalog::lock_wait::Blocked;
+use crate::error::Result;
+use crate::log::heads::Reader;
+use crate::pg::scan::Scan;
+use crate::pg::snapshot::Ended;
+use crate::state::change_log::{self, Change};
+use crate::state::last_writers::{Horizon, Version};
+use crate::state::shared;
+use gundb_core::{Clock, Dot, Lane, Run, SiteId, StreamId};
+use pgrx::pg_sys::Oid;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// A clock, or the stream that could not be locked in time.
+pub type Read<'a> = core::result::Result<Clock, (&'a StreamTable, Blocked)>;
+
+#[derive(Default)]
+struct Kept {
+    clock: Clock,
+    ended: Ended,
+    position: u64,
+    /// Changes of transactions that had not ended.
+    open: Vec<(u64, Change)>,
+    /// The tables that the clock covers.
+    tables: BTreeMap<u32, Table>,
+}
+
+struct Table {
+    stream: StreamId,
+    version: Option<Version>,
+    /// False if the table can change unnoticed, since a trigger is disabled.
+    is_guarded: bool,
+}
+
+thread_local! {
+    static KEPT: RefCell<Option<Kept>> = const { RefCell::new(None) };
+}
+
+/// Returns the clock of these streams in the active snapshot. None if the snapshot is too old for the kept clock.
+pub fn read<'a>(reader: &Reader, horizon: Horizon, tables: &'a [StreamTable]) -> Result<Option<Read<'a>>> {
+    let now = Ended::in_active_snapshot();
+    if KEPT.with_borrow(|kept| kept.as_ref().is_some_and(|kept| !now.includes(&kept.ended))) {
+        return Ok(None);
+    }
+    // The run comes before the log, in which its end is noted first.
+    let running = shared::database()?.running();
+    let run = Run::new(running.run).map(|run| (SiteId(Uuid::from_bytes(running.site)), run));
+    // After an error nothing is kept.
+    let mut kept = KEPT.take().unwrap_or_default();
+    let Some(moved) = kept.advance_to(now) else { return Ok(None) };
+    kept.retain(tables);
+    for table in tables {
+        let (lanes, version) = (moved.get(&table.table.to_u32()), horizon.version(table.table));
+        let known = kept.tables.get(&table.table.to_u32()).filter(|known| known.is_guarded);
+        let is_known = known.is_some();
+        let is_same = lanes.is_none() && version.is_some() && known.is_some_and(|known| known.version == version);
+        if is_same && reader.is_unlocked() {
+            continue;
+        }
+        let read = |scan: &mut Scan| match (is_same, is_known) {
+            (true, _) => {}
+            // SAFETY: the table is open during the call.
+            (false, true) => unsafe { read_moved(&mut kept.clock, table.stream, scan, lanes, run) },
+            (false, false) => unsafe { read_all(&mut kept.clock, table.stream, scan) },
+        };
+        match reader.with_scan(table.table, read)? {
+            Ok(Some(((), is_guarded))) => {
+                kept.tables.insert(table.table.to_u32(), Table { stream: table.stream, version, is_guarded });
+            }
+            Ok(None) => kept.remove(table.table.to_u32()),
+            Err(blocked) => return Ok(Some(Err((table, blocked)))),
+        }
+    }
+    let clock = kept.clock.clone();
+    KEPT.set(Some(kept));
+    Ok(Some(Ok(clock)))
+}
+
+type Lanes = BTreeSet<(SiteId, Lane)>;
+
+impl Kept {
+    /// Moves on to a later snapshot. Returns the lanes to read again, by table. None if that cannot be known.
+    fn advance_to(&mut self, now: Ended) -> Option<BTreeMap<u32, Lanes>> {
+        let since = change_log::since(self.position);
+        if let Some(newest_lost) = since.newest_lost {
+            if newest_lost >= now.before {
+                return None;
+            }
+            // Any transaction that is still running may be one whose entries are lost.
+            let running = now.except.iter().chain(&now.own).filter(|running| **running <= newest_lost);
+            *self = Kept { open: running.map(|running| (*running, Change::Anything)).collect(), ..Kept::default() };
+        }
+        self.open.extend(since.entries.iter().map(|entry| (entry.transaction, entry.change)));
+        let mut moved = BTreeMap::<u32, Lanes>::new();
+        for (_, change) in self.open.iter().filter(|(id, _)| now.has(*id) || now.own == Some(*id)) {
+            match *change {
+                Change::Lane(table, site, lane) => drop(moved.entry(table.to_u32()).or_default().insert((site, lane))),
+                Change::Anything => (self.clock, self.tables) = Default::default(),
+            }
+        }
+        self.open.retain(|(id, _)| !now.has(*id));
+        (self.position, self.ended) = (since.end, now);
+        Some(moved)
+    }
+
+    /// Removes the tables that are not among these.
+    fn retain(&mut self, tables: &[StreamTable]) {
+        let is_known = |table: &&StreamTable| {
+            self.tables.get(&table.table.to_u32()).is_some_and(|known| known.stream == table.stream)
+        };
+        if tables.iter().filter(is_known).count() < self.tables.len() {
+            let present: BTreeSet<u32> = tables.iter().filter(is_known).map(|table| Oid::to_u32(table.table)).collect();
+            let gone: Vec<u32> = self.tables.keys().copied().filter(|table| !present.contains(table)).collect();
+            gone.into_iter().for_each(|table| self.remove(table));
+        }
+    }
+
+    fn remove(&mut self, table: u32) {
+        if let Some(table) = self.tables.remove(&table) {
+            self.clock = self.clock.restrict_to_streams(|stream| stream != table.stream);
+        }
+    }
+}
+
+/// Replaces all lanes of a stream.
+///
+/// # Safety
+/// The scan's table is open.
+unsafe fn read_all(clock: &mut Clock, stream: StreamId, scan: &mut Scan) {
+    // SAFETY: the caller's promise.
+    let heads = unsafe { scan.heads() }.into_iter().map(|(site, lane, head)| Dot { site, stream, lane, seq: head.seq });
+    *clock = clock.restrict_to_streams(|other| other != stream).join(&heads.collect());
+}
+
+/// Replaces these lanes of a stream, and those of the present run.
+///
+/// # Safety
+/// The scan's table is open.
+unsafe fn read_moved(
+    clock: &mut Clock,
+    stream: StreamId,
+    scan: &mut Scan,
+    lanes: Option<&Lanes>,
+    run: Option<(SiteId, Run)>,
+) {
+    for &(site, lane) in lanes.into_iter().flatten() {
+        // SAFETY: the caller's promise.
+        let seq = unsafe { scan.head(&site, lane) }.map_or(0, |head| head.seq);
+        clock.set(&Dot { site, stream, lane, seq });
+    }
+    let Some((site, run)) = run else { return };
+    // A lane that only this transaction had written is gone after a rollback.
+    let before = clock.lanes(site, stream).iter().filter(|(lane, _)| lane.run() == run).map(|(lane, _)| (*lane, 0));
+    // SAFETY: the caller's promise.
+    let heads: BTreeMap<_, _> = before.chain(unsafe { scan.heads_of_run(&site, run) }).collect();
+    heads.into_iter().for_each(|(lane, seq)| clock.set(&Dot { site, stream, lane, seq }));
+}
