@@ -197,7 +197,8 @@ impl Histories<'_> {
         Ok(self.history(changes))
     }
 
-    fn walk(&self, which: EventScan, mut found: impl FnMut(&Stored) -> Result<()>) -> Result<()> {
+    /// Passes the events of a scan to `found`.
+    pub fn walk(&self, which: EventScan, mut found: impl FnMut(&Stored) -> Result<()>) -> Result<()> {
         // SAFETY: the relation is open.
         unsafe { scan::walk(self.relation, which, self.at, |event| found(event).map(ControlFlow::Continue)) }
     }

@@ -5,10 +5,11 @@
 use crate::catalog::{self, Lateness};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
-use crate::pg::scan::{self, EventScan, Scan, Visibility};
+use crate::pg::scan::{self, EventScan, Scan, Stored, Visibility};
 use crate::state::stream::Stream;
 use crate::tracking::histories::with_histories;
 use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
+use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::row::{Arrived, Lack};
 use crate::tracking::{blank, table};
 use gundb_core::{Event, Hlc, Lane, SiteId};
@@ -24,14 +25,14 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
     if !catalog::shares_tables()? {
         return Ok(());
     }
-    let each_key = |found: &mut dyn FnMut(String, Lateness) -> Result<()>| {
+    let each_key = |found: &mut dyn FnMut(String, Lateness, &Stored) -> Result<()>| {
         lanes.iter().try_for_each(|&(site, lane, after)| {
             let which = EventScan::Lane { index: stream.primary_key, site, lane, after };
             // SAFETY: the caller's promise.
             unsafe {
                 scan::walk(relation, which, Visibility::Latest, |event| {
                     let late = Lateness { hlc: event.mark.hlc, dot: event.mark.dot(stream.id), since: None, tries: 0 };
-                    event.key.map_or(Ok(()), |key| found(key.to_owned(), late)).map(ControlFlow::Continue)
+                    event.key.map_or(Ok(()), |key| found(key.to_owned(), late, event)).map(ControlFlow::Continue)
                 })
             }
         })
@@ -42,7 +43,7 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
     };
     if let Some(why) = obstacle {
         let mut rows = Vec::new();
-        each_key(&mut |key, late| {
+        each_key(&mut |key, late, _| {
             rows.push((key, late, why.clone()));
             if rows.len() < ROWS_AT_ONCE { Ok(()) } else { batch::file(table, &core::mem::take(&mut rows)) }
         })?;
@@ -59,10 +60,14 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
         lanes.iter().filter_map(|(site, lane, after)| Some(scan.event(site, *lane, after + 1)?.hlc)).min()
     };
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
-    let arrived = Arrived { after, since: since.unwrap_or(Hlc::MIN) };
     with_histories(&tracked, Visibility::Latest, |histories| {
+        let arrived =
+            Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes)? };
         let mut batch = Batch::new(histories);
-        each_key(&mut |key, late| batch.add(Job { key, lack: Lack::Events(&arrived), late: Some(late) }))?;
+        each_key(&mut |key, late, event| {
+            let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));
+            batch.add(Job { key, lack: Lack::Events(&arrived), late: Some(late), values })
+        })?;
         batch.finish().map(drop)
     })
 }

@@ -18,7 +18,7 @@ use crate::tracking::sums;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, is_unfinished};
 use gundb_core::tracked::Change;
-use gundb_core::{Event, SiteId};
+use gundb_core::{Event, Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -32,6 +32,8 @@ pub struct Job<'a> {
     pub lack: Lack<'a>,
     /// The first event that the row lacks, if that is known.
     pub late: Option<Lateness>,
+    /// The values of the row's one new event, if that is [informed](super::informed).
+    pub values: Option<Vec<(String, Json)>>,
 }
 
 /// Takes the locks that writing a table's rows needs. Returns false if that would take more than a moment.
@@ -61,7 +63,7 @@ pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> R
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         let is_locked = try_lock(tracked.table)?;
-        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Columns(properties), late: None }) {
+        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Columns(properties), late: None, values: None }) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -78,7 +80,7 @@ pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Res
     let Some(tracked) = table::find(table)? else { return Ok(()) };
     with_histories(&tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
-        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Anything, late }) {
+        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Anything, late, values: None }) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -102,7 +104,11 @@ fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) ->
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         histories.each(None, |key, changes| {
-            if is_wanted(&changes) { batch.add(Job { key: key.to_owned(), lack, late: None }) } else { Ok(()) }
+            if is_wanted(&changes) {
+                batch.add(Job { key: key.to_owned(), lack, late: None, values: None })
+            } else {
+                Ok(())
+            }
         })?;
         batch.finish().map(drop)
     })
@@ -207,7 +213,9 @@ impl<'a> Batch<'a> {
 
     fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
         self.writing(|writer| {
-            let write = |job: &Job| writer.for_row(|writer| row::write(writer, self.histories, &job.key, job.lack));
+            let write = |job: &Job| {
+                writer.for_row(|writer| row::write(writer, self.histories, &job.key, job.lack, job.values.as_deref()))
+            };
             // SAFETY: only triggers begin subtransactions here, and they do not use these histories.
             unsafe { self.histories.with_open_scan(|| jobs.iter().map(write).collect()) }
         })
@@ -249,7 +257,13 @@ impl<'a> Batch<'a> {
         match self.writing(|writer| writer.key_row(&job.key).and_then(|key| writer.find(&key)))? {
             Ok(Found::Row) => {
                 for properties in tracked.groups() {
-                    self.attempt(&[Job { key: job.key.clone(), lack: Lack::Columns(&properties), late: None }])?.ok();
+                    self.attempt(&[Job {
+                        key: job.key.clone(),
+                        lack: Lack::Columns(&properties),
+                        late: None,
+                        values: None,
+                    }])?
+                    .ok();
                 }
             }
             // No row can have this key, and none should.

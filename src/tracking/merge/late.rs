@@ -54,7 +54,8 @@ fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
         let mut keys = BTreeSet::from_iter(keys);
         for round in 1.. {
             let mut batch = Batch::appending(histories);
-            keys.into_iter().try_for_each(|key| batch.add(Job { key, lack: Lack::Anything, late: None }))?;
+            keys.into_iter()
+                .try_for_each(|key| batch.add(Job { key, lack: Lack::Anything, late: None, values: None }))?;
             keys = batch.finish()?;
             if keys.is_empty() || round == ROUNDS_MAX {
                 break;

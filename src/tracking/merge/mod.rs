@@ -6,6 +6,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `arrival` | events that have just arrived |
+//! | `informed` | arriving updates whose rows' histories need not be read |
 //! | `late` | further attempts at late rows |
 //! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
 //! | `row` | one row |
@@ -19,6 +20,7 @@ mod arrival;
 mod batch;
 mod clash;
 mod holders;
+mod informed;
 mod input;
 mod late;
 mod made_up;

@@ -4,10 +4,12 @@ use crate::error::Result;
 use crate::tracking::content::{Row, is_same};
 use crate::tracking::histories::{Histories, RawChange};
 use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::writer::{Found, Writer};
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::{Change, Patch, merge_crdts, number};
 use gundb_core::{Hlc, Json, Lane, SiteId};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Number of events from which on a key's old updates are not read again when new ones arrive.
@@ -22,6 +24,7 @@ pub struct Arrived {
     pub after: BTreeMap<(SiteId, Lane), u64>,
     /// Their least stamp.
     pub since: Hlc,
+    pub informed: Option<Informed>,
 }
 
 impl Arrived {
@@ -64,14 +67,37 @@ pub enum Outcome {
     Blocked(Vec<Holder>),
 }
 
-/// Writes the row of a key.
-pub fn write(writer: &mut Writer, histories: &Histories, key: &str, lack: Lack) -> Result<Outcome> {
+/// Writes the row of a key. `values` are those of its one new event, if that is [informed](super::informed).
+pub fn write(
+    writer: &mut Writer,
+    histories: &Histories,
+    key: &str,
+    lack: Lack,
+    values: Option<&[(String, Json)]>,
+) -> Result<Outcome> {
     let key_row = writer.key_row(key)?;
     let found = writer.find(&key_row)?;
     if found == Found::Busy {
         return Ok(Outcome::Busy);
     }
-    let Wanted { row, is_long, apart, is_contested, is_made_up } = wanted(writer, histories, key, &key_row, lack)?;
+    let is_informed = |arrived: &Arrived| {
+        arrived.informed.as_ref().zip(writer.old_writer()).is_some_and(|(informed, by)| informed.knows_version(by))
+    };
+    let Wanted { row, is_long, apart, is_contested, is_made_up } = match (lack, values) {
+        (Lack::Events(arrived), Some(values)) if is_informed(arrived) => {
+            let patches = values.iter().map(|(column, value)| (column.as_str(), Patch::Set(Cow::Borrowed(value))));
+            let row = patched(writer, &key_row, &patches.collect())?;
+            if cfg!(debug_assertions) {
+                let of_history = wanted(writer, histories, key, &key_row, lack)?.row;
+                // SAFETY: rows of the table.
+                let is_equal =
+                    |other: Row| writer.tracked.columns.iter().all(|column| unsafe { is_same(column, &other, &row) });
+                assert!(of_history.is_some_and(is_equal), "an informed update differs from the history of row {key}");
+            }
+            Wanted { row: Some(row), is_long: false, apart: None, is_contested: false, is_made_up: false }
+        }
+        _ => wanted(writer, histories, key, &key_row, lack)?,
+    };
     let written = Outcome::Written { is_long, apart, is_contested, is_made_up };
     if matches!(lack, Lack::Columns(_)) && (row.is_none() || found == Found::Nothing) {
         return Ok(written);

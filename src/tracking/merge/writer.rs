@@ -230,6 +230,15 @@ impl<'a> Writer<'a> {
         self.old.as_ref().map(|_| unsafe { (*self.old_slot).tts_tid })
     }
 
+    /// Returns the transaction that wrote the row that was found.
+    pub fn old_writer(&self) -> Option<pg_sys::TransactionId> {
+        // SAFETY: the writer's own slot, which holds a row of a heap.
+        self.old.as_ref().map(|_| unsafe {
+            let row = pg_sys::ExecFetchSlotHeapTuple(self.old_slot, false, core::ptr::null_mut());
+            (*(*row).t_data).t_choice.t_heap.t_xmin
+        })
+    }
+
     /// Takes a version that this transaction has written or deleted as the row that was found.
     pub fn recall(&mut self, mut place: ItemPointerData) -> Result<()> {
         // SAFETY: such a version stays until the transaction ends.

@@ -21,6 +21,7 @@ mod forks;
 mod growth;
 mod history;
 mod history_model;
+mod informed_updates;
 mod kills;
 mod large;
 mod large_clocks;
