@@ -269,7 +269,7 @@ extensions: extension-15
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config dev
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs, fleet
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -331,6 +331,12 @@ bench-growth: setup ## How cost grows with events, streams, lanes, clocks and si
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/growth.sh
+
+.PHONY: bench-fleet
+bench-fleet: setup ## What a hub's large clock costs: a delivery, a reconnection, and 300 devices (ten minutes)
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@$(PROGRAM)
+	@benches/fleet.sh
 
 bench-epochs: extension-15 ## What a day leaves in gundb.epoch at ten deliveries a second between five sites (minutes)
 	@benches/epochs.sh

@@ -1,0 +1,157 @@
+#!/usr/bin/env bash
+# What the size of a hub's clock costs. `make bench NAME=fleet` builds a release and calls this.
+#
+#   fleet.sh [curve] [devices]
+#
+# curve    for each size: the hub's processor time and WAL for a delivery of one event, from a device that takes only the
+#          hub's prices and from a site that holds everything; the bytes of that site's reconnection
+# devices  300 devices that write every ten seconds: the time from an append to its commit at the hub
+#
+# FLEET_SIZES lists sizes as SITESxRUNS, each with ten streams. The first is the rival of the others.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# shellcheck source=tests/cluster.sh
+source tests/cluster.sh
+
+readonly sizes=${FLEET_SIZES:-10x1 300x6 300x60 300x400} deliveries=200 pause_ms=50 count=${FLEET_DEVICES:-300}
+readonly settings=(shared_buffers=1GB max_wal_size=16GB checkpoint_timeout=1h autovacuum=off)
+
+sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
+at() { (cluster_use "$1" && sql "${@:2}"); }
+await() { until [[ $(at "$1" -c "$2") == t ]]; do sleep 0.1; done; }
+
+# start NAME SITESxRUNS SETTING...: a site with the events of a fleet.
+start() {
+    cluster_start "$1" 15 "${settings[@]}" "${@:3}"
+    at "$1" -o /dev/null -v sites="${2%x*}" -v runs="${2#*x}" -f benches/fleet.sql
+    # The epochs of the next run cover them.
+    cluster_restart "$1"
+}
+
+start_hub() {
+    start hub "$@"
+    at hub -o /dev/null -c "SELECT gundb.create_stream('prices')" -c "INSERT INTO prices (type) VALUES ('Set')" \
+        -c 'CREATE ROLE device LOGIN' -c "SELECT gundb.grant_peer('device')"
+    url=$(cluster_use hub && echo "postgres://device@127.0.0.1:$PGPORT/postgres?sslmode=disable")
+}
+
+remove() {
+    cluster_stop "$1" immediate
+    rm -rf "${cluster_home:?}/$1"
+}
+
+# start_devices COUNT: the coprocess `devices`, once all are in sync.
+start_devices() {
+    coproc devices { exec target/debug/devices "$cluster_home/devices" "$url" "$1"; }
+    read -r <&"${devices[0]}"
+}
+
+# devices_write EVENTS PAUSE_MS
+devices_write() {
+    echo "$1 $2" >&"${devices[1]}"
+    read -r <&"${devices[0]}"
+}
+
+stop_devices() {
+    local input=${devices[1]} process=$!
+    exec {input}>&-
+    wait "$process"
+    rm -rf "$cluster_home/devices"
+}
+
+# site_writes EVENTS PAUSE_MS
+site_writes() {
+    at site -c "DO \$\$ BEGIN FOR n IN 1..$1 LOOP
+        INSERT INTO sales (type) VALUES ('Sold'); COMMIT; PERFORM pg_sleep($2 / 1000.0); END LOOP; END \$\$"
+}
+
+# Prints the processor time in ns of the hub's lasting processes, and its position in the WAL.
+hub_totals() {
+    at hub -F ' ' -c "SELECT sum(split_part(pg_read_file('/proc/' || pid || '/schedstat'), ' ', 1)::bigint), pg_current_wal_insert_lsn() - '0/0'
+                        FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
+}
+
+# measure WRITER: prints µs and bytes of WAL for one delivery.
+measure() {
+    local before after sold
+    "$1" 50 "$pause_ms"
+    sleep 2
+    sold=$(at hub -c "SELECT count(*) FROM sales WHERE type = 'Sold'")
+    read -ra before <<<"$(hub_totals)"
+    "$1" "$deliveries" "$pause_ms"
+    sleep 0.5
+    read -ra after <<<"$(hub_totals)"
+    [[ $(at hub -c "SELECT count(*) - $sold FROM sales WHERE type = 'Sold'") == "$deliveries" ]] || { echo 'events are missing at the hub' >&2 && exit 1; }
+    echo "$(((after[0] - before[0]) / deliveries / 1000)) $(((after[1] - before[1]) / deliveries))"
+}
+
+readonly synced="SELECT coalesce(bool_or(state = 'connected' AND synced > since), false) FROM gundb.peer_state"
+site_bytes() { sleep 2 && at site -c 'SELECT sum(bytes_sent + bytes_received) FROM gundb.peer_state'; }
+
+# reconnect STATEMENT: prints the bytes of a reconnection, before which the statement runs at the hub.
+reconnect() {
+    local before
+    at site -o /dev/null -c "SELECT gundb.pause_peer('hub')"
+    before=$(site_bytes)
+    at hub -o /dev/null -c "$1"
+    at site -o /dev/null -c "SELECT gundb.resume_peer('hub')"
+    await site "$synced"
+    echo "$(($(site_bytes) - before))"
+}
+
+curve() {
+    local size small=() figures
+    printf '%9s | %-31s | %-31s | %s\n' '' 'a delivery from a device' 'from a site with all events' 'its reconnection'
+    printf '%9s | %15s %15s | %15s %15s | %11s %11s\n' entries 'CPU µs' 'WAL B' 'CPU µs' 'WAL B' 'no news, B' 'an event, B'
+    for size in $sizes; do
+        start_hub "$size"
+        start_devices 1
+        figures=$(measure devices_write)
+        stop_devices
+        start site "$size"
+        at site -o /dev/null -c "SELECT gundb.add_peer('hub', '$url')"
+        await site "$synced"
+        figures+=" $(measure site_writes) $(reconnect SELECT) $(reconnect "INSERT INTO prices (type) VALUES ('Set')")"
+        read -ra figures <<<"$figures"
+        ((${#small[@]})) || small=("${figures[@]}")
+        printf '%9d |' "$((${size%x*} * ${size#*x} * 10))"
+        for place in 0 1 2 3; do
+            awk -v now="${figures[place]}" -v small="${small[place]}" 'BEGIN { printf " %7d (%4.2f×)", now, now / small }'
+            ((place % 2 == 0)) || printf ' |'
+        done
+        printf ' %11d %11d\n' "${figures[@]:4}"
+        remove site
+        remove hub
+    done
+    echo 'Bars at 180,000 entries: at most 1.5× for a delivery, and 20,000 B without news.'
+}
+
+many_devices() {
+    start_hub 300x60 max_connections="$((count + 20))" track_commit_timestamp=on
+    start_devices "$count"
+    # In the first round, each device begins a lane and sends its first epoch.
+    devices_write 1 10000
+    local begun before after
+    begun=$(at hub -c 'SELECT now()')
+    read -ra before <<<"$(hub_totals)"
+    devices_write 6 10000
+    await hub "SELECT count(*) = 7 * $count FROM sales WHERE type = 'Sold'"
+    read -ra after <<<"$(hub_totals)"
+    at hub -c "SELECT format('$count devices, an event each every 10 s, 180,000 entries: at the hub after %s ms at p50, %s at p99 (bar: 1000), %s at most; the hub takes %s %% of a core',
+                             round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ms)), round(percentile_cont(0.99) WITHIN GROUP (ORDER BY ms)), round(max(ms)),
+                             $(((after[0] - before[0]) / 600000000)))
+                 FROM sales, LATERAL (SELECT 1000 * extract(epoch FROM pg_xact_commit_timestamp(sales.xmin) - hlc::timestamptz)) AS took (ms)
+                WHERE type = 'Sold' AND hlc > '$begun'::timestamptz"
+    stop_devices
+    remove hub
+}
+
+(($#)) || set -- curve devices
+for part; do
+    case $part in
+        curve) curve ;;
+        devices) many_devices ;;
+        *) echo "unknown part $part; choose curve or devices" >&2 && exit 2 ;;
+    esac
+done
