@@ -199,6 +199,15 @@ BEGIN
     IF facts IS NOT NULL THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_health(json_build_object(check_health.name, facts));
     END IF;
+    IF check_health.name = 'pending' AND status = 'OK' THEN
+        SELECT string_agg(i.message, '; ') INTO why
+          FROM (SELECT DISTINCT i.message FROM gundb.ignored_events() i JOIN pg_class c ON c.oid = i.relation ORDER BY 1 LIMIT 5) i;
+        IF why IS NOT NULL THEN
+            status := 'WARNING';
+            message := format('Events of other sites are ignored: %s.', why);
+            what_to_do := 'gundb.ignored_event has the first event of each kind. Correct the program that wrote it, or the view, and append again what is missing. Then run DELETE FROM gundb.ignored_event;';
+        END IF;
+    END IF;
 EXCEPTION WHEN OTHERS THEN
     GET STACKED DIAGNOSTICS why = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
     status := 'UNKNOWN';

@@ -166,6 +166,7 @@ $$;
 
 -- include 640-large-clocks.sql
 
+-- include 970-ignored-events.sql
 
 -- The last contact of a courier's peer was only this site's own look into the directory.
 UPDATE gundb.peer_state s SET last_contact = NULL

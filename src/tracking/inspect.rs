@@ -72,7 +72,11 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
             for change in history.standing().into_iter().filter(is_by_hand) {
                 let mut names = change.write().into_iter().flat_map(|write| write.columns());
                 if let Some(name) = names.find(|name| !tracked.declarations.knows(name)) {
-                    useless(Some(key), change, &format!("no site has a column \"{name}\""));
+                    let id = change.id;
+                    report(
+                        Some(key),
+                        &format!("the property \"{name}\" of event {id} is not shown, since no site has such a column"),
+                    );
                 }
             }
             Ok(())

@@ -2,11 +2,12 @@
 
 use crate::catalog;
 use crate::error::{Error, Result, state};
-use crate::pg::boundary::{warn_client, warning_with_hint};
+use crate::pg::boundary::warn_client;
 use crate::view::table::ViewTable;
 use gundb_core::view::not_updated;
 use gundb_core::{Clock, Dot};
 use std::collections::BTreeMap;
+use uuid::Uuid;
 
 /// Warns appenders that a view does not show some of their events. `left_out` has the reasons.
 pub fn warn_of_appended(view: &ViewTable, left_out: &BTreeMap<Dot, String>) -> Result<()> {
@@ -21,19 +22,35 @@ pub fn warn_of_appended(view: &ViewTable, left_out: &BTreeMap<Dot, String>) -> R
     )
 }
 
-/// Warns of probable misspellings in the events that were just read for a view. The warning goes to the server's log
-/// too, since events of other sites have no client here.
+/// Warns the client of probable misspellings in the events that were just read for a view.
 pub fn warn_of_misspellings(view: &ViewTable) -> Result<()> {
-    let found = view.misspellings.borrow_mut().take();
+    let warnings = misspellings(view)?;
     // The warning quotes the view's definition.
-    if found.is_empty() || !catalog::has_privilege(view.relation, "SELECT")? {
+    if warnings.is_empty() || !catalog::has_privilege(view.relation, "SELECT")? {
         return Ok(());
     }
+    let hint = "Correct the view with gundb.alter_view, or revert the event. If both are right, define the event's type \
+                with gundb.define_event.";
+    warnings.into_iter().try_for_each(|(warning, _)| warn_client(Error::new(b"01000", warning).hint(hint)))
+}
+
+/// Like [`warn_of_misspellings`] for events of other sites, which have no client here: `gundb.health` shows them.
+pub fn note_misspellings(view: &ViewTable) -> Result<()> {
+    let warnings = misspellings(view)?;
+    // Whoever has deleted a row is to get it again with the next such event.
+    view.misspellings.take();
+    warnings.iter().try_for_each(|(warning, id)| catalog::note_ignored(view.relation, warning, id))
+}
+
+/// Returns the warnings about the events that were just read, each with the first such event.
+fn misspellings(view: &ViewTable) -> Result<Vec<(String, Uuid)>> {
+    let found = view.misspellings.borrow_mut().take();
+    if found.is_empty() {
+        return Ok(Vec::new());
+    }
     let (label, defined) = (catalog::table_label(view.relation)?, catalog::defined_types(&view.record.stream)?);
-    let hint = "Correct the view with gundb.alter_view, or revert the event. If both names are right, define the \
-                event's type with gundb.define_event.";
-    let mut undefined = found.iter().filter(|found| !defined.contains(&found.kind));
-    undefined.try_for_each(|found| warning_with_hint(found.warning(&label), hint))
+    let undefined = found.into_iter().filter(|(found, _)| !defined.contains(&found.kind));
+    Ok(undefined.map(|(found, id)| (found.warning(&label), id)).collect())
 }
 
 /// Warns whoever creates or rebuilds a view if it lacks some of the stream's events, which `clock` covers. Returns

@@ -97,7 +97,11 @@ pub unsafe fn merge(
     origin: Origin,
     tried: &BTreeMap<Dot, Tried>,
 ) -> Result<usize> {
-    left_out::warn_of_misspellings(view)?;
+    if origin == Origin::Own {
+        left_out::warn_of_misspellings(view)?
+    } else {
+        left_out::note_misspellings(view)?
+    }
     let nothing = BTreeSet::new();
     let source = Source { relation, stream, view, counted: Counted::Brought { but: &nothing } };
     let may_be_late = origin != Origin::Own || transaction::with(|t| t.gave_ids);
@@ -178,6 +182,8 @@ pub unsafe fn merge(
     if let Some(told) = told {
         left_out::warn_of_appended(view, &told.into_inner())?;
     }
+    // Earlier events that were folded again are no news.
+    view.misspellings.borrow_mut().take();
     Ok(count(&left_out) + left)
 }
 

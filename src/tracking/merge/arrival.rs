@@ -11,6 +11,7 @@ use crate::tracking::histories::with_histories;
 use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::row::{Arrived, Lack};
+use crate::tracking::merge::slips;
 use crate::tracking::{blank, table};
 use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
@@ -68,7 +69,8 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
             let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));
             batch.add(Job { key, lack: Lack::Events(&arrived), late: Some(late), values })
         })?;
-        batch.finish().map(drop)
+        batch.finish()?;
+        slips::note(histories, lanes)
     })
 }
 

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `arrival` | events that have just arrived |
 //! | `informed` | arriving updates whose rows' histories need not be read |
+//! | `slips` | events of devices that the table ignores |
 //! | `late` | further attempts at late rows |
 //! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
 //! | `row` | one row |
@@ -26,6 +27,7 @@ mod late;
 mod made_up;
 mod numbers;
 mod row;
+mod slips;
 mod writer;
 
 pub use arrival::{bring_in, mark_late};

@@ -10,6 +10,7 @@
 //! | `row` | the row that they give |
 //! | `conflict` | writes that lost |
 //! | `clash` | two rows with one unique value: which gives way, and how |
+//! | `slip` | slips in events that no table has written |
 //! | `layout` | the columns of each site, and their first values |
 //! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
@@ -25,6 +26,7 @@ mod layout;
 mod lineage;
 mod row;
 pub mod schema;
+mod slip;
 mod stage;
 
 pub use change::{Action, Change, Clash, Write};
@@ -34,6 +36,7 @@ pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
 pub use row::{Cell, Row, merge_crdts, number};
+pub use slip::ignored_part;
 pub use stage::{Joiner, Stage};
 
 use uuid::Uuid;

@@ -1,4 +1,5 @@
-//! Event types and properties that a view passes over, and that nearly match a name in its definition.
+//! Event types and properties that a view passes over, and that nearly match a name in its definition; and
+//! events of a type that it names, and that give it nothing.
 //!
 //! Invariant: this only gives warnings, and never changes a row. Names are compared strictly, since each false warning
 //! is repeated by every program that appends: `Recieved` and `unit_price` are near `Received` and `unitPrice`, but
@@ -6,7 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use super::columns::{Column, Source};
+use uuid::Uuid;
+
+use super::columns::{Column, Selector, Source};
 use super::definition::{Reading, View};
 use super::path::{EventView, Path, Root, Step};
 use crate::fold::Effect;
@@ -16,28 +19,43 @@ const LETTERS_MIN: usize = 3;
 /// Maximum misspellings that are reported for one view.
 const REPORTED_MAX: usize = 100;
 
-/// A name in an event that is probably misspelt there, or in the view's definition.
+/// A probable mistake in events of one type, or in the view's definition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Misspelling {
-    /// Type of the event.
+    /// Type of the events.
     pub kind: String,
-    /// The event's property; None if its type is misspelt.
-    pub property: Option<String>,
-    /// The name in the view's definition.
-    pub expected: String,
+    slip: Slip,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Slip {
+    /// The type is near this one of the definition.
+    Type(String),
+    /// A property of the event is near one of the definition.
+    Property { found: String, expected: String },
+    /// The definition names the type, and the event has nothing at any path for it. This is the first.
+    NoValue(String),
+    /// The definition names the type, and the event lacks the view's key.
+    NoKey,
 }
 
 impl Misspelling {
     /// Returns the warning for a view with this quoted name.
     pub fn warning(&self, view: &str) -> String {
-        let Misspelling { kind, property, expected } = self;
-        match property {
-            None => format!("view {view} reads events of type \"{expected}\", but an event has the type \"{kind}\""),
-            Some(property) => {
+        let kind = &self.kind;
+        match &self.slip {
+            Slip::Type(expected) => {
+                format!("view {view} reads events of type \"{expected}\", but an event has the type \"{kind}\"")
+            }
+            Slip::Property { found, expected } => {
                 format!(
-                    "view {view} reads the property \"{expected}\", but an event of type \"{kind}\" has \"{property}\""
+                    "view {view} reads the property \"{expected}\", but an event of type \"{kind}\" has \"{found}\""
                 )
             }
+            Slip::NoValue(path) => {
+                format!("view {view} reads {path}, but an event of type \"{kind}\" has nothing there")
+            }
+            Slip::NoKey => format!("view {view} skips an event of type \"{kind}\", since it lacks the view's key"),
         }
     }
 }
@@ -46,44 +64,57 @@ impl Misspelling {
 #[derive(Debug, Default)]
 pub struct Misspellings {
     known: BTreeSet<Misspelling>,
-    unreported: Vec<Misspelling>,
+    unreported: Vec<(Misspelling, Uuid)>,
 }
 
 impl Misspellings {
     /// Checks an event that the view has read. An event that gives a value to every column costs nothing more.
     pub fn check(&mut self, view: &View, event: &EventView<'_>, reading: &Reading) {
-        let found = match reading {
+        let slip = match reading {
             Reading::Event { effect: Effect::Fold(columns), .. } if columns.iter().any(Vec::is_empty) => {
                 let idle = view.columns.0.iter().zip(columns).filter(|(_, operations)| operations.is_empty());
                 let mut paths = idle.flat_map(|(column, _)| paths_of(column, event.kind));
-                misspelt_type(view, event).or_else(|| paths.find_map(|path| misspelt_property(view, event, path)))
+                let misspelt =
+                    misspelt_type(view, event).or_else(|| paths.find_map(|path| misspelt_property(view, event, path)));
+                misspelt.or_else(|| missing_value(view, event))
             }
             Reading::NotTaken => misspelt_type(view, event),
-            Reading::NoKey => view.key.0.iter().find_map(|part| misspelt_property(view, event, &part.path)),
+            Reading::NoKey => {
+                let misspelt = view.key.0.iter().find_map(|part| misspelt_property(view, event, &part.path));
+                misspelt.or_else(|| view.event_types().any(|named| named == event.kind).then_some(Slip::NoKey))
+            }
             _ => None,
         };
+        let found = slip.map(|slip| Misspelling { kind: event.kind.to_owned(), slip });
         if let Some(found) = found.filter(|found| self.known.len() < REPORTED_MAX && !self.known.contains(found)) {
             self.known.insert(found.clone());
-            self.unreported.push(found);
+            self.unreported.push((found, event.id));
         }
     }
 
-    /// Returns the misspellings that were found since the last call.
-    pub fn take(&mut self) -> Vec<Misspelling> {
+    /// Returns the misspellings that were found since the last call, each with the id of its first event.
+    pub fn take(&mut self) -> Vec<(Misspelling, Uuid)> {
         std::mem::take(&mut self.unreported)
     }
 }
 
-fn misspelt_type(view: &View, event: &EventView<'_>) -> Option<Misspelling> {
+fn misspelt_type(view: &View, event: &EventView<'_>) -> Option<Slip> {
     if view.event_types().any(|named| named == event.kind) {
         return None;
     }
-    let expected = view.event_types().find(|named| is_near(named, event.kind))?;
-    Some(Misspelling { kind: event.kind.to_owned(), property: None, expected: expected.to_owned() })
+    view.event_types().find(|named| is_near(named, event.kind)).map(|named| Slip::Type(named.to_owned()))
+}
+
+fn missing_value(view: &View, event: &EventView<'_>) -> Option<Slip> {
+    let by_type = view.columns.0.iter().filter(|column| matches!(column.value, Some(Selector::ByType(_))));
+    let first = by_type.flat_map(|column| paths_of(column, event.kind)).next()?;
+    let mut paths = view.columns.0.iter().flat_map(|column| paths_of(column, event.kind));
+    let is_empty = paths.all(|path| path.find(event).is_none());
+    is_empty.then(|| Slip::NoValue(Path { negated: false, ..first.clone() }.to_string()))
 }
 
 /// Looks for a property with a similar name beside the first step of a path that leads nowhere.
-fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<Misspelling> {
+fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<Slip> {
     let document = match path.root {
         Root::Data => event.data,
         Root::Meta => event.meta,
@@ -96,8 +127,8 @@ fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<
         let mut paths = of_columns.chain(view.key.0.iter().map(|part| &part.path));
         paths.any(|other| matches!(other.steps.strip_prefix(parent), Some([Step::Name(read), ..]) if read == name))
     };
-    let property = document.find_name(parent, &|name| is_near(expected, name) && !is_read(name))?;
-    Some(Misspelling { kind: event.kind.to_owned(), property: Some(property), expected: expected.clone() })
+    let found = document.find_name(parent, &|name| is_near(expected, name) && !is_read(name))?;
+    Some(Slip::Property { found, expected: expected.clone() })
 }
 
 /// Returns the paths that a column follows in events of a type.
@@ -131,7 +162,6 @@ fn is_near(a: &str, b: &str) -> bool {
 mod tests {
     use super::*;
     use crate::{Hlc, Json, Limits, SiteId};
-    use uuid::Uuid;
 
     fn warnings(key: &str, events: &[(&str, &str)]) -> Vec<String> {
         let columns = r#"{"on_hand": {"fold": "sum", "value": {"Received": "qty", "Sold": "-qty"}},
@@ -146,7 +176,7 @@ mod tests {
             let event = EventView { key: Some("a"), kind, id, site, hlc, data: &data, meta: &Json::Null };
             found.check(&view, &event, &view.read(&event));
         }
-        found.take().iter().map(|found| found.warning("v")).collect()
+        found.take().iter().map(|(found, _)| found.warning("v")).collect()
     }
 
     #[test]
@@ -167,9 +197,21 @@ mod tests {
     }
 
     #[test]
+    fn an_event_of_a_named_type_that_gives_nothing_is_reported() {
+        let no_value = r#"view v reads qty, but an event of type "Sold" has nothing there"#;
+        assert_eq!(warnings("@key", &[("Sold", r#"{"quantity": 1}"#), ("Sold", "7")]), [no_value]);
+        let no_key = r#"view v skips an event of type "Sold", since it lacks the view's key"#;
+        assert_eq!(warnings("shop", &[("Sold", r#"{"qty": 1}"#), ("Counted", "{}")]), [no_key]);
+    }
+
+    #[test]
     fn other_types_and_absent_properties_are_not_reported() {
-        let events =
-            [("Counted", r#"{"qyt": 1}"#), ("Sold", r#"{"note": 1}"#), ("Sold", "7"), ("Moved", r#"{"lat": 1}"#)];
+        let events = [
+            ("Counted", r#"{"qyt": 1}"#),
+            ("Sold", r#"{"qty": null}"#),
+            ("Sold", r#"{"lat": 1}"#),
+            ("Moved", r#"{"lat": 1}"#),
+        ];
         assert_eq!(warnings("@key", &events), [""; 0]);
     }
 

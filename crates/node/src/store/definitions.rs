@@ -49,6 +49,8 @@ pub struct Stream {
     pub closed: bool,
     /// Columns that sites have declared, as events name them, if the stream is the history of a tracked table.
     pub table_columns: BTreeSet<String>,
+    /// The columns of that table's key.
+    pub table_key: Vec<String>,
     pub types: BTreeMap<String, Type>,
     pub upcasts: Upcasts,
 }
@@ -77,6 +79,7 @@ impl Definitions {
                     group,
                     closed: false,
                     table_columns: BTreeSet::new(),
+                    table_key: Vec::new(),
                     types: BTreeMap::new(),
                     upcasts: Upcasts::default(),
                 },
@@ -141,6 +144,7 @@ impl Definitions {
             }
             TABLE_TRACKED => {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {
+                    stream.table_key = layout.key;
                     stream.table_columns.extend(layout.columns.into_values());
                 }
             }

@@ -1,7 +1,9 @@
 //! Warnings about events that were just appended, and that views or a tracked table do not show as their author
 //! probably meant.
 
-use gundb_core::tracked::{Action, Change};
+use std::collections::BTreeSet;
+
+use gundb_core::tracked::{Change, ignored_part};
 use gundb_core::view::{Misspellings, not_updated};
 use gundb_core::{Dot, Event, Json, LaneKey};
 
@@ -11,6 +13,9 @@ use crate::store::reader::Reader;
 use crate::store::tables::EventAddress;
 use crate::store::{Appended, Edge};
 use crate::view::reading::{document, mark, with_view_of};
+
+/// Maximum warnings about a tracked table in one call.
+const IGNORED_MAX: usize = 10;
 
 impl Edge {
     /// Returns warnings about the events just appended, which must be of one stream: for each view that leaves some of
@@ -30,12 +35,12 @@ impl Edge {
         if views.is_empty() && stream.table_columns.is_empty() {
             return Ok(Vec::new());
         }
-        let (snapshot, mut unusable) = (self.snapshot()?, Vec::new());
+        let (snapshot, mut ignored) = (self.snapshot()?, BTreeSet::new());
         for Dot { site, stream: id, lane, seq } in appended.iter().filter(|one| !one.duplicate).map(|one| one.dot) {
             let number = snapshot.lane(&LaneKey { site, stream: id, lane })?.map(|(number, _)| number);
             let Some(place) = number.and_then(|number| EventAddress::new(number, seq)) else { continue };
             let event = snapshot.event(place)?.ok_or_else(|| Error::damaged("an appended event is missing"))?;
-            unusable.extend(table_objection(stream, &event)?);
+            ignored.extend(table_objection(stream, &event)?);
             let may_be_misspelt = may_quote && !stream.types.contains_key(&event.kind);
             for (view, reasons, misspellings) in &mut views {
                 reasons.extend(snapshot.left_out(view.group, place)?);
@@ -44,21 +49,19 @@ impl Edge {
                 }
             }
         }
-        let mut warnings = Vec::from_iter(unusable.first().map(|first| match unusable.len() {
-            1 => format!("event stored, but table \"{name}\" cannot use it: {first}"),
-            count => format!("{count} events stored, but table \"{name}\" cannot use them; the first: {first}"),
-        }));
+        let mut warnings =
+            Vec::from_iter(ignored.iter().take(IGNORED_MAX).map(|part| format!("table \"{name}\" ignores {part}")));
         for (view, reasons, mut misspellings) in views {
             let label = format!("\"{}\"", view.name);
             warnings
                 .extend(reasons.first().map(|first| not_updated(&label, reasons.len(), may_quote.then_some(first))));
-            warnings.extend(misspellings.take().iter().map(|found| found.warning(&label)));
+            warnings.extend(misspellings.take().iter().map(|(found, _)| found.warning(&label)));
         }
         Ok(warnings)
     }
 }
 
-/// Returns why sites that track a table cannot use an event of its history. None if the stream is no history.
+/// Returns what sites that track a table ignore of an event of its history. None if the stream is no history.
 fn table_objection(stream: &Stream, event: &Event) -> Result<Option<String>> {
     if stream.table_columns.is_empty() {
         return Ok(None);
@@ -68,12 +71,6 @@ fn table_objection(stream: &Stream, event: &Event) -> Result<Option<String>> {
         _ => None,
     };
     let change = Change::read(event.id, mark(event), &event.kind, members, Some(&document(&event.meta)?));
-    let mut columns = change.write().into_iter().flat_map(|write| write.columns());
-    Ok(match change.action {
-        Action::Invalid(reason) => Some(reason.to_owned()),
-        _ if event.key.is_none() => Some("it has no key".to_owned()),
-        _ => columns
-            .find(|name| !stream.table_columns.contains(*name))
-            .map(|name| format!("no site has a column \"{name}\"")),
-    })
+    let is_column = |name: &str| stream.table_columns.contains(name);
+    Ok(ignored_part(&change, event.key.as_deref(), &stream.table_key, is_column))
 }

@@ -1,0 +1,48 @@
+//! Records events of devices that a tracked table ignores, so that `gundb.health` shows them.
+
+use crate::catalog;
+use crate::error::Result;
+use crate::pg::scan::{EventScan, Stored};
+use crate::tracking::declarations::own_sites;
+use crate::tracking::histories::{Histories, change};
+use gundb_core::forget::NO_SALT;
+use gundb_core::tracked::{Action, ignored_part};
+use gundb_core::{Lane, SiteId};
+use std::collections::BTreeMap;
+
+/// Checks the events after these seqs, of the sites that do not track the table.
+pub fn note(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<()> {
+    let (tracked, mut found) = (histories.tracked, BTreeMap::new());
+    for &(site, lane, after) in lanes {
+        if tracked.declarations.lineage.origin_of(&site).is_some() || own_sites()?.contains(&site) {
+            continue;
+        }
+        histories.walk(EventScan::Lane { index: histories.stream.primary_key, site, lane, after }, |event| {
+            if let Some(part) = slip(histories, event)? {
+                found.entry(part).or_insert(event.id);
+            }
+            Ok(())
+        })?;
+    }
+    for (part, id) in found {
+        let message = format!("table {} ignores {part}", catalog::quoted_table(tracked.table)?);
+        catalog::note_ignored(tracked.table, &message, &id)?;
+    }
+    Ok(())
+}
+
+fn slip(histories: &Histories, event: &Stored) -> Result<Option<String>> {
+    // Forgotten events have lost their content, and gundb's own are no changes of rows.
+    if event.salt == NO_SALT || event.kind.starts_with("gundb.") {
+        return Ok(None);
+    }
+    let (tracked, change) = (histories.tracked, change(event));
+    let key: Vec<_> = tracked.key.iter().map(|at| tracked.columns[*at].property.clone()).collect();
+    let part = ignored_part(&change, event.key, &key, |name| tracked.declarations.knows(name));
+    let Some(key) = event.key.filter(|_| part.is_none() && matches!(change.action, Action::Update(_) | Action::Delete))
+    else {
+        return Ok(part);
+    };
+    let is_first = histories.first_events(key, 1)?.first().is_some_and(|first| first.mark == event.mark);
+    Ok(is_first.then(|| "an event, since no row has its key".to_owned()))
+}
