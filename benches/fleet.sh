@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.."
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 
-readonly sizes=${FLEET_SIZES:-10x1 300x6 300x60 300x400} deliveries=200 pause_ms=50 count=${FLEET_DEVICES:-300}
+readonly sizes=${FLEET_SIZES:-10x1 300x6 300x60 300x400} deliveries=40 pause_ms=50 count=${FLEET_DEVICES:-300}
 readonly settings=(shared_buffers=1GB max_wal_size=16GB checkpoint_timeout=1h autovacuum=off)
 
 sql() { psql -X -q -A -t -v ON_ERROR_STOP=1 "$@"; }
@@ -72,18 +72,22 @@ hub_totals() {
                         FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
 }
 
-# measure WRITER: prints µs and bytes of WAL for one delivery.
-measure() {
+# batch WRITER: prints µs and bytes of WAL for one delivery.
+batch() {
     local before after sold
-    "$1" 50 "$pause_ms"
-    sleep 2
-    sold=$(at hub -c "SELECT count(*) FROM sales WHERE type = 'Sold'")
+    sold=$(at hub -c "SELECT count(*) FROM sales WHERE hlc > now() - interval '1 day'")
     read -ra before <<<"$(hub_totals)"
     "$1" "$deliveries" "$pause_ms"
-    sleep 0.5
+    await hub "SELECT count(*) = $sold + $deliveries FROM sales WHERE hlc > now() - interval '1 day'"
     read -ra after <<<"$(hub_totals)"
-    [[ $(at hub -c "SELECT count(*) - $sold FROM sales WHERE type = 'Sold'") == "$deliveries" ]] || { echo 'events are missing at the hub' >&2 && exit 1; }
     echo "$(((after[0] - before[0]) / deliveries / 1000)) $(((after[1] - before[1]) / deliveries))"
+}
+
+# measure WRITER: prints the medians of seven batches. They leave out what the worker does once, after a new peer.
+measure() {
+    local column
+    for _ in {1..7}; do batch "$1"; done >"$cluster_home/batches"
+    for column in 1 2; do cut -d ' ' -f "$column" "$cluster_home/batches" | sort -n | sed -n 4p; done | xargs
 }
 
 readonly synced="SELECT coalesce(bool_or(state = 'connected' AND synced > since), false) FROM gundb.peer_state"

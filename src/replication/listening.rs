@@ -67,7 +67,7 @@ impl Listening {
         if self.streams.replace(streams.clone()).is_some_and(|before| Rc::ptr_eq(&before, &streams)) {
             return Ok(());
         }
-        // A stream that is declared and has no table counts too: the worker may have announced it before it was dropped.
+        // A declared stream without a table counts too: the worker may have announced it before it was dropped.
         let streams = spi::as_owner(|| spi::with_latest_snapshot(catalog::known_streams))?;
         let sent: Vec<_> = streams.iter().filter(|stream| self.flow.matches(stream)).collect();
         let wanted = match sent.len() < streams.len() && sent.len() <= STREAMS_MAX {

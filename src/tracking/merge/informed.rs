@@ -28,7 +28,7 @@ const EVENTS_MIN: u64 = if cfg!(debug_assertions) { 4 } else { 100 };
 /// The events that the author of a delivery had not seen when it wrote the first of them, the delivery's included.
 pub struct Informed {
     hasher: RandomState,
-    /// By the hash of a key: true if it has several such events.
+    /// Hashes of their keys, each with whether the key has several such events.
     has_several: HashMap<u64, bool>,
     /// The oldest transaction that was running when they were collected.
     horizon: TransactionId,

@@ -3,8 +3,8 @@
 use super::change::{Action, Change};
 use crate::json::Json;
 
-/// Returns what a table ignores of an event, and why: `an event, since it has no key`. `key_properties` are those of the
-/// table's key, and `is_column` says whether any site has declared a property.
+/// Returns what a table ignores of an event, and why: `an event, since it has no key`. `key_properties` are those of
+/// the table's key, and `is_column` says whether any site has declared a property.
 pub fn ignored_part(
     change: &Change,
     key: Option<&str>,
