@@ -147,10 +147,10 @@ pub enum Page {
     },
 }
 
-/// Number of epochs that are read at once.
+/// Maximum number of epochs that are read at once.
 const EPOCHS_AT_ONCE: usize = 16;
-/// Entries of all epoch clocks after which a page ends. Epochs are sent as differences, but both ends hold them whole
-/// in memory.
+/// Maximum entries of all epoch clocks of a page, unless it has only one transaction. Epochs are mostly sent as
+/// differences, but the first of each run is whole, and both ends hold all of them whole in memory.
 const ENTRIES_MAX: usize = 1_000_000;
 
 impl Page {
@@ -160,25 +160,11 @@ impl Page {
         mut transactions: Vec<Transaction>,
         filter: &PageFilter<'_>,
         mut more: bool,
-        mut epochs_of: impl FnMut(&BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, E>,
+        epochs_of: impl FnMut(&BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, E>,
     ) -> Result<Page, E> {
-        let (mut epochs, mut entries) = (Vec::new(), 0);
-        let (mut told, mut wanted) = (BTreeSet::new(), BTreeSet::new());
-        for at in 1..=transactions.len() {
-            let events = transactions.get(at - 1).into_iter().flat_map(|transaction| &transaction.events);
-            wanted.extend(events.map(Event::epoch_id).filter(|epoch| told.insert(*epoch)));
-            if wanted.len() < EPOCHS_AT_ONCE && at < transactions.len() {
-                continue;
-            }
-            let found = epochs_of(&std::mem::take(&mut wanted))?;
-            entries += found.iter().map(|record| record.clock.len()).sum::<usize>();
-            epochs.extend(found);
-            if entries > ENTRIES_MAX && at < transactions.len() {
-                transactions.truncate(at);
-                more = true;
-                break;
-            }
-        }
+        let (count, epochs) = fitting(&transactions, epochs_of)?;
+        more |= count < transactions.len();
+        transactions.truncate(count);
         let greatest = transactions.iter().map(Transaction::greatest_stamp).max();
         let requires = greatest.map_or_else(Clock::new, |greatest| filter.requires(greatest));
         Ok(Page::Transactions {
@@ -191,6 +177,38 @@ impl Page {
             withheld: filter.withheld,
         })
     }
+}
+
+/// Returns the number of transactions whose epochs fit into a page, at least one, and those epochs.
+fn fitting<E>(
+    transactions: &[Transaction],
+    mut epochs_of: impl FnMut(&BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, E>,
+) -> Result<(usize, Vec<EpochRecord>), E> {
+    let (mut epochs, mut entries, mut at_once) = (Vec::new(), 0, 1);
+    // The wanted epochs, each with the first transaction that refers to it.
+    let (mut told, mut wanted) = (BTreeSet::new(), BTreeMap::new());
+    for (at, transaction) in transactions.iter().enumerate() {
+        let new = transaction.events.iter().map(Event::epoch_id).filter(|epoch| told.insert(*epoch));
+        wanted.extend(new.map(|epoch| (epoch, at)));
+        if wanted.len() < at_once && at + 1 < transactions.len() {
+            continue;
+        }
+        let wanted = std::mem::take(&mut wanted);
+        let first_use = |record: &EpochRecord| wanted.get(&record.epoch).copied().unwrap_or(at);
+        let mut found = epochs_of(&wanted.keys().copied().collect())?;
+        found.sort_by_key(first_use);
+        let too_many = found.iter().find(|record| {
+            entries += record.clock.len();
+            entries > ENTRIES_MAX && first_use(record) > 0
+        });
+        let end = too_many.map(first_use);
+        epochs.extend(found.into_iter().filter(|record| end.is_none_or(|end| first_use(record) < end)));
+        if let Some(end) = end {
+            return Ok((end, epochs));
+        }
+        at_once = if entries > ENTRIES_MAX / EPOCHS_AT_ONCE { 1 } else { EPOCHS_AT_ONCE };
+    }
+    Ok((transactions.len(), epochs))
 }
 
 impl Page {
@@ -394,5 +412,40 @@ fn leave_out(ranges: &[Range], left_out: &mut BTreeMap<LaneKey, Seq>) {
     for range in ranges {
         let from = left_out.entry(range.lane).or_insert(range.first);
         *from = range.first.min(*from);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gundb_core::{Chain, Lane};
+    use uuid::Uuid;
+
+    /// Returns how many transactions of different runs fit into a page, if each has an epoch with so many entries.
+    fn count_fitting(runs: u64, entries: u64) -> usize {
+        let (site, stream, hlc) = (SiteId(Uuid::nil()), StreamId(Uuid::nil()), Hlc::MIN);
+        let dot = |run| Dot { site, stream, lane: Lane::new(Run::new(run).unwrap(), 0), seq: 1 };
+        let clock: Clock = (1..=entries).map(dot).collect();
+        let transaction = |run| {
+            let (dot, id, chain, salt) = (dot(run), Uuid::nil(), Chain([0; 16]), [0; 16]);
+            let (kind, key, data, meta) = (String::new(), None, String::new(), String::new());
+            let event = Event { dot, hlc, xact: hlc, epoch: 0, id, kind, key, data, meta, salt, chain };
+            Transaction { id: TransactionId { site, run: dot.lane.run(), xact: hlc }, events: vec![event], ends: hlc }
+        };
+        // Later transactions have smaller runs, so that epochs are found in another order than they are used.
+        let transactions: Vec<_> = (1..=runs).rev().map(transaction).collect();
+        let record = |epoch: &Epoch| EpochRecord { epoch: *epoch, clock: clock.clone() };
+        let (count, epochs) = fitting::<()>(&transactions, |wanted| Ok(wanted.iter().map(record).collect())).unwrap();
+        let used: BTreeSet<_> = transactions[..count].iter().map(|one| one.events[0].epoch_id()).collect();
+        assert_eq!(used, epochs.iter().map(|record| record.epoch).collect());
+        count
+    }
+
+    #[test]
+    fn page_ends_before_its_epochs_exceed_what_the_receiver_takes() {
+        assert_eq!(count_fitting(40, 10), 40);
+        assert_eq!(count_fitting(40, 60_000), 16);
+        assert_eq!(count_fitting(40, 180_000), 5);
+        assert_eq!(count_fitting(3, 1_100_000), 1);
     }
 }

@@ -9,7 +9,8 @@ use crate::limits::TYPE_BYTES_MAX;
 /// - the message before compression, once: 72 MiB, and as much again for the texts of its events;
 /// - its columns, of 22 entries for an event at most, each 8 bytes and three times that while it is read: 50 MiB;
 /// - 216 bytes for an event, 56 for a transaction, and a type for each event: 26 MiB, and 25 MiB of the longest types;
-/// - 32 bytes for an entry of a clock, and 320 more for each site and stream that begins a list of them: 215 MiB.
+/// - 32 bytes for an entry of a clock, and 320 more for each site and stream that begins a list of them: 215 MiB in a
+///   hello or a receipt, and 670 MiB in a bundle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WireLimits {
     /// Maximum bytes of a message before compression.
@@ -26,7 +27,7 @@ pub struct WireLimits {
     pub entries_max: u64,
     /// Maximum number of entries in all clocks of a message together.
     pub clock_entries_max: u64,
-    /// Maximum number of [origins](crate::Clock::origins) in all clocks of a message together.
+    /// Maximum number of [origins](crate::Clock::origins) in all clocks of a message other than a bundle.
     pub clock_origins_max: u64,
     /// Maximum number of entries of a clock that the hello of a session has whole, if the peer can do without.
     pub whole_clock_max: u64,
