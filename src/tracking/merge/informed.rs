@@ -17,7 +17,7 @@ use crate::pg::spi;
 use crate::tracking::histories::{Histories, change};
 use gundb_core::forget::NO_SALT;
 use gundb_core::tracked::{Action, UPDATED};
-use gundb_core::{Json, Lane, SiteId};
+use gundb_core::{Dot, Json, Lane, SiteId};
 use pgrx::pg_sys::{self, TransactionId};
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -84,7 +84,8 @@ impl Informed {
 }
 
 /// Returns the lanes of other runs with events that the author had not seen, each with the last seq that it had. None
-/// if there are too many, or if the author's own run has later events here already.
+/// if there are too many, or if an event that counts as seen has a later stamp: one of the author's own run that is
+/// here already, or one that a faulty author claims to have seen.
 fn unseen_lanes(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<Option<Vec<(SiteId, Lane, u64)>>> {
     let (stream, table) = (histories.stream.id, histories.stream.table());
     // SAFETY: within `with_scan`.
@@ -106,14 +107,21 @@ fn unseen_lanes(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<
     else {
         return Ok(None);
     };
-    let beyond = held.restrict_to_streams(|other| other == stream).difference(&seen);
+    let held = held.restrict_to_streams(|other| other == stream);
+    let (covered, beyond) = (held.meet(&seen), held.difference(&seen));
+    if covered.len() as u64 > arrived {
+        return Ok(None);
+    }
     let (own, others): (Vec<_>, Vec<_>) =
         beyond.iter().partition(|head| (head.site, head.lane.run()) == (site, lane.run()));
     let has_later = with_scan(&table, |scan| {
-        own.iter().any(|head| {
-            let before = lanes.iter().find(|(_, lane, _)| *lane == head.lane).map_or(head.seq, |(.., after)| *after);
+        let before = own.iter().map(|head| {
+            let seq = lanes.iter().find(|(_, lane, _)| *lane == head.lane).map_or(head.seq, |(.., after)| *after);
+            Dot { seq, ..*head }
+        });
+        before.chain(covered.iter()).filter(|dot| dot.seq > 0).any(|dot| {
             // SAFETY: within `with_scan`.
-            before > 0 && unsafe { scan.event(&site, head.lane, before) }.is_none_or(|last| last.hlc >= first.hlc)
+            unsafe { scan.event(&dot.site, dot.lane, dot.seq) }.is_none_or(|last| last.hlc >= first.hlc)
         })
     })?;
     let unseen: Vec<_> =
