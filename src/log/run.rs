@@ -108,7 +108,7 @@ fn draw(database: &Database) -> Result<()> {
 
 /// Ends the run at once; the next append draws another. The caller has locked out all appenders.
 pub fn end() -> Result<()> {
-    change_log::note(&[Change::Anything])?;
+    change_log::note(&[Change::EndOfRun])?;
     database()?.end_run();
     transaction::with(transaction::Transaction::clear_run);
     Ok(())

@@ -101,10 +101,12 @@ impl Kept {
         }
         self.open.extend(since.entries.iter().map(|entry| (entry.transaction, entry.change)));
         let mut moved = BTreeMap::<u32, Lanes>::new();
-        for (_, change) in self.open.iter().filter(|(id, _)| now.has(*id) || now.own == Some(*id)) {
+        let counts =
+            |(id, change): &&(u64, Change)| now.has(*id) || now.own == Some(*id) || *change == Change::EndOfRun;
+        for (_, change) in self.open.iter().filter(counts) {
             match *change {
                 Change::Lane(table, site, lane) => drop(moved.entry(table.to_u32()).or_default().insert((site, lane))),
-                Change::Anything => (self.clock, self.tables) = Default::default(),
+                Change::Anything | Change::EndOfRun => (self.clock, self.tables) = Default::default(),
             }
         }
         self.open.retain(|(id, _)| !now.has(*id));

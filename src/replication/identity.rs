@@ -51,7 +51,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     catalog::add_definers(&[SiteId(Uuid::from_bytes(before.site))])?;
     copy_detection::settle(true)?;
     catalog::delete_inbound_contacts()?;
-    change_log::note(&[Change::Anything])?;
+    change_log::note(&[Change::EndOfRun])?;
     transaction::with(|t| t.ends_run = true);
     Ok(SiteId(Uuid::from_bytes(site)))
 }

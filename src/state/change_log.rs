@@ -22,8 +22,10 @@ const NAME: &CStr = c"gundb change log";
 pub enum Change {
     /// Events were stored in a lane of a stream's table.
     Lane(Oid, SiteId, Lane),
-    /// Any lane may have changed: by a delete, a restore, a change of triggers, or the end of the run.
+    /// Any lane may have changed: by a delete, a restore, or a change of triggers.
     Anything,
+    /// The run ends, even if the transaction is rolled back. Its last appends are in no entry.
+    EndOfRun,
 }
 
 #[derive(Clone, Copy)]
@@ -97,7 +99,7 @@ fn slot(position: u64) -> *mut Entry {
 /// Notes changes that this transaction is about to make.
 pub fn note(changes: &[Change]) -> Result<()> {
     let transaction = snapshot::own_transaction()?;
-    if HAS_NOTED_ANYTHING.get() == transaction {
+    if HAS_NOTED_ANYTHING.get() == transaction && !changes.contains(&Change::EndOfRun) {
         return Ok(());
     }
     if changes.contains(&Change::Anything) {

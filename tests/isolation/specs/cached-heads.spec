@@ -1,5 +1,5 @@
 # A session that has cached the heads of a stream gets the clock of its snapshot, whatever others do meanwhile: commit,
-# roll back, or load rows without triggers.
+# roll back, end the run, or load rows without triggers.
 
 setup
 {
@@ -38,10 +38,12 @@ step restore
     INSERT INTO moves TABLE last_event;
     ALTER TABLE moves ENABLE ALWAYS TRIGGER zz_gundb_stamp;
 }
+step end_run    { BEGIN; SAVEPOINT before; DO $$ BEGIN PERFORM gundb.reset(); END $$; ROLLBACK TO before; }
 
 permutation look write look commit look
 permutation look write look rollback look
 permutation look begin_read write commit look end_read look
 permutation write begin_read commit look end_read look
+permutation look write commit end_run look rollback look
 permutation look lose look restore look
 permutation lose begin_read restore look end_read look
