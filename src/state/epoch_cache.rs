@@ -12,17 +12,23 @@ use std::collections::BTreeMap;
 /// Number of epochs and of their lanes from which on the cache begins anew. Each takes about a hundred bytes.
 const SIZE_MAX: usize = 20_000;
 
-/// Number of lanes in bases from which on they are all dropped. Each takes 16 bytes, unless clocks share it.
-const BASES_SIZE_MAX: usize = 4_000_000;
+/// Bytes of bases from which on they are all dropped. Entries that clocks share count for each.
+const BASES_BYTES_MAX: usize = 64 << 20;
+
+struct Base {
+    number: u64,
+    clock: Clock,
+    bytes: usize,
+}
 
 struct Cache {
     clocks: BTreeMap<(Epoch, StreamId), Clock>,
     size: usize,
-    bases: BTreeMap<(SiteId, Run), (u64, Clock)>,
-    bases_size: usize,
+    bases: BTreeMap<(SiteId, Run), Base>,
+    bases_bytes: usize,
 }
 
-const EMPTY: Cache = Cache { clocks: BTreeMap::new(), size: 0, bases: BTreeMap::new(), bases_size: 0 };
+const EMPTY: Cache = Cache { clocks: BTreeMap::new(), size: 0, bases: BTreeMap::new(), bases_bytes: 0 };
 
 thread_local! {
     static CACHE: RefCell<Cache> = const { RefCell::new(EMPTY) };
@@ -46,8 +52,8 @@ pub fn put(epoch: &Epoch, stream: StreamId, clock: Clock) {
 /// Returns the whole clock of an epoch, if it is the cached base of its run.
 pub fn base(epoch: &Epoch) -> Option<Clock> {
     CACHE.with_borrow(|cache| {
-        let (number, clock) = cache.bases.get(&(epoch.site, epoch.run))?;
-        (*number == epoch.number).then(|| clock.clone())
+        let base = cache.bases.get(&(epoch.site, epoch.run))?;
+        (base.number == epoch.number).then(|| base.clock.clone())
     })
 }
 
@@ -55,12 +61,14 @@ pub fn base(epoch: &Epoch) -> Option<Clock> {
 pub fn put_base(epoch: Epoch, clock: Clock) {
     CACHE.with_borrow_mut(|cache| {
         let replaced = cache.bases.remove(&(epoch.site, epoch.run));
-        cache.bases_size -= replaced.map_or(0, |(_, clock)| clock.len());
-        if cache.bases_size >= BASES_SIZE_MAX {
-            (cache.bases, cache.bases_size) = Default::default();
+        cache.bases_bytes -= replaced.as_ref().map_or(0, |base| base.bytes);
+        if cache.bases_bytes >= BASES_BYTES_MAX {
+            (cache.bases, cache.bases_bytes) = Default::default();
         }
-        cache.bases_size += clock.len();
-        cache.bases.insert((epoch.site, epoch.run), (epoch.number, clock));
+        let known = replaced.filter(|base| base.clock.len() == clock.len()).map(|base| base.bytes);
+        let bytes = known.unwrap_or_else(|| 16 * clock.len() + 320 * clock.origins().count());
+        cache.bases_bytes += bytes;
+        cache.bases.insert((epoch.site, epoch.run), Base { number: epoch.number, clock, bytes });
     });
 }
 
