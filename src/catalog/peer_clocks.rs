@@ -28,7 +28,7 @@ pub(super) fn store_large(spi: &Spi, name: &str, role: &str, holds: &Clock) -> R
     let update = |statement: &str, whole: &Clock, stored: &Clock| -> Result<bool> {
         let digest = whole.tree_digest();
         let args = [arg::text(name), arg::text(role), arg::uuid(&digest), clock_arg(stored)?];
-        Ok(spi.run(statement, &args, Mode::Latest, 0)?.len() > 0)
+        Ok(!spi.run(statement, &args, Mode::Latest, 0)?.is_empty())
     };
     if let Some(whole) = WRITTEN.with_borrow(|written| written.get(&peer).cloned()).filter(|whole| whole <= holds) {
         let statement =

@@ -187,6 +187,20 @@ pub struct PeerProgress {
     pub theirs: Option<PeerFilters>,
 }
 
+impl PeerProgress {
+    /// Returns true if this link is known to carry every event that another one does.
+    fn carries_all_of(&self, other: &PeerProgress) -> bool {
+        let covers = |wide: &[String], narrow: &[String]| wide == narrow || wide == ["*"];
+        let includes = |wide: &PeerFilters, narrow: &PeerFilters| {
+            covers(&wide.push, &narrow.push)
+                && covers(&wide.pull, &narrow.pull)
+                && wide.accepts_any >= narrow.accepts_any
+        };
+        includes(&self.mine, &other.mine)
+            && self.theirs.as_ref().zip(other.theirs.as_ref()).is_none_or(|(wide, narrow)| includes(wide, narrow))
+    }
+}
+
 fn filters(row: &Row, first: usize) -> Option<PeerFilters> {
     let accepts_any = row.bool(first + 2)?;
     Some(PeerFilters { push: row.text_array(first)?, pull: row.text_array(first + 1)?, accepts_any })
@@ -208,7 +222,7 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
     };
     let invited = concat!(
         "UNION ALL SELECT s.name, s.role, s.holds, s.site, t.pull, t.push, t.accepts_any,
-                          s.their_push, s.their_pull, s.their_accept = 'any', s.more FROM ",
+                          s.their_push, s.their_pull, s.their_accept = 'any', s.more, s.recency FROM ",
         invited_sessions!("said")
     );
     let invited = if super::keeps_keys()? { invited } else { "" };
@@ -219,18 +233,15 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                 let rows = spi.run(
                     &format!(
                         "WITH said AS (
-                         -- A site's last word counts, by whatever way it came.
-                         SELECT s.name, s.role, s.site, s.their_push, s.their_pull, s.their_accept,
-                                first_value(s.holds) OVER latest AS holds, first_value({more}) OVER latest AS more
-                           FROM gundb.peer_state s WHERE s.holds IS NOT NULL
-                         WINDOW latest AS (PARTITION BY coalesce(s.site::text, s.name)
-                                               ORDER BY s.last_contact DESC NULLS LAST))
+                         SELECT s.name, s.role, s.site, s.their_push, s.their_pull, s.their_accept, s.holds,
+                                {more} AS more, rank() OVER (ORDER BY s.last_contact DESC NULLS LAST) AS recency
+                           FROM gundb.peer_state s WHERE s.holds IS NOT NULL)
                      SELECT s.name, s.role, s.holds, s.site, p.push, p.pull, p.accept = 'any',
-                            s.their_push, s.their_pull, s.their_accept = 'any', s.more
+                            s.their_push, s.their_pull, s.their_accept = 'any', s.more, s.recency
                        FROM said s JOIN gundb.peer p ON p.name = s.name AND s.role = ''
                       UNION ALL
                      SELECT s.name, s.role, s.holds, s.site, g.pull, g.push, g.accept = 'any',
-                            s.their_push, s.their_pull, s.their_accept = 'any', s.more
+                            s.their_push, s.their_pull, s.their_accept = 'any', s.more, s.recency
                        FROM said s JOIN gundb.peer_grant g ON g.role::text = s.role
                       {invited}
                       ORDER BY 1, 2"
@@ -239,10 +250,29 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
                     Mode::Read,
                     0,
                 )?;
-                rows.iter().map(held).collect()
+                let links = rows.iter().map(|row| Ok((row.int8(12).ok_or_else(damaged)?, held(row)?)));
+                Ok(with_latest_clocks(links.collect::<Result<_>>()?))
             })
         })
     })
+}
+
+/// Gives each link the clock that its site has told last, by any link that carries as much. A large clock is told only
+/// as far as the link carries it. The numbers rank the links by their last contact.
+fn with_latest_clocks(links: Vec<(i64, PeerProgress)>) -> Vec<PeerProgress> {
+    let latest = |link: &PeerProgress| {
+        let tells = |(_, other): &&(i64, PeerProgress)| {
+            let is_same_site = other.site == link.site && (link.site.is_some() || other.name == link.name);
+            is_same_site && other.carries_all_of(link)
+        };
+        links.iter().filter(tells).min_by_key(|(recency, _)| *recency).map(|(_, other)| other.holds.clone())
+    };
+    let clocks: Vec<_> = links.iter().map(|(_, link)| latest(link)).collect();
+    let with_clock = |((_, link), latest): ((i64, PeerProgress), Option<Clock>)| PeerProgress {
+        holds: latest.unwrap_or(link.holds),
+        ..link
+    };
+    links.into_iter().zip(clocks).map(with_clock).collect()
 }
 
 /// Returns whether everything was exchanged with a peer at some time after `moment`, in microseconds since 2000.
