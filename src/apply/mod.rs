@@ -56,6 +56,7 @@ use crate::pg::attempt::AttemptError;
 use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
+use crate::state::transaction;
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, Judge, Verdict};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::{EpochRecord, Hlc, Limits, SiteId, TransactionId};
@@ -125,6 +126,7 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ou
     let mut groups = if may_wait { waiting(&sites)? } else { Vec::new() };
     let waiting = if may_wait { waiting_of_others(&sites)? } else { BlockedTransactions::default() };
     let waited = groups.len();
+    transaction::with(|t| t.is_push &= waited == 0);
     if !delivery.transactions.is_empty() {
         groups.push(Group::Batch(Batch { all: delivery.transactions, waited: None }));
     }

@@ -137,6 +137,8 @@ fn batch(events: &[&Event]) -> usize {
 /// A stream's table, open for writing.
 struct Rows {
     relation: pg_sys::Relation,
+    /// The descriptor of the slots. For many it is a copy, since registering each with the table's takes long.
+    descriptor: pg_sys::TupleDesc,
     /// Present if the table has an index of the user's.
     executor: Option<(pg_sys::CatalogIndexState, *mut pg_sys::EState)>,
     /// Null for few rows, which a ring of buffers would only slow down.
@@ -151,6 +153,10 @@ impl Rows {
         unsafe {
             Rows {
                 relation,
+                descriptor: match count < BULK_MIN {
+                    true => (*relation).rd_att,
+                    false => pg_sys::CreateTupleDescCopyConstr((*relation).rd_att),
+                },
                 executor: (!indexes::are_own(relation, stream))
                     .then(|| (pg_sys::CatalogOpenIndexes(relation), pg_sys::CreateExecutorState())),
                 bulk: if count < BULK_MIN { core::ptr::null_mut() } else { pg_sys::GetBulkInsertState() },
@@ -164,8 +170,9 @@ impl Rows {
     unsafe fn write(&mut self, stream: &Stream, events: &[&Event]) -> Result<()> {
         unsafe {
             while self.slots.len() < events.len() {
-                let slot = PgMemoryContexts::CurTransactionContext
-                    .switch_to(|_| pg_sys::table_slot_create(self.relation, core::ptr::null_mut()));
+                let slot = PgMemoryContexts::CurTransactionContext.switch_to(|_| {
+                    pg_sys::MakeSingleTupleTableSlot(self.descriptor, &raw const pg_sys::TTSOpsBufferHeapTuple)
+                });
                 self.slots.push(slot);
             }
             let mut rows = Vec::with_capacity(events.len());
@@ -284,6 +291,7 @@ impl Drop for Rows {
             }
             if !self.bulk.is_null() {
                 pg_sys::FreeBulkInsertState(self.bulk);
+                pg_sys::FreeTupleDesc(self.descriptor);
             }
             if let Some((indexes, estate)) = self.executor {
                 pg_sys::CatalogCloseIndexes(indexes);

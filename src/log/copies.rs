@@ -9,6 +9,7 @@
 use crate::catalog::StreamTable;
 use crate::error::{Result, internal};
 use crate::log::query::{FILTER, Query};
+use crate::pg::boundary::try_pg;
 use crate::pg::datum::uuid_bytes;
 use crate::pg::relation::{lacks_index, with_table};
 use crate::pg::spi::{self, Mode, Row, Spi, arg};
@@ -57,7 +58,7 @@ pub fn maybe_repeated(table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Uuid>> {
         // The ids that gundb makes begin with their time, so those of one minute are neighbours in the index.
         for mut neighbours in ids.chunk_by(|a, b| a.as_bytes()[..4] == b.as_bytes()[..4]) {
             while !neighbours.is_empty() {
-                neighbours = walk(scan, neighbours, &mut repeated);
+                neighbours = try_pg(|| walk(scan, neighbours, &mut repeated))?;
             }
         }
         pg_sys::index_endscan(scan);
@@ -69,15 +70,17 @@ pub fn maybe_repeated(table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Uuid>> {
 }
 
 /// Steps through the index from the first of some ascending ids, and adds those with several entries to `repeated`.
-/// Returns the ids that are left when the next one is too far away.
+/// Returns the ids that are left when the next one is too far away. Only within `try_pg`.
 unsafe fn walk<'a>(scan: pg_sys::IndexScanDesc, ids: &'a [Uuid], repeated: &mut Vec<Uuid>) -> &'a [Uuid] {
-    // Unguarded binding: it is called once per event, and raises no error for these types.
+    // Unguarded bindings: they are called once per event.
     unsafe extern "C-unwind" {
-        fn index_deform_tuple(entry: pg_sys::IndexTuple, of: pg_sys::TupleDesc, values: *mut Datum, nulls: *mut bool);
+        fn index_getnext_tid(
+            scan: pg_sys::IndexScanDesc,
+            direction: pg_sys::ScanDirection::Type,
+        ) -> pg_sys::ItemPointer;
+        fn nocache_index_getattr(entry: pg_sys::IndexTuple, column: i32, of: pg_sys::TupleDesc) -> Datum;
     }
-    const COLUMNS: usize = pg_sys::INDEX_MAX_KEYS as usize;
     let (Some(first), Some(last)) = (ids.first(), ids.last()) else { return ids };
-    let (mut values, mut nulls) = ([Datum::null(); COLUMNS], [false; COLUMNS]);
     let (mut rest, mut previous, mut steps) = (ids, None, 0);
     // SAFETY: the scan is open, and its index begins with the id, which is never NULL.
     unsafe {
@@ -91,9 +94,8 @@ unsafe fn walk<'a>(scan: pg_sys::IndexScanDesc, ids: &'a [Uuid], repeated: &mut 
             scan::key(0, pg_sys::BTLessEqualStrategyNumber as u16, pg_sys::F_UUID_LE, last.as_bytes().as_ptr().into()),
         ];
         pg_sys::index_rescan(scan, range.as_mut_ptr(), 2, core::ptr::null_mut(), 0);
-        while !pg_sys::index_getnext_tid(scan, pg_sys::ScanDirection::ForwardScanDirection).is_null() {
-            index_deform_tuple((*scan).xs_itup, (*scan).xs_itupdesc, values.as_mut_ptr(), nulls.as_mut_ptr());
-            let id = Uuid::from_bytes(uuid_bytes(values[0]));
+        while !index_getnext_tid(scan, pg_sys::ScanDirection::ForwardScanDirection).is_null() {
+            let id = Uuid::from_bytes(uuid_bytes(nocache_index_getattr((*scan).xs_itup, 1, (*scan).xs_itupdesc)));
             rest = &rest[rest.iter().take_while(|wanted| **wanted < id).count()..];
             if rest.first() == Some(&id) {
                 repeated.extend(previous.replace(id).filter(|previous| *previous == id));

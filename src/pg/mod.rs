@@ -11,6 +11,7 @@
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot` | the transactions that a snapshot shows |
+//! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; flushing the write-ahead log |
 
 pub mod advisory;
@@ -34,6 +35,7 @@ pub mod sequence;
 pub mod shared_array;
 pub mod snapshot;
 pub mod spi;
+pub mod spinlock;
 pub mod strong_locks;
 pub mod subtransaction;
 pub mod wal;

@@ -40,6 +40,8 @@ pub fn channel_of(stream: &str) -> Option<CString> {
 pub struct Listening {
     /// The streams that are sent.
     flow: Flow,
+    /// Streams that row security stops. The next commit after its end must begin another session.
+    bound: Vec<String>,
     /// Channels of gundb that the connection listens on. Empty if the peer does not listen.
     channels: BTreeSet<CString>,
     /// The streams for which the channels were chosen.
@@ -48,14 +50,14 @@ pub struct Listening {
 
 impl Listening {
     /// Takes over the channels that the peer, or an earlier session of this connection, listens on.
-    pub fn begin(flow: Flow) -> Result<Listening> {
+    pub fn begin(flow: Flow, bound: Vec<String>) -> Result<Listening> {
         let mut channels: BTreeSet<CString> = spi::connect(|spi| {
             let rows = spi.run("SELECT pg_listening_channels()", &[], Mode::Read, 0)?;
             Ok(rows.iter().filter_map(|row| CString::new(row.text(1)?).ok()).collect())
         })?;
         let is_narrowed = channels.contains(PEERS_CHANNEL);
         channels.retain(|channel| **channel == *CHANNEL || is_narrowed && channel.to_bytes().starts_with(b"gundb"));
-        Ok(Listening { flow, channels, streams: None })
+        Ok(Listening { flow, bound, channels, streams: None })
     }
 
     /// Changes the channels at commit, if the streams have changed.
@@ -69,7 +71,8 @@ impl Listening {
         }
         // A declared stream without a table counts too: the worker may have announced it before it was dropped.
         let streams = spi::as_owner(|| spi::with_latest_snapshot(catalog::known_streams))?;
-        let sent: Vec<_> = streams.iter().filter(|stream| self.flow.matches(stream)).collect();
+        let sent: Vec<_> =
+            streams.iter().filter(|stream| self.flow.matches(stream) || self.bound.contains(stream)).collect();
         let wanted = match sent.len() < streams.len() && sent.len() <= STREAMS_MAX {
             true => sent.iter().filter_map(|stream| channel_of(stream)).chain([PEERS_CHANNEL.to_owned()]).collect(),
             false => BTreeSet::from([CHANNEL.to_owned()]),

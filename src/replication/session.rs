@@ -218,7 +218,8 @@ impl PeerSession {
             PeerKind::Gateway(name) => name.clone(),
         };
         let flow = Flow { push: mine.push.clone(), pull: theirs.pull.clone() };
-        let listening = matches!(kind, PeerKind::Inbound(..)).then(|| Listening::begin(flow)).transpose()?;
+        let listening =
+            matches!(kind, PeerKind::Inbound(..)).then(|| Listening::begin(flow, bound.clone())).transpose()?;
         let mut server = ServerSession::new(&buffer_owner, configuration, incoming::limits());
         server
             .begin(&mine, theirs.clone())
@@ -292,6 +293,7 @@ impl PeerSession {
 
     /// Imports a bundle and returns a receipt.
     fn push(&mut self, bundle: &[u8]) -> Result<Vec<u8>> {
+        transaction::with(|t| t.is_push = matches!(self.kind, PeerKind::Inbound(..)) && !t.has_written());
         let pushed = self.server.push(&Database::default(), bundle);
         let exchanged = self.server.take_exchanged();
         self.note.is_contact = true;

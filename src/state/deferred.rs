@@ -4,7 +4,7 @@
 //! server start it is set until somebody has checked.
 
 use crate::error::Result;
-use pgrx::spinlock::PgSpinLock;
+use crate::pg::spinlock::SpinLock;
 
 /// Kinds of deferred work.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,7 +27,7 @@ impl DeferredWork {
 }
 
 /// The flag for one kind of deferred work, in shared memory.
-pub struct DeferredFlag(PgSpinLock<Known>);
+pub struct DeferredFlag(SpinLock<Known>);
 
 #[derive(Clone, Copy)]
 struct Known {
@@ -38,15 +38,12 @@ struct Known {
     left: u64,
 }
 
-// SAFETY: plain data, always behind the spinlock.
-unsafe impl pgrx::PGRXSharedMemory for Known {}
-
 const NOTHING: Known = Known { may_exist: true, open: 0, left: 0 };
 
 impl DeferredFlag {
     /// Creates a flag that is set until the first check.
     pub fn unknown() -> DeferredFlag {
-        DeferredFlag(PgSpinLock::new(NOTHING))
+        DeferredFlag(SpinLock::new(NOTHING))
     }
 
     pub fn reset(&self) {

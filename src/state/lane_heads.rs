@@ -11,11 +11,11 @@
 //! Lanes share slots. A lane whose entry was overwritten is looked up in the index.
 
 use crate::pg::shared_array::SharedArray;
+use crate::pg::spinlock::SpinLock;
 use crate::state::transaction::HeldLane;
 use crate::state::writers::stream_number;
 use gundb_core::Lane;
 use pgrx::pg_sys::Oid;
-use pgrx::spinlock::PgSpinLock;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::SeqCst;
 
@@ -28,14 +28,9 @@ struct Entry {
     head: HeldLane,
 }
 
-struct Content(Option<Entry>);
-
-// SAFETY: plain data without pointers, always behind the spinlock.
-unsafe impl pgrx::PGRXSharedMemory for Content {}
-
 /// Each slot has a cache line, so that writers do not slow each other down.
 #[repr(align(64))]
-struct Slot(PgSpinLock<Content>);
+struct Slot(SpinLock<Option<Entry>>);
 
 const _: () = assert!(size_of::<Slot>() == 64);
 
@@ -70,7 +65,7 @@ pub fn bytes() -> usize {
 pub unsafe fn attach() {
     // SAFETY: the caller's promise.
     unsafe {
-        HEADS.attach(SLOTS, || Slot(PgSpinLock::new(Content(None))));
+        HEADS.attach(SLOTS, || Slot(SpinLock::new(None)));
         GENERATION.attach(1, AtomicU32::default);
     }
 }
@@ -83,7 +78,7 @@ fn slot(stream: u64, lane: Lane) -> Option<&'static Slot> {
 /// Takes out the head of a lane that this transaction has locked.
 pub fn take(table: Oid, lane: Lane) -> Option<HeldLane> {
     let stream = stream_number(table);
-    let entry = slot(stream, lane)?.0.lock().0.take_if(|entry| (entry.stream, entry.head.lane) == (stream, lane));
+    let entry = slot(stream, lane)?.0.lock().take_if(|entry| (entry.stream, entry.head.lane) == (stream, lane));
     entry.map(|entry| entry.head)
 }
 
@@ -92,6 +87,6 @@ pub fn take(table: Oid, lane: Lane) -> Option<HeldLane> {
 pub fn put(table: Oid, head: HeldLane) {
     let stream = stream_number(table);
     if let Some(slot) = slot(stream, head.lane).filter(|_| head.generation.is_some()) {
-        slot.0.lock().0 = Some(Entry { stream, head });
+        *slot.0.lock() = Some(Entry { stream, head });
     }
 }

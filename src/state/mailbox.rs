@@ -8,9 +8,6 @@ pub struct Mailbox<T, const N: usize> {
     items: [Option<T>; N],
 }
 
-// SAFETY: plain data without pointers into one process; always behind a spinlock.
-unsafe impl<T: Copy, const N: usize> pgrx::PGRXSharedMemory for Mailbox<T, N> {}
-
 impl<T: Copy, const N: usize> Mailbox<T, N> {
     /// The empty mailbox.
     pub const EMPTY: Mailbox<T, N> = Mailbox { items: [None; N] };

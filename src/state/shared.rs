@@ -7,6 +7,7 @@
 //! floor is never assigned. Code under a spinlock neither allocates, raises errors nor waits.
 
 use crate::error::{Error, Result, state};
+use crate::pg::spinlock::SpinLock;
 use crate::settings;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
@@ -18,7 +19,6 @@ use gundb_core::{Hlc, SiteId};
 use gundb_trust::Key;
 use pgrx::pg_sys;
 use pgrx::prelude::*;
-use pgrx::spinlock::PgSpinLock;
 use std::ffi::CStr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering, fence};
 use uuid::Uuid;
@@ -36,8 +36,8 @@ const VIOLATIONS_MAX: usize = 4;
 /// The slot of a database.
 pub struct Database {
     oid: AtomicU32,
-    running: PgSpinLock<Running>,
-    news: PgSpinLock<News>,
+    running: SpinLock<Running>,
+    news: SpinLock<News>,
     /// The worker's latch, null while there is no worker.
     worker_latch: AtomicPtr<pg_sys::Latch>,
     worker_pid: AtomicU32,
@@ -52,18 +52,18 @@ pub struct Database {
     /// True while rows may be inserted with their coordinates; ends with the first append.
     restoring: AtomicBool,
     /// A run, and the time since which its shared sequences give only unused keys; 0 if they always did.
-    keys_fresh: PgSpinLock<(u64, pg_sys::TimestampTz)>,
+    keys_fresh: SpinLock<(u64, pg_sys::TimestampTz)>,
     /// Incremented when peers or their permissions change.
     peers_generation: AtomicU32,
     /// Incremented when somebody requests an immediate exchange with all peers.
     syncs_asked: AtomicU32,
     /// The same, counted before a request reads the clock.
     syncs_begun: AtomicU32,
-    comparisons: PgSpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
-    flushes: PgSpinLock<Mailbox<ShortText<63>, COMPARISONS_MAX>>,
-    offences: PgSpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
-    refused_keys: PgSpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
-    refusals: PgSpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
+    comparisons: SpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
+    flushes: SpinLock<Mailbox<ShortText<63>, COMPARISONS_MAX>>,
+    offences: SpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
+    refused_keys: SpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
+    refusals: SpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
     /// Flag for late rows of tracked tables.
@@ -132,10 +132,12 @@ struct News {
     streams: [u32; NEWS_MAX],
     len: usize,
     all: bool,
+    /// The backend to which a peer has pushed all these events, if it is only one.
+    pushed_to: Option<i32>,
 }
 
 impl News {
-    const NONE: News = News { streams: [0; NEWS_MAX], len: 0, all: false };
+    const NONE: News = News { streams: [0; NEWS_MAX], len: 0, all: false, pushed_to: None };
 }
 
 /// A requested comparison: its token and the peer's name.
@@ -147,10 +149,6 @@ pub type Refusal = (ShortText<63>, i64);
 /// A protocol violation of a connecting site: its role and uuid, and the reason.
 pub type ReportedViolation = (u32, [u8; 16], ShortText<400>);
 
-// SAFETY: plain data without pointers into one process; always behind the spinlock.
-unsafe impl pgrx::PGRXSharedMemory for Running {}
-// SAFETY: as above.
-unsafe impl pgrx::PGRXSharedMemory for News {}
 // SAFETY: every field is an atomic, a spinlock, or PostgreSQL's own shared structure.
 unsafe impl Sync for Database {}
 
@@ -274,8 +272,8 @@ unsafe extern "C-unwind" fn startup() {
                 let slot = databases.add(i);
                 slot.write(Database {
                     oid: AtomicU32::new(0),
-                    running: PgSpinLock::new(Running::default()),
-                    news: PgSpinLock::new(News::NONE),
+                    running: SpinLock::new(Running::default()),
+                    news: SpinLock::new(News::NONE),
                     worker_latch: AtomicPtr::default(),
                     worker_pid: AtomicU32::new(0),
                     worker_called: AtomicBool::new(false),
@@ -283,15 +281,15 @@ unsafe extern "C-unwind" fn startup() {
                     wanted: AtomicBool::new(false),
                     held_off: AtomicU32::new(0),
                     restoring: AtomicBool::new(false),
-                    keys_fresh: PgSpinLock::new((0, 0)),
+                    keys_fresh: SpinLock::new((0, 0)),
                     peers_generation: AtomicU32::new(0),
                     syncs_asked: AtomicU32::new(0),
                     syncs_begun: AtomicU32::new(0),
-                    comparisons: PgSpinLock::new(Mailbox::EMPTY),
-                    flushes: PgSpinLock::new(Mailbox::EMPTY),
-                    offences: PgSpinLock::new(Mailbox::EMPTY),
-                    refused_keys: PgSpinLock::new(Mailbox::EMPTY),
-                    refusals: PgSpinLock::new(Mailbox::EMPTY),
+                    comparisons: SpinLock::new(Mailbox::EMPTY),
+                    flushes: SpinLock::new(Mailbox::EMPTY),
+                    offences: SpinLock::new(Mailbox::EMPTY),
+                    refused_keys: SpinLock::new(Mailbox::EMPTY),
+                    refusals: SpinLock::new(Mailbox::EMPTY),
                     late: DeferredFlag::unknown(),
                     late_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
@@ -619,10 +617,12 @@ impl Database {
         self.restoring.store(restoring, Ordering::Relaxed);
     }
 
-    /// Notifies the worker of a commit that wrote to these streams. Never raises an error.
-    pub fn announce(&self, streams: impl Iterator<Item = pg_sys::Oid>) {
+    /// Notifies the worker of a commit that wrote to these streams. `pushed_to` is the backend if it has stored only
+    /// what its peer has pushed. Never raises an error.
+    pub fn announce(&self, streams: impl Iterator<Item = pg_sys::Oid>, pushed_to: Option<i32>) {
         {
             let mut news = self.news.lock();
+            news.pushed_to = pushed_to.filter(|_| news.len == 0 || news.pushed_to == pushed_to);
             for stream in streams {
                 let stream = stream.to_u32();
                 let len = news.len;
@@ -774,19 +774,20 @@ impl Database {
         self.extension_changed.swap(false, Ordering::AcqRel)
     }
 
-    /// Appends the streams with commits since the last call to `out`. Returns true if all streams must be checked.
-    pub fn take_news(&self, out: &mut Vec<pg_sys::Oid>) -> bool {
+    /// Appends the streams with commits since the last call to `out`. Returns true if all streams must be checked,
+    /// and the backend to which all events were pushed.
+    pub fn take_news(&self, out: &mut Vec<pg_sys::Oid>) -> (bool, Option<i32>) {
         self.worker_called.store(false, Ordering::Release);
         let mut copy = [0; NEWS_MAX];
-        let (len, all) = {
+        let (len, all, pushed_to) = {
             let mut news = self.news.lock();
             copy = core::mem::replace(&mut news.streams, copy);
-            let taken = (news.len, news.all);
+            let taken = (news.len, news.all, news.pushed_to);
             (news.len, news.all) = (0, false);
             taken
         };
         out.extend(copy[..len].iter().map(|&oid| pg_sys::Oid::from(oid)));
-        all
+        (all, pushed_to)
     }
 
     /// Registers a process as the database's worker. Returns false if another one is running.

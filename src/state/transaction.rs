@@ -60,6 +60,8 @@ pub struct Transaction {
     pub extension_changed: Option<pg_sys::Oid>,
     /// True if the transaction serves a session with another site.
     pub in_session: bool,
+    /// True if all events that it has applied were pushed by the site that has dialled this backend.
+    pub is_push: bool,
     /// True if it changes peers or their permissions.
     pub peers_changed: bool,
     /// True if the site must have a key when it commits, so that all later backups have the key.
@@ -134,6 +136,7 @@ thread_local! {
             dropped_database: None,
             extension_changed: None,
             in_session: false,
+            is_push: false,
             peers_changed: false,
             needs_key: false,
             ends_run: false,
@@ -346,7 +349,9 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
                     database.set_recorded(run);
                     database.publish_epoch(run, number);
                 }
-                database.announce(ended.tables());
+                // SAFETY: this process's id.
+                let pushed_to = (ended.is_push && ended.written.is_empty()).then_some(unsafe { pg_sys::MyProcPid });
+                database.announce(ended.tables(), pushed_to);
             }
             if let Some(database) = (ended.peers_changed || ended.ends_run).then(shared::database_if_any).flatten() {
                 if ended.ends_run {

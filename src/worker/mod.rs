@@ -183,11 +183,11 @@ fn work(mine: &Database) -> Result<bool> {
         }
         let now = Instant::now();
         if is_first || mine.is_called() && now >= tell_at {
-            let Some(News { streams, is_anew }) = transaction(|| collect_news(mine, is_first))? else {
+            let Some(News { streams, is_anew, pushed_to }) = transaction(|| collect_news(mine, is_first))? else {
                 return Ok(true);
             };
             is_first = false;
-            notices.add_streams(&streams);
+            notices.add_streams(&streams, pushed_to);
             notices.send()?;
             pace = if has_waited { (pace + TELL_STEP).min(TELL_EVERY_BUSY) } else { TELL_EVERY };
             let interval = now.elapsed() + (now.elapsed() * 4).clamp(pace, TELL_EVERY_MAX);
@@ -266,6 +266,8 @@ struct News {
     streams: Vec<String>,
     /// True if `streams` lists all streams, because too many had news to name them or the extension was created again.
     is_anew: bool,
+    /// The backend to which a peer has pushed all these events, if it is only one.
+    pushed_to: Option<i32>,
 }
 
 /// Returns the commits since the last call, or none if the extension was dropped.
@@ -279,7 +281,8 @@ fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
         }
     }
     let mut tables = Vec::new();
-    is_anew |= mine.take_news(&mut tables);
+    let (is_any, pushed_to) = mine.take_news(&mut tables);
+    is_anew |= is_any;
     let mut streams = Vec::new();
     if is_anew {
         streams.extend(catalog::streams()?.into_iter().map(|stream| stream.name));
@@ -295,5 +298,5 @@ fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
             run::move_mark(mine, hlc)?;
         }
     }
-    Ok(Some(News { streams, is_anew }))
+    Ok(Some(News { streams, is_anew, pushed_to: pushed_to.filter(|_| !is_anew) }))
 }

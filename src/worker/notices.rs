@@ -13,6 +13,7 @@ use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
 use core::ffi::{CStr, c_char};
 use gundb_core::retry::RetrySchedule;
+use gundb_transport::postgres::link::pushed_by;
 use pgrx::{PgLogLevel, pg_sys};
 use std::collections::BTreeSet;
 use std::ffi::CString;
@@ -33,7 +34,7 @@ unsafe extern "C-unwind" {
 #[derive(Default)]
 pub struct Notices {
     /// Channels and payloads.
-    unsent: BTreeSet<(CString, &'static CStr)>,
+    unsent: BTreeSet<(CString, CString)>,
     /// Streams that have been announced.
     announced: BTreeSet<String>,
     retries: RetrySchedule,
@@ -41,19 +42,22 @@ pub struct Notices {
 
 impl Notices {
     /// Adds a notification for all peers and for `gundb run`.
-    pub fn add(&mut self, payload: &'static CStr) {
-        self.unsent.extend([(CHANNEL.to_owned(), payload), (PEERS_CHANNEL.to_owned(), c"")]);
+    pub fn add(&mut self, payload: &CStr) {
+        self.unsent.extend([(CHANNEL.to_owned(), payload.to_owned()), (PEERS_CHANNEL.to_owned(), CString::default())]);
     }
 
-    /// Adds notifications of new events in these streams.
-    pub fn add_streams(&mut self, streams: &[String]) {
+    /// Adds notifications of new events in these streams. `pushed_to` is the backend that has received them all.
+    pub fn add_streams(&mut self, streams: &[String], pushed_to: Option<i32>) {
+        // Unsent payloads pile up while the queue is full.
+        let pushed_to = pushed_to.filter(|_| self.unsent.is_empty());
+        let payload = pushed_to.and_then(|pid| CString::new(pushed_by(pid)).ok()).unwrap_or_default();
         for stream in streams {
             if !self.announced.contains(stream) {
                 self.announced.insert(stream.clone());
                 self.add(c"");
             }
-            self.unsent
-                .extend(channel_of(stream).into_iter().chain([CHANNEL.to_owned()]).map(|channel| (channel, c"")));
+            self.unsent.extend(channel_of(stream).map(|channel| (channel, CString::default())));
+            self.unsent.insert((CHANNEL.to_owned(), payload.clone()));
         }
     }
 

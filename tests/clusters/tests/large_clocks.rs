@@ -91,3 +91,47 @@ async fn a_peer_that_takes_few_streams_hears_of_these_and_of_new_ones() {
     hub.run("SELECT gundb.grant_peer('peer', pull => '{prices}')").await;
     until(&shop, "SELECT their_push = '{prices}' FROM gundb.peer_state").await;
 }
+
+#[tokio::test]
+async fn a_peer_hears_of_a_stream_that_row_security_stops_no_longer() {
+    let (_cluster, hub, shop) = hub_and_shop("SELECT", "{*}").await;
+    hub.run("ALTER TABLE prices ENABLE ROW LEVEL SECURITY; INSERT INTO sales (type) VALUES ('Sold')").await;
+    until(&shop, "SELECT count(*) = 1 FROM sales").await;
+    let is_idle = "SELECT bool_and(state = 'idle' AND query_start < now() - interval '2 s') FROM pg_stat_activity WHERE usename = 'peer'";
+    until(&hub, is_idle).await;
+    hub.run("ALTER TABLE prices DISABLE ROW LEVEL SECURITY").await;
+    hub.run("INSERT INTO prices (type) VALUES ('Set')").await;
+    until(&shop, "SELECT count(*) = 1 FROM prices").await;
+}
+
+#[tokio::test]
+async fn a_narrow_link_does_not_hide_what_a_wide_link_to_the_same_site_has_told() {
+    let (cluster, _hub, shop) = hub_and_shop(FLEET, "{*}").await;
+    let url = url(cluster.home(), "peer", "hub");
+    shop.run(&format!("SELECT gundb.add_peer('narrow', '{url}', push => '{{prices}}', pull => '{{prices}}')")).await;
+    assert_eq!(shop.value("SELECT gundb.sync_now('narrow', '60 s')").await, "t");
+    let lag = "SELECT sum(to_send) FROM gundb.peer_status";
+    assert_eq!(shop.value(lag).await, "0");
+}
+
+#[tokio::test]
+async fn a_peer_pulls_not_what_it_has_pushed_but_what_a_trigger_has_added() {
+    let (_cluster, hub, shop) = hub_and_shop("SELECT", "{*}").await;
+    let last_call = "SELECT query FROM pg_stat_activity WHERE usename = 'peer'";
+    let mut pulls = 0;
+    for count in 1..=30 {
+        shop.run("INSERT INTO sales (type) VALUES ('Sold')").await;
+        until(&hub, &format!("SELECT count(*) = {count} FROM sales, pg_sleep(0.06)")).await;
+        pulls += usize::from(hub.value(last_call).await.contains("session_pull"));
+    }
+    assert!(pulls < 20, "{pulls} pulls");
+    hub.run(
+        "CREATE FUNCTION reprice() RETURNS trigger LANGUAGE plpgsql
+             AS $$ BEGIN INSERT INTO public.prices (type) VALUES ('Set'); RETURN NULL; END $$;
+         CREATE TRIGGER reprice AFTER INSERT ON sales FOR EACH ROW EXECUTE FUNCTION reprice();
+         ALTER TABLE sales ENABLE ALWAYS TRIGGER reprice",
+    )
+    .await;
+    shop.run("INSERT INTO sales (type) VALUES ('Sold')").await;
+    until(&shop, "SELECT count(*) = 1 FROM prices").await;
+}

@@ -14,7 +14,7 @@ use crate::postgres::url::{Host, Keepalive, SslMode, Target};
 use crate::session::{self, Function};
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
@@ -23,11 +23,16 @@ use tokio::task::JoinHandle;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::{MakeTlsConnect, NoTls, TlsConnect, TlsStream};
 use tokio_postgres::types::Type;
-use tokio_postgres::{AsyncMessage, Client, Config, Connection, Statement};
+use tokio_postgres::{AsyncMessage, Client, Config, Connection, SimpleQueryMessage, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 /// Notification channel on which a peer announces new events.
 pub const CHANNEL: &str = "gundb";
+
+/// Returns the payload that announces events which were all pushed to one backend. Its client need not pull them.
+pub fn pushed_by(pid: i32) -> String {
+    format!("pushed {pid}")
+}
 
 /// Settings for the format of values, and for notices.
 const SPELLING: [(&str, &str); 6] = [
@@ -329,10 +334,21 @@ where
     let dialled = config.connect_raw(stream, tls).await;
     let (client, connection) = dialled.map_err(|error| Fault::of_dialling(error, target, host))?;
     let [news, peers, sync_now] = [(); 3].map(|()| Arc::new(Notify::new()));
-    let notifiers = Notifiers { news: Arc::clone(&news), peers: Arc::clone(&peers), sync_now: Arc::clone(&sync_now) };
+    let echo = Arc::new(OnceLock::new());
+    let notifiers = Notifiers {
+        news: Arc::clone(&news),
+        peers: Arc::clone(&peers),
+        sync_now: Arc::clone(&sync_now),
+        echo: Arc::clone(&echo),
+    };
     let warnings = Arc::default();
     let connection = tokio::spawn(drive(connection, notifiers, Arc::clone(&warnings)));
-    client.batch_execute(&settings(purpose)).await.map_err(|error| Fault::of_session(error, target))?;
+    let answers = client.simple_query(&settings(purpose)).await.map_err(|error| Fault::of_session(error, target))?;
+    let pid = answers.iter().rev().find_map(|answer| match answer {
+        SimpleQueryMessage::Row(row) => row.try_get("pid").ok()??.parse().ok(),
+        _ => None,
+    });
+    echo.get_or_init(|| pid.map(pushed_by));
     let statements = if purpose == Purpose::Session { prepared(&client, target).await? } else { Vec::new() };
     Ok(Connected { client, news, peers, sync_now, warnings, connection, statements })
 }
@@ -353,11 +369,15 @@ async fn prepared(client: &Client, target: &Target) -> Result<Vec<Statement>, Fa
 }
 
 /// Returns SQL that fixes the settings known to the server. For a session it also contains LISTEN, which fails on a
-/// standby.
+/// standby, and selects the backend's `pid`.
 fn settings(purpose: Purpose) -> String {
     let pinned: &[(&str, &str)] = if purpose == Purpose::Session { &PINNED } else { &[] };
     let values = SPELLING.iter().chain(pinned).map(|(name, value)| format!("('{name}', '{value}')"));
-    let listen = if purpose == Purpose::Session { format!("LISTEN {CHANNEL}") } else { String::new() };
+    let listen = if purpose == Purpose::Session {
+        format!("LISTEN {CHANNEL}; SELECT pg_catalog.pg_backend_pid() AS pid")
+    } else {
+        String::new()
+    };
     format!(
         "SELECT pg_catalog.set_config(s.name, s.value, false) FROM (VALUES {}) AS s (name, value)
           WHERE pg_catalog.current_setting(s.name, true) IS NOT NULL;
@@ -381,6 +401,8 @@ struct Notifiers {
     news: Arc<Notify>,
     peers: Arc<Notify>,
     sync_now: Arc<Notify>,
+    /// The payload that announces what this connection has pushed itself.
+    echo: Arc<OnceLock<Option<String>>>,
 }
 
 /// Maximum number of unread warnings. Further ones are dropped.
@@ -416,6 +438,7 @@ where
                     notifiers.news.notify_one();
                 }
                 (CHANNEL, "sync") => notifiers.sync_now.notify_one(),
+                (CHANNEL, payload) if notifiers.echo.get().and_then(Option::as_deref) == Some(payload) => {}
                 _ => notifiers.news.notify_one(),
             }
         }
