@@ -263,7 +263,7 @@ pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
     as_owner(|| spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
 }
 
-/// Stores the row of one epoch, in half the time that arrays would take.
+/// Stores the row of one epoch, without the cost of arrays.
 fn insert_epoch(EpochRow { epoch, base, since, clock }: &EpochRow) -> Result<()> {
     let extension = extension()?;
     let args = [

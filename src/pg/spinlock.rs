@@ -1,5 +1,5 @@
 //! PostgreSQL's spinlock around a value in shared memory. That of pgrx prepares for an error at each call, which takes
-//! ten times as long as the lock, and an append takes several.
+//! longer than the lock itself, and an append takes several.
 //!
 //! Must hold: code that holds the lock is short, and does not call PostgreSQL.
 //!

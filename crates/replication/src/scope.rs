@@ -149,9 +149,12 @@ pub enum Page {
 
 /// Maximum number of epochs that are read at once.
 const EPOCHS_AT_ONCE: usize = 16;
-/// Maximum entries of all epoch clocks of a page, unless it has only one transaction. Epochs are mostly sent as
-/// differences, but the first of each run is whole, and both ends hold all of them whole in memory.
+/// Maximum entries of all epoch clocks of a page, unless it has only one transaction. Both ends hold them whole
+/// in memory.
 const ENTRIES_MAX: usize = 1_000_000;
+/// The same for the first epoch of each run, which may be sent whole. Releases before 0.4.0 take twice as many in all
+/// clocks of a bundle, the sender's included.
+const WHOLE_ENTRIES_MAX: usize = 500_000;
 
 impl Page {
     /// Returns a page of transactions that passed the filter, or as many of them as their epochs leave room for.
@@ -185,6 +188,7 @@ fn fitting<E>(
     mut epochs_of: impl FnMut(&BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, E>,
 ) -> Result<(usize, Vec<EpochRecord>), E> {
     let (mut epochs, mut entries, mut at_once) = (Vec::new(), 0, 1);
+    let (mut runs, mut whole_entries) = (BTreeSet::new(), 0);
     // The wanted epochs, each with the first transaction that refers to it.
     let (mut told, mut wanted) = (BTreeSet::new(), BTreeMap::new());
     for (at, transaction) in transactions.iter().enumerate() {
@@ -199,7 +203,10 @@ fn fitting<E>(
         found.sort_by_key(first_use);
         let too_many = found.iter().find(|record| {
             entries += record.clock.len();
-            entries > ENTRIES_MAX && first_use(record) > 0
+            if runs.insert((record.epoch.site, record.epoch.run)) {
+                whole_entries += record.clock.len();
+            }
+            (entries > ENTRIES_MAX || whole_entries > WHOLE_ENTRIES_MAX) && first_use(record) > 0
         });
         let end = too_many.map(first_use);
         epochs.extend(found.into_iter().filter(|record| end.is_none_or(|end| first_use(record) < end)));
@@ -421,19 +428,19 @@ mod tests {
     use gundb_core::{Chain, Lane};
     use uuid::Uuid;
 
-    /// Returns how many transactions of different runs fit into a page, if each has an epoch with so many entries.
+    /// Returns how many of 40 transactions of some runs fit into a page, if each has an epoch with so many entries.
     fn count_fitting(runs: u64, entries: u64) -> usize {
         let (site, stream, hlc) = (SiteId(Uuid::nil()), StreamId(Uuid::nil()), Hlc::MIN);
         let dot = |run| Dot { site, stream, lane: Lane::new(Run::new(run).unwrap(), 0), seq: 1 };
         let clock: Clock = (1..=entries).map(dot).collect();
-        let transaction = |run| {
-            let (dot, id, chain, salt) = (dot(run), Uuid::nil(), Chain([0; 16]), [0; 16]);
+        let transaction = |epoch| {
+            let (dot, id, chain, salt) = (dot(1 + epoch % runs), Uuid::nil(), Chain([0; 16]), [0; 16]);
             let (kind, key, data, meta) = (String::new(), None, String::new(), String::new());
-            let event = Event { dot, hlc, xact: hlc, epoch: 0, id, kind, key, data, meta, salt, chain };
+            let event = Event { dot, hlc, xact: hlc, epoch, id, kind, key, data, meta, salt, chain };
             Transaction { id: TransactionId { site, run: dot.lane.run(), xact: hlc }, events: vec![event], ends: hlc }
         };
-        // Later transactions have smaller runs, so that epochs are found in another order than they are used.
-        let transactions: Vec<_> = (1..=runs).rev().map(transaction).collect();
+        // Later transactions have smaller epochs, so that these are found in another order than they are used.
+        let transactions: Vec<_> = (0..40).rev().map(transaction).collect();
         let record = |epoch: &Epoch| EpochRecord { epoch: *epoch, clock: clock.clone() };
         let (count, epochs) = fitting::<()>(&transactions, |wanted| Ok(wanted.iter().map(record).collect())).unwrap();
         let used: BTreeSet<_> = transactions[..count].iter().map(|one| one.events[0].epoch_id()).collect();
@@ -444,8 +451,9 @@ mod tests {
     #[test]
     fn page_ends_before_its_epochs_exceed_what_the_receiver_takes() {
         assert_eq!(count_fitting(40, 10), 40);
-        assert_eq!(count_fitting(40, 60_000), 16);
-        assert_eq!(count_fitting(40, 180_000), 5);
+        assert_eq!(count_fitting(40, 60_000), 8);
+        assert_eq!(count_fitting(40, 180_000), 2);
+        assert_eq!(count_fitting(1, 180_000), 5);
         assert_eq!(count_fitting(3, 1_100_000), 1);
     }
 }

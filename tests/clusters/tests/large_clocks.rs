@@ -106,25 +106,30 @@ async fn a_peer_hears_of_a_stream_that_row_security_stops_no_longer() {
 
 #[tokio::test]
 async fn a_narrow_link_does_not_hide_what_a_wide_link_to_the_same_site_has_told() {
-    let (cluster, _hub, shop) = hub_and_shop(FLEET, "{*}").await;
+    let (cluster, hub, shop) = hub_and_shop(FLEET, "{*}").await;
+    // The narrow link is to have the last contact.
+    shop.run("SELECT gundb.pause_peer('hub')").await;
+    until(&hub, "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'peer'").await;
     let url = url(cluster.home(), "peer", "hub");
     shop.run(&format!("SELECT gundb.add_peer('narrow', '{url}', push => '{{prices}}', pull => '{{prices}}')")).await;
     assert_eq!(shop.value("SELECT gundb.sync_now('narrow', '60 s')").await, "t");
-    let lag = "SELECT sum(to_send) FROM gundb.peer_status";
-    assert_eq!(shop.value(lag).await, "0");
+    let lacking = "SELECT to_send FROM gundb.peer_status WHERE peer = 'hub'";
+    assert_eq!(shop.value(lacking).await, "0");
 }
 
 #[tokio::test]
 async fn a_peer_pulls_not_what_it_has_pushed_but_what_a_trigger_has_added() {
     let (_cluster, hub, shop) = hub_and_shop("SELECT", "{*}").await;
     let last_call = "SELECT query FROM pg_stat_activity WHERE usename = 'peer'";
-    let mut pulls = 0;
-    for count in 1..=30 {
+    // Reports are pulled too, so a slow machine needs more tries.
+    let (mut count, mut without_pull) = (0, 0);
+    while without_pull < 20 {
+        count += 1;
+        assert!(count <= 150, "only {without_pull} pushes were not followed by a pull");
         shop.run("INSERT INTO sales (type) VALUES ('Sold')").await;
         until(&hub, &format!("SELECT count(*) = {count} FROM sales, pg_sleep(0.06)")).await;
-        pulls += usize::from(hub.value(last_call).await.contains("session_pull"));
+        without_pull += usize::from(hub.value(last_call).await.contains("session_push"));
     }
-    assert!(pulls < 20, "{pulls} pulls");
     hub.run(
         "CREATE FUNCTION reprice() RETURNS trigger LANGUAGE plpgsql
              AS $$ BEGIN INSERT INTO public.prices (type) VALUES ('Set'); RETURN NULL; END $$;

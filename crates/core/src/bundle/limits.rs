@@ -9,8 +9,7 @@ use crate::limits::TYPE_BYTES_MAX;
 /// - the message before compression, once: 72 MiB, and as much again for the texts of its events;
 /// - its columns, of 22 entries for an event at most, each 8 bytes and three times that while it is read: 50 MiB;
 /// - 216 bytes for an event, 56 for a transaction, and a type for each event: 26 MiB, and 25 MiB of the longest types;
-/// - 32 bytes for an entry of a clock, and 320 more for each site and stream that begins a list of them: 215 MiB in a
-///   hello or a receipt, and 670 MiB in a bundle.
+/// - 32 bytes for an entry of a clock, and 320 more for each site and stream that begins a list of them: 366 MiB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WireLimits {
     /// Maximum bytes of a message before compression.
@@ -27,7 +26,7 @@ pub struct WireLimits {
     pub entries_max: u64,
     /// Maximum number of entries in all clocks of a message together.
     pub clock_entries_max: u64,
-    /// Maximum number of [origins](crate::Clock::origins) in all clocks of a message other than a bundle.
+    /// Maximum number of [origins](crate::Clock::origins) in all clocks of a message together.
     pub clock_origins_max: u64,
     /// Maximum number of entries of a clock that the hello of a session has whole, if the peer can do without.
     pub whole_clock_max: u64,
@@ -51,7 +50,8 @@ impl WireLimits {
             kind_bytes_max: TYPE_BYTES_MAX as u64,
             entries_max: 100_000,
             clock_entries_max: 2_000_000,
-            clock_origins_max: 500_000,
+            // Releases before 0.4.0 allow as many entries, and each may be an origin.
+            clock_origins_max: 1_000_000,
             whole_clock_max: 1_000,
             patterns_max: 100_000,
             refusals_max: 100_000,
