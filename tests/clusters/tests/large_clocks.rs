@@ -97,16 +97,25 @@ async fn a_peer_hears_of_a_stream_that_row_security_stops_no_longer() {
     let (_cluster, hub, shop) = hub_and_shop("SELECT", "{*}").await;
     hub.run("ALTER TABLE prices ENABLE ROW LEVEL SECURITY; INSERT INTO sales (type) VALUES ('Sold')").await;
     until(&shop, "SELECT count(*) = 1 FROM sales").await;
-    let is_idle = "SELECT bool_and(state = 'idle' AND query_start < now() - interval '2 s') FROM pg_stat_activity WHERE usename = 'peer'";
-    until(&hub, is_idle).await;
+    // Each commit causes a call. Those for reports alone would take minutes.
+    let begun = Instant::now();
+    for _ in 0..60 {
+        let before = hub.value("INSERT INTO prices (type) VALUES ('Set') RETURNING now()::text").await;
+        until(&hub, &format!("SELECT bool_or(query_start > '{before}') FROM pg_stat_activity WHERE usename = 'peer'"))
+            .await;
+        assert!(begun.elapsed() < Duration::from_secs(50), "the peer does not hear of commits");
+    }
     hub.run("ALTER TABLE prices DISABLE ROW LEVEL SECURITY").await;
     hub.run("INSERT INTO prices (type) VALUES ('Set')").await;
-    until(&shop, "SELECT count(*) = 1 FROM prices").await;
+    until(&shop, "SELECT count(*) = 61 FROM prices").await;
 }
 
 #[tokio::test]
 async fn a_narrow_link_does_not_hide_what_a_wide_link_to_the_same_site_has_told() {
     let (cluster, hub, shop) = hub_and_shop(FLEET, "{*}").await;
+    hub.run("SELECT gundb.grant_peer('peer', accept => 'any')").await;
+    until(&shop, "SELECT their_accept = 'any' FROM gundb.peer_state").await;
+    assert_eq!(shop.value(SYNC).await, "t");
     // The narrow link is to have the last contact.
     shop.run("SELECT gundb.pause_peer('hub')").await;
     until(&hub, "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'peer'").await;
