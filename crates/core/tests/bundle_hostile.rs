@@ -172,9 +172,10 @@ fn repeated_fields_are_counted_before_decoding() {
     assert_eq!(of_hello(&plain(2, &hello)), too_many("entries of clocks", 2_000_000));
     // A clock with a stream for each entry.
     let stream = |stream: u128| [&stream.to_be_bytes()[..], &[1, 0, 0, 0, 0, 0, 1, 1, 0, 1]].concat();
-    let clock = [&[1, 1][..], &[0; 16], &leb128(500_001), &(0..=500_000).flat_map(stream).collect::<Vec<_>>()].concat();
+    let clock =
+        [&[1, 1][..], &[0; 16], &leb128(1_000_001), &(0..=1_000_000).flat_map(stream).collect::<Vec<_>>()].concat();
     let hello = [field(4, &[0; 16]), vec![0x28, 1, 0x50, 1], field(11, &clock)].concat();
-    assert_eq!(of_hello(&plain(2, &hello)), too_many("sites and streams in clocks", 500_000));
+    assert_eq!(of_hello(&plain(2, &hello)), too_many("sites and streams in clocks", 1_000_000));
 }
 
 #[test]

@@ -112,7 +112,9 @@ async fn a_peer_hears_of_a_stream_that_row_security_stops_no_longer() {
 
 #[tokio::test]
 async fn a_narrow_link_does_not_hide_what_a_wide_link_to_the_same_site_has_told() {
-    let (cluster, hub, shop) = hub_and_shop(FLEET, "{*}").await;
+    // The hub has a run more of each site, so no digests agree.
+    let load = FLEET.replace("100) run", "100 + (current_database() = 'hub')::integer) run");
+    let (cluster, hub, shop) = hub_and_shop(&load, "{prices}").await;
     hub.run("SELECT gundb.grant_peer('peer', accept => 'any')").await;
     until(&shop, "SELECT their_accept = 'any' FROM gundb.peer_state").await;
     assert_eq!(shop.value(SYNC).await, "t");
