@@ -244,3 +244,20 @@ fn pages_of_a_key_hold_only_its_events_and_cover_their_transactions() {
 fn kinds(events: &[Event]) -> Vec<&str> {
     events.iter().map(|event| event.kind.as_str()).collect()
 }
+
+#[test]
+fn a_lazy_store_syncs_once_and_then_rests() {
+    use gundb_replication::store::NodeStore;
+    use std::sync::{Arc, mpsc};
+    use std::time::Duration;
+    let directory = tempdir().unwrap();
+    let edge =
+        Edge::create(directory.path(), "boat", Options { durability: Durability::Lazy, ..Options::default() }).unwrap();
+    let (commit, commits) = mpsc::channel();
+    let listener: Arc<dyn Fn() + Send + Sync> = Arc::new(move || commit.send(()).unwrap_or_default());
+    edge.listen(Arc::downgrade(&listener));
+    edge.create_stream("s", false).unwrap();
+    // The sync comes after half a second. The upkeep makes a few transactions too.
+    let count = (0..100).take_while(|_| commits.recv_timeout(Duration::from_secs(1)).is_ok()).count();
+    assert!((2..100).contains(&count), "{count} transactions");
+}

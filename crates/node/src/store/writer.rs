@@ -404,12 +404,13 @@ impl Thread {
             writing.changes() > 0
         };
         // An empty transaction syncs earlier lazy commits to disk.
-        if has_written || group.is_empty() {
+        let commits = has_written || group.is_empty();
+        if commits {
             transaction.commit()?;
         } else {
             transaction.abort()?;
         }
-        Ok(has_written)
+        Ok(commits)
     }
 
     /// Reopens the file after a storage failure, such as a full disk. Begins a new run, since the failed transaction
