@@ -8,7 +8,8 @@ CREATE VIEW gundb.view AS
            c.skipped, c.pending,
            gundb.view_microseconds(d.relation) AS microseconds,
            CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem,
-           coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin
+           coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin,
+           CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
 GRANT SELECT ON gundb.view TO PUBLIC;
@@ -32,3 +33,5 @@ COMMENT ON COLUMN gundb.view.reducer IS 'Function that computes the rows; NULL i
 COMMENT ON COLUMN gundb.view.initial IS 'State with which the reducer starts.';
 COMMENT ON COLUMN gundb.view.problem IS 'Why figures are NULL: the session that locks a table.';
 COMMENT ON COLUMN gundb.view.begin IS 'Event types that begin a row (gundb.set_view_begin); empty if any event does.';
+COMMENT ON COLUMN gundb.view.query IS
+    'SELECT that defines the view (gundb.define_view), which columns then holds as a JSON string; NULL for other views.';

@@ -155,6 +155,15 @@ BEGIN
               INTO status, message, what_to_do
               FROM gundb.outdated_views() v;
         END IF;
+        IF status = 'OK' THEN
+            SELECT string_agg(format('"%s": %s', s.name, s.problem), '; ' ORDER BY s.name) INTO why
+              FROM gundb.shared_views() s WHERE s.problem IS NOT NULL;
+            IF why IS NOT NULL THEN
+                status := 'WARNING';
+                message := 'Shared views that differ from their current version: ' || why || '.';
+                what_to_do := 'Remove the obstacle, and the worker builds the view. Share an altered view again with a higher version.';
+            END IF;
+        END IF;
 
     WHEN 'foreign_keys' THEN
         SELECT 'OK',

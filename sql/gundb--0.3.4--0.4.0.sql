@@ -32,6 +32,10 @@ $$;
 
 -- include 150-consume-next.sql
 
+-- include 325-shared-views.sql
+
+-- replace 330-view-list.sql
+
 -- include 630-flush.sql
 
 COMMENT ON FUNCTION gundb.sync_now(text, interval) IS

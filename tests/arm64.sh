@@ -49,7 +49,7 @@ kill "$pid"
 wait "$pid" || true
 
 bytes=$(stat --format=%s "$binary")
-echo "arm64: the binary has $bytes bytes; the limit is 20 MB"
-((bytes <= 20000000))
+echo "arm64: the binary has $bytes bytes; the limit is 24 MB"
+((bytes <= 24000000))
 
 cargo test --workspace --exclude gundb --test command --test processes

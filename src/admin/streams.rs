@@ -10,6 +10,7 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner, as_table_owner};
+use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
 use crate::{monitoring, settings, sql_function};
@@ -63,6 +64,8 @@ sql_function! {
         }
         let comes_back = catalog::take_stream(name)?;
         transaction::with(|t| t.peers_changed |= comes_back);
+        // Other sites may have shared views of the stream.
+        transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
         Ok(Datum::from(table))
     }
 }

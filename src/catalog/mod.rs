@@ -37,6 +37,7 @@ mod restamp;
 mod runs;
 mod secrets;
 mod self_check;
+mod shared_views;
 mod staged;
 mod streams;
 mod tables;
@@ -91,6 +92,7 @@ pub use secrets::{
     set_site_secrets, site_secrets,
 };
 pub use self_check::*;
+pub use shared_views::*;
 pub use staged::*;
 pub use streams::*;
 pub use tables::*;

@@ -11,6 +11,20 @@ pub struct QualifiedName {
     pub table: String,
 }
 
+impl QualifiedName {
+    pub fn quoted(&self) -> String {
+        format!("{}.{}", quote_identifier(&self.schema), quote_identifier(&self.table))
+    }
+}
+
+/// Reads a name as PostgreSQL does: in lower case, unless it is quoted. The parts of a qualified name keep their dots.
+pub fn identifier(text: &str) -> Result<String> {
+    spi::connect(|spi| {
+        let rows = spi.run("SELECT array_to_string(parse_ident($1), '.')", &[arg::text(text)], Mode::Read, 1)?;
+        rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("parse_ident gave nothing"))
+    })
+}
+
 /// Parses `table` or `schema.table` as an identifier. The defaults are the given name and the caller's current schema.
 /// The caller must be allowed to create tables there.
 pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<QualifiedName> {
@@ -78,6 +92,11 @@ pub fn find_table(place: &QualifiedName) -> Result<Option<Oid>> {
 
 /// Returns a table's qualified and quoted name. It is not cached, since schemas can be renamed.
 pub fn table_label(table: Oid) -> Result<String> {
+    qualified_name(table).map(|name| name.quoted())
+}
+
+/// Returns the schema and name of a table.
+pub fn qualified_name(table: Oid) -> Result<QualifiedName> {
     // SAFETY: both names are palloc'ed copies or null.
     unsafe {
         let name = pg_sys::get_rel_name(table);
@@ -86,7 +105,7 @@ pub fn table_label(table: Oid) -> Result<String> {
             return Err(internal(format!("table {} is gone", table.to_u32())));
         }
         let text = |name: *mut core::ffi::c_char| std::ffi::CStr::from_ptr(name).to_string_lossy().into_owned();
-        Ok(format!("{}.{}", quote_identifier(&text(schema)), quote_identifier(&text(name))))
+        Ok(QualifiedName { schema: text(schema), table: text(name) })
     }
 }
 

@@ -10,26 +10,49 @@ use pgrx::pg_sys::Oid;
 
 /// Returns the upcasts that this site and trusted sites have defined for a stream, as of now.
 pub fn upcasts(stream: &str) -> Result<Upcasts> {
+    let events = trusted_definitions(Some(stream), &DEFINITION_TYPES)?;
+    Ok(Upcasts::of(events.iter().map(|event| (event.kind.as_str(), event.data.as_str()))))
+}
+
+/// An event of the system stream.
+pub(super) struct DefinitionEvent {
+    pub kind: String,
+    pub key: String,
+    pub data: String,
+}
+
+/// Returns the definitions of some types by this site and trusted sites, for one stream or all, in total order and as
+/// of now.
+pub(super) fn trusted_definitions(stream: Option<&str>, types: &[&str]) -> Result<Vec<DefinitionEvent>> {
     if own_table("definition")?.is_none() || own_table("definer")?.is_none() {
-        return Ok(Upcasts::default());
+        return Ok(Vec::new());
     }
-    let statement = "SELECT d.type, d.data::text, d.site, EXISTS (SELECT FROM gundb.definer f WHERE f.site = d.site)
-                       FROM gundb.definition d WHERE d.key = $1 AND d.type = ANY ($2)
-                      ORDER BY d.hlc, d.site, d.lane, d.seq";
-    let args = [arg::text(stream), text_array_arg(Some(&DEFINITION_TYPES.map(str::to_owned)))];
-    let definition = |row: Row| Some((row.text(1)?, row.text(2)?, row.uuid(3)?, row.bool(4)?));
+    let statement = format!(
+        "SELECT d.type, d.key, d.data::text, d.site, EXISTS (SELECT FROM gundb.definer f WHERE f.site = d.site)
+           FROM gundb.definition d WHERE {} AND d.type = ANY ($2) ORDER BY d.hlc, d.site, d.lane, d.seq",
+        if stream.is_some() { "d.key = $1" } else { "$1 IS NULL" }
+    );
+    let args =
+        [arg::text_or_null(stream), text_array_arg(Some(&Vec::from_iter(types.iter().map(ToString::to_string))))];
+    let definition = |row: Row| {
+        Some((
+            DefinitionEvent { kind: row.text(1)?, key: row.text(2)?, data: row.text(3)? },
+            row.uuid(4)?,
+            row.bool(5)?,
+        ))
+    };
     spi::with_latest_snapshot(|| {
         let all: Vec<_> = as_owner(|| {
-            spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(definition).collect()))
+            spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Read, 0)?.iter().filter_map(definition).collect()))
         })?;
         if all.is_empty() {
-            return Ok(Upcasts::default());
+            return Ok(Vec::new());
         }
         // Reads also work on a server that has not preloaded the library.
         let own = if shared::is_available() { site_if_any()? } else { last_run()?.map(|(site, _)| site) };
         let own = own.map(|site| site.0.into_bytes());
-        let trusted = all.iter().filter(|(_, _, site, is_trusted)| *is_trusted || own == Some(*site));
-        Ok(Upcasts::of(trusted.map(|(kind, data, ..)| (kind.as_str(), data.as_str()))))
+        let trusted = all.into_iter().filter(|(_, site, is_trusted)| *is_trusted || own == Some(*site));
+        Ok(trusted.map(|(event, ..)| event).collect())
     })
 }
 
@@ -38,11 +61,15 @@ pub fn define_upcast(stream: &str, upcast: &Upcast) -> Result<()> {
     define(UPCAST_DEFINED, stream, "$3::jsonb", &[arg::text(&upcast.data())])
 }
 
-/// Returns whether the current user may define event types.
-pub fn may_define_events() -> Result<bool> {
-    let statement =
-        "SELECT has_function_privilege('gundb.define_event(text, text, jsonb, integer, regprocedure)', 'EXECUTE')";
-    spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Read, 1)?.first().and_then(|row| row.bool(1)) == Some(true)))
+/// The function whose privilege is the right to define things for all sites.
+pub const DEFINE_EVENT: &str = "gundb.define_event(text, text, jsonb, integer, regprocedure)";
+
+/// Returns whether the current user may call a function.
+pub fn may_call(function: &str) -> Result<bool> {
+    let statement = "SELECT has_function_privilege($1, 'EXECUTE')";
+    spi::connect(|spi| {
+        Ok(spi.run(statement, &[arg::text(function)], Mode::Read, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
+    })
 }
 
 /// Returns whether the installed version of the extension has `gundb.view_upcast`. Without it, views use no upcasts.

@@ -25,7 +25,7 @@ pub(super) fn sql_type(column: &gundb_core::view::Column) -> String {
 pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName) -> Result<Oid> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
-    let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));
+    let table = place.quoted();
     let keys = view.key.0.iter().map(|part| format!("{} {}", quote_identifier(&part.name), part.datum_type.name()));
     let columns =
         view.columns.0.iter().map(|column| format!("{} {}", quote_identifier(&column.name), sql_type(column)));

@@ -5,6 +5,7 @@ use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use gundb_core::view::Definition;
 use pgrx::pg_sys::{self, Oid};
 
 /// A row of `gundb.view_definition`.
@@ -26,6 +27,35 @@ pub struct ViewRecord {
     pub strict: bool,
     /// Reducer that produces the rows, instead of columns.
     pub reducer: Option<ReducerRecord>,
+}
+
+impl ViewRecord {
+    /// Returns the record of a view that has no table and no number yet.
+    pub fn of(definition: Definition) -> ViewRecord {
+        let Definition { stream, key, columns, types, filter, delete: deletes, begin: begins, strict } = definition;
+        let (relation, upcasts) = (Oid::INVALID, Vec::new());
+        ViewRecord {
+            relation,
+            number: 0,
+            stream,
+            columns,
+            key,
+            types,
+            filter,
+            deletes,
+            begins,
+            upcasts,
+            strict,
+            reducer: None,
+        }
+    }
+
+    /// Returns the definition, without the reducer.
+    pub fn definition(&self) -> Definition {
+        let ViewRecord { stream, columns, key, types, filter, deletes: delete, begins: begin, strict, .. } =
+            self.clone();
+        Definition { stream, key, columns, types, filter, delete, begin, strict }
+    }
 }
 
 /// The reducer of a view.
@@ -202,7 +232,7 @@ pub fn insert_view(record: &ViewRecord) -> Result<()> {
     set_view_upcasts(record.relation, &record.upcasts)
 }
 
-/// Gives a view a new number, under which its states are stored, and replaces its columns, begin and upcasts.
+/// Gives a view a new number, under which its states are stored, and replaces its definition and upcasts.
 pub fn replace_view(record: &ViewRecord) -> Result<()> {
     set_view_upcasts(record.relation, &[])?;
     as_owner(|| {
@@ -211,13 +241,20 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
                 arg::oid(record.relation),
                 arg::of(pg_sys::INT4OID, Some(record.number.into())),
                 arg::text(&record.columns),
+                arg::text(&record.key),
+                super::text_array_arg(record.types.as_deref()),
+                arg::text_or_null(record.filter.as_deref()),
+                super::text_array_arg(Some(&record.deletes)),
+                arg::bool(record.strict),
             ];
             if !record.begins.is_empty() {
                 let number = arg::of(pg_sys::INT4OID, Some(record.number.into()));
                 let args = [number, super::text_array_arg(Some(&record.begins))];
                 spi.run("INSERT INTO gundb.view_begin (view, types) VALUES ($1, $2)", &args, Mode::Write, 0)?;
             }
-            let statement = "UPDATE gundb.view_definition SET number = $2, columns = $3::json WHERE relation = $1";
+            let statement = "UPDATE gundb.view_definition
+                                SET number = $2, columns = $3::json, key = $4, types = $5, filter = $6, deletes = $7, strict = $8
+                              WHERE relation = $1";
             spi.run(statement, &args, Mode::Latest, 0).map(drop)
         })
     })?;
@@ -228,6 +265,7 @@ pub fn replace_view(record: &ViewRecord) -> Result<()> {
 pub fn delete_view(record: &ViewRecord) -> Result<()> {
     clear_view(record.number)?;
     set_view_upcasts(record.relation, &[])?;
+    super::shared_views::unshare(record.relation)?;
     super::clear_contested(Some(record.relation))?;
     as_owner(|| {
         spi::connect(|spi| {

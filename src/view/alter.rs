@@ -31,11 +31,15 @@ sql_function! {
         };
         let view = own_view_alone(call)?;
         refuse_reduced(&view)?;
+        view.refuse_query()?;
         let columns = match alteration.of(&view.record.columns) {
             Ok(columns) => columns,
             Err(error) => return Err(cannot_alter(&view, error)?),
         };
-        alter(&view, columns)?;
+        let wanted = ViewTable::read(ViewRecord { columns, ..view.record.clone() })?;
+        if !wanted.is_same(&view) {
+            replace(&view, &wanted)?;
+        }
         Ok(call.void())
     }
 }
@@ -78,11 +82,8 @@ fn cannot_alter(view: &ViewTable, error: AlterationError) -> Result<Failure> {
     Ok(Error::new(state::INVALID_PARAMETER, error.to_string()).hint(example("columns")).into())
 }
 
-fn alter(view: &ViewTable, columns: String) -> Result<()> {
-    let wanted = ViewTable::read(ViewRecord { columns, ..view.record.clone() })?;
-    if wanted.is_same(view) {
-        return Ok(());
-    }
+/// Gives a view another definition with the same stream and key columns. `wanted` has the view's table and number.
+pub fn replace(view: &ViewTable, wanted: &ViewTable) -> Result<()> {
     closed::tell_undefined(&view.record.stream, wanted.view.event_types())?;
     let table = catalog::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
@@ -90,7 +91,7 @@ fn alter(view: &ViewTable, columns: String) -> Result<()> {
     let mut online = made_anew(table, wanted.record.clone())?;
     // Compare the columns that stay, too: an event that only a dropped column could not fold counts from now on, and
     // one that a new column cannot fold no longer counts.
-    let (stands, kept) = view.with_columns_of(&wanted);
+    let (stands, kept) = view.with_columns_of(wanted);
     let orphans = note_differences(&mut online, table, &stands, &kept)?;
     online.lock_out(&[lock::readers(view.relation)])?;
     catalog::refuse_depended(view.relation, &changes.dropped)?;

@@ -126,13 +126,8 @@ unsafe fn put_off(
     let reverted = unsafe { merge::settle_reverts(source, &mut batch, true)? };
     let mut late = Vec::new();
     for (bytes, group) in batch.groups {
-        let shown = shown(&group.key);
-        let mut file = |dot, again| {
-            late.push(LateEvent { key: bytes.clone(), shown: shown.clone(), dot, again, why: why.clone() });
-        };
-        group.events.iter().for_each(|event| file(event.mark.dot(stream.id), false));
+        late.append(&mut key_locks::updates(stream.id, &bytes, &group, &reverted, why));
         if let Some(affected) = reverted.get(&bytes) {
-            affected.dots().for_each(|dot| file(dot, true));
             catalog::delete_left_out(view.number, &affected.left_out)?;
         }
     }

@@ -262,10 +262,10 @@ impl<'a> AsOf<'a> {
             scan::walk(relation, which, Visibility::Snapshot, |event| {
                 if events.take(&event.mark) {
                     let read = read(self.view, event);
-                    if read.key().is_some_and(|(key, _)| wanted.is(key)) {
-                        labels.insert(event.mark, (event.kind.to_owned(), event.id));
+                    if read.reverts().is_some() {
                         batch.insert(read);
-                    } else if read.reverts().is_some() {
+                    } else if let Some(read) = read.restricted(|key| wanted.is(key)) {
+                        labels.insert(event.mark, (event.kind.to_owned(), event.id));
                         batch.insert(read);
                     }
                 }

@@ -15,7 +15,8 @@ pub const BETWEEN: &str = ", ";
 pub fn are_full(batches: &[Batch], events: usize) -> bool {
     const EVENTS_MAX: usize = 200_000;
     const KEYS_MAX: usize = 40_000;
-    events * batches.len() >= EVENTS_MAX || batches.iter().map(|batch| batch.groups.len()).sum::<usize>() >= KEYS_MAX
+    batches.iter().map(|batch| batch.effects.max(events)).sum::<usize>() >= EVENTS_MAX
+        || batches.iter().map(|batch| batch.groups.len()).sum::<usize>() >= KEYS_MAX
 }
 
 /// The text of a key: its values, joined.
@@ -50,12 +51,9 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
     ReadEvent { id: event.id, mark: event.mark, reading }
 }
 
-/// Adds an event to a batch, unless its key is one that `fits` does not accept.
-pub fn add_where(batch: &mut Batch, view: &ViewTable, event: &Stored, fits: impl FnOnce(&[u8]) -> bool) {
-    let event = read(view, event);
-    if event.key().is_none_or(|(key, _)| fits(key)) {
-        batch.insert(event);
-    }
+/// Adds an event to a batch, for the keys that `fits` accepts.
+pub fn add_where(batch: &mut Batch, view: &ViewTable, event: &Stored, fits: impl FnMut(&[u8]) -> bool) {
+    batch.insert_where(read(view, event), fits);
 }
 
 /// Returns the records of events that a view cannot read.

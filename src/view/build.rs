@@ -29,6 +29,8 @@ use std::ops::ControlFlow;
 
 /// Maximum events in memory.
 const EVENTS_MAX: u64 = 200_000;
+/// Number of rows that an event is taken to affect in a view with an array.
+const ROWS_OF_EVENT: u64 = 4;
 /// Events folded into the running states at a time.
 const CHUNK: usize = 20_000;
 /// Rows written or read at a time.
@@ -248,7 +250,8 @@ pub unsafe fn each_part(
     mut found: impl FnMut(Vec<KeyEvents>) -> Result<()>,
 ) -> Result<Besides> {
     let count = events.clock.iter().map(|head| head.seq).sum::<u64>();
-    let parts = count / EVENTS_MAX + 1;
+    let rows = if view.view.has_several_rows() { count * ROWS_OF_EVENT } else { count };
+    let parts = rows / EVENTS_MAX + 1;
     let mut progress = Progress::new(view, count * parts)?;
     // An id that several authors accepted counts as the event of its first dot.
     let authors = events.clock.iter().map(|head| (head.site, head.lane.run())).collect::<BTreeSet<_>>();
@@ -260,11 +263,9 @@ pub unsafe fn each_part(
     for id in &repeated {
         let mut dots = unsafe { duplicate_ids::events_of_id(events.relation, events.stream, view, *id, events.at)? };
         dots.retain(|event| events.clock.covers(&event.mark.dot(events.stream.id)));
-        if let Some((bytes, key)) = dots.first().and_then(ReadEvent::key)
-            && let Some(event) = as_one(&dots, bytes)
-            && events.take(&event.mark)
-        {
-            once.push((bytes.to_vec(), key.to_vec(), id, event));
+        for (bytes, key) in dots.first().into_iter().flat_map(ReadEvent::keys) {
+            let event = as_one(&dots, bytes).filter(|event| events.take(&event.mark));
+            once.extend(event.map(|event| (bytes.to_vec(), key.to_vec(), id, event)));
         }
     }
     let mut besides = Besides::default();
@@ -335,8 +336,8 @@ unsafe fn fold_running(
         events.each(|event| {
             batch.insert(read(view, event));
             waiting += 1;
-            if waiting == CHUNK {
-                waiting = 0;
+            if waiting.max(batch.effects) >= CHUNK {
+                (waiting, batch.effects) = (0, 0);
                 whole = batch.reverts.is_empty() && fold_appended(&mut batch);
             }
             if whole { progress.tick() } else { Ok(ControlFlow::Break(())) }

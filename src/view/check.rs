@@ -111,7 +111,7 @@ impl Step<'_> {
                 None => cursor.keys.is_done = true,
             }
         }
-        keys.extend(events.iter().filter_map(|(event, _)| event.key()).map(|(_, key)| texts(key)));
+        keys.extend(events.iter().flat_map(|(event, _)| event.keys()).map(|(_, key)| texts(key)));
         let (now, folded) = (clock_of(self.stream, Visibility::Snapshot)?, self.fold(&events, None)?);
         let contributions = |folded: &[Folded]| folded.iter().map(contribution).collect::<Vec<_>>();
         tally.add(keys.len(), |clock| match *clock == now {
@@ -173,8 +173,10 @@ impl Step<'_> {
     }
 
     fn add_events_of_hash(&self, index: &KeyIndex, wanted: u64, events: &mut Vec<Event>) -> Result<()> {
-        let has_hash = |(event, _): &Event| event.key().is_some_and(|(key, _)| hash(key) == wanted);
-        let found = |event: &Stored| events.extend(Some(self.read(event)).filter(has_hash));
+        let found = |event: &Stored| {
+            let (event, mark) = self.read(event);
+            events.extend(event.restricted(|key| hash(key) == wanted).map(|event| (event, mark)));
+        };
         // SAFETY: the relation is open.
         unsafe { index.each_event(self.relation, self.stream, wanted, found) }
     }

@@ -1,6 +1,6 @@
 //! SQL functions that create, drop and check views, and retry events that they leave out.
 
-use crate::catalog::{self, ReducerRecord, ViewRecord};
+use crate::catalog::{self, QualifiedName, ReducerRecord, ViewRecord};
 use crate::error::{Error, Result, state};
 use crate::log::closed;
 use crate::pg::call::{Call, ret};
@@ -17,31 +17,29 @@ use crate::view::{build, cost, left_out, lock, reducer};
 use gundb_core::Printer;
 use gundb_core::fold::REDUCED_BYTES_MAX;
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::view::{Definition, stored_query};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeSet;
-
-/// Number of a view that has none yet.
-const NONE: i32 = 0;
 
 sql_function! {
     /// `create_view(name, stream, columns, key, types, filter, delete, strict)`
     fn gundb_create_view(call) {
         let name = call.required(call.text(0), "name")?;
         let stream_name = call.required(call.text(1), "stream")?;
-        let record = ViewRecord {
-            relation: Oid::INVALID,
-            number: NONE,
+        let record = ViewRecord::of(Definition {
             stream: stream_name.to_owned(),
             columns: call.required(call.text(2), "columns")?.to_owned(),
             key: call.required(call.text(3), "key")?.to_owned(),
             types: call.text_array(4)?,
             filter: call.text(5).map(str::to_owned),
-            deletes: call.text_array(6)?.unwrap_or_default(),
-            begins: Vec::new(),
-            upcasts: Vec::new(),
+            delete: call.text_array(6)?.unwrap_or_default(),
+            begin: Vec::new(),
             strict: call.required(call.bool(7), "strict")?,
-            reducer: None,
-        };
+        });
+        if stored_query(&record.columns).is_some() {
+            let message = "invalid columns of the view: expected an object of columns";
+            return Err(Error::new(state::INVALID_PARAMETER, message).hint("For a query, call gundb.define_view.").into());
+        }
         create(name, ViewTable::read(record)?)
     }
 }
@@ -55,33 +53,21 @@ sql_function! {
         let mut printer = Printer::new(REDUCED_BYTES_MAX);
         jsonb::print(initial, &mut printer)
             .map_err(|_| Error::new(state::TOO_LARGE, "argument \"initial\" is too large or too deep"))?;
-        let record = ViewRecord {
-            relation: Oid::INVALID,
-            number: NONE,
+        let definition = Definition {
             stream: call.required(call.text(1), "stream")?.to_owned(),
             columns: "{}".to_owned(),
             key: call.required(call.text(4), "key")?.to_owned(),
-            types: None,
-            filter: None,
-            deletes: Vec::new(),
-            begins: Vec::new(),
-            upcasts: Vec::new(),
-            strict: false,
-            reducer: Some(ReducerRecord { function, initial: printer.finish() }),
+            ..Definition::default()
         };
+        let reducer = Some(ReducerRecord { function, initial: printer.finish() });
+        let record = ViewRecord { reducer, ..ViewRecord::of(definition) };
         create(name, ViewTable::read(record)?)
     }
 }
 
 /// Creates a view, unless it exists.
-fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
-    let stream_name = &wanted.record.stream;
-    let table = own_stream(stream_name)?;
-    let reducer = wanted.record.reducer.as_ref().map(|reducer| catalog::reducer_name(reducer.function)).transpose()?;
-    // SAFETY: the relation is open.
-    with_stream(table, |relation, stream| unsafe {
-        if stream.views.is_empty() { lock::refuse_in_use(relation) } else { Ok(()) }
-    })?;
+pub fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
+    own_stream(&wanted.record.stream)?;
     let place = catalog::qualified_name_of(Some(name), name)?;
     catalog::refuse_long_name(&place.table)?;
     // Another session may be creating the view; its result is visible after the wait.
@@ -89,8 +75,21 @@ fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
     if let Some(relation) = spi::with_latest_snapshot(|| catalog::find_table(&place))? {
         return already_there(&wanted, relation);
     }
+    build_new(&place, wanted).map(Datum::from)
+}
+
+/// Creates the table of a view at a free place, owned by the current user, and fills it.
+pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
+    let stream_name = &wanted.record.stream;
+    let table = catalog::table_of(stream_name)?;
+    let reducer = wanted.record.reducer.as_ref().map(|reducer| catalog::reducer_name(reducer.function)).transpose()?;
+    // SAFETY: the relation is open.
+    with_stream(table, |relation, stream| unsafe {
+        if stream.views.is_empty() { lock::refuse_in_use(relation) } else { Ok(()) }
+    })?;
     closed::tell_undefined(stream_name, wanted.view.event_types())?;
-    let made = catalog::create_view_table(&wanted.view, stream_name, &place)?;
+    tell_if_scanning(&wanted)?;
+    let made = catalog::create_view_table(&wanted.view, stream_name, place)?;
     if let Some(reducer) = reducer {
         catalog::tie_reducer(made, &reducer)?;
     }
@@ -103,7 +102,18 @@ fn create(name: &str, wanted: ViewTable) -> Result<Datum> {
     catalog::insert_view(&record)?;
     catalog::set_maintained(table, true)?;
     views_changed(table)?;
-    Ok(Datum::from(made))
+    Ok(made)
+}
+
+/// Tells the author of a query if a revert or a repeated id will read the whole stream.
+fn tell_if_scanning(view: &ViewTable) -> Result<()> {
+    if view.view.query.is_none() || view.shape.is_additive() || view.view.key.event_key().is_some() {
+        return Ok(());
+    }
+    boundary::notice_with_hint(
+        format!("for this view, each revert or repeated id will read all of stream \"{}\"", view.record.stream),
+        "A view avoids that if it groups by key among other columns, or has only sum, count and avg.",
+    )
 }
 
 /// Tells the user if the view, or a column of it, is empty although there are events: a path may be misspelt.
@@ -170,20 +180,24 @@ fn already_there(wanted: &ViewTable, relation: Oid) -> Result<Datum> {
 sql_function! {
     /// `drop_view(view)`
     fn gundb_drop_view(call) {
-        let view = own_view_alone(call)?;
-        let table = catalog::table_of(&view.record.stream)?;
-        lock::briefly(&[lock::appenders(table), lock::readers(view.relation)], || Ok(()))?;
-        // Delete the definition first: an event trigger that fires for the dropped table may append to the stream.
-        catalog::delete_view(&view.record)?;
-        cost::release(view.relation);
-        if catalog::views_of(&view.record.stream)?.is_empty() {
-            catalog::set_maintained(table, false)?;
-        }
-        // SAFETY: the table exists; it was looked up in this transaction.
-        unsafe { pg_sys::CacheInvalidateRelcacheByRelid(table) };
-        as_table_owner(view.relation, || drop_permission::allowed(|| catalog::drop_table(view.relation)))?;
+        drop_view(&own_view_alone(call)?)?;
         Ok(call.void())
     }
+}
+
+/// Drops a view that is locked against changes.
+pub fn drop_view(view: &ViewTable) -> Result<()> {
+    let table = catalog::table_of(&view.record.stream)?;
+    lock::briefly(&[lock::appenders(table), lock::readers(view.relation)], || Ok(()))?;
+    // Delete the definition first: an event trigger that fires for the dropped table may append to the stream.
+    catalog::delete_view(&view.record)?;
+    cost::release(view.relation);
+    if catalog::views_of(&view.record.stream)?.is_empty() {
+        catalog::set_maintained(table, false)?;
+    }
+    // SAFETY: the table exists; it was looked up in this transaction.
+    unsafe { pg_sys::CacheInvalidateRelcacheByRelid(table) };
+    as_table_owner(view.relation, || drop_permission::allowed(|| catalog::drop_table(view.relation)))
 }
 
 /// Returns the rows of `gundb.check_view` for the view that a call names.
@@ -290,11 +304,14 @@ pub fn refuse_at_work(view: &ViewTable) -> Result<()> {
 pub fn own_view(call: Call) -> Result<ViewTable> {
     let relation = call.required(call.arg(0), "view")?;
     let view = ViewTable::of_table(Oid::from(relation.value() as u32))?;
-    if !catalog::may_own(view.relation)? {
-        let label = catalog::table_label(view.relation)?;
-        return Err(not_owner(format!("view {label}"), view.relation).into());
+    refuse_unless_owner(view.relation).map(|()| view)
+}
+
+pub fn refuse_unless_owner(view: Oid) -> Result<()> {
+    if catalog::may_own(view)? {
+        return Ok(());
     }
-    Ok(view)
+    Err(not_owner(format!("view {}", catalog::table_label(view)?), view).into())
 }
 
 /// Returns the table of a stream, which the caller must own: a view makes all appends to it slower.

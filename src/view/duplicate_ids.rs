@@ -156,6 +156,11 @@ impl<'a> Probe<'a> {
         self.count(id).0 > 0
     }
 
+    /// Returns whether the stream lacks an id, and no other transaction is about to store it.
+    pub fn is_absent(&mut self, id: &Uuid) -> bool {
+        self.count(id) == (0, false)
+    }
+
     /// Counts the occurrences of an id, up to two, and tells whether another transaction is about to store it.
     fn count(&mut self, id: &Uuid) -> (usize, bool) {
         let equal = pg_sys::BTEqualStrategyNumber as u16;

@@ -16,8 +16,8 @@ use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use crate::view::{deferred, key_locks};
 use gundb_core::fold::{EventPosition, FoldEvent, RowState};
-use gundb_core::view::{Batch, Root};
-use gundb_core::{Clock, Datum, DatumType, Dot};
+use gundb_core::view::Batch;
+use gundb_core::{Clock, Datum, Dot};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -88,7 +88,9 @@ pub unsafe fn held_events(
     };
     let mut all = Batch::default();
     let mut through_all = false;
-    for key in keys.values() {
+    let mut scanned = BTreeSet::new();
+    // Keys of several columns may have the same event key, and one scan finds the events of all of them.
+    for key in keys.values().filter(|key| scanned.insert(text_key(view, key))) {
         let which = which(view, stream, key, after);
         through_all = matches!(which, EventScan::All);
         unsafe {
@@ -149,8 +151,8 @@ pub unsafe fn held_events_of(
     Ok(held.into_values().next().unwrap_or_default())
 }
 
-/// Returns the scan that finds a key's events: by the stream's index over (key, hlc) if the view's key is the event's
-/// own, else by the one over hlc if only those after a position are needed.
+/// Returns the scan that finds a key's events: by the stream's index over (key, hlc) if the view's key includes the
+/// event's own, else by the one over hlc if only those after a position are needed.
 pub fn which<'a>(view: &ViewTable, stream: &Stream, key: &'a [Datum], after: Option<EventPosition>) -> EventScan<'a> {
     match (text_key(view, key).zip(stream.by_key), after, stream.by_hlc) {
         (Some((key, index)), Some(after), _) => EventScan::KeyFrom { index, key, from: after.hlc },
@@ -160,10 +162,10 @@ pub fn which<'a>(view: &ViewTable, stream: &Stream, key: &'a [Datum], after: Opt
     }
 }
 
-/// Returns the key as text if the view's key is the event's own.
+/// Returns the part of a key that is the event's own key.
 fn text_key<'a>(view: &ViewTable, key: &'a [Datum]) -> Option<&'a str> {
-    match key {
-        [Datum::Text(text)] if has_event_key(view) => Some(text),
+    match key.get(view.view.key.event_key()?) {
+        Some(Datum::Text(text)) => Some(text),
         _ => None,
     }
 }
@@ -175,7 +177,7 @@ pub fn is_noted(view: &ViewTable) -> bool {
 
 /// Returns true if the view's key is the event's own.
 pub fn has_event_key(view: &ViewTable) -> bool {
-    matches!(view.view.key.0.as_slice(), [part] if part.path.root == Root::Key && part.datum_type == DatumType::Text)
+    view.view.key.0.len() == 1 && view.view.key.event_key().is_some()
 }
 
 /// Encodes a state. A key without events that count (all are reverted, or belong to other keys by their ids) is stored

@@ -66,9 +66,11 @@ impl KeyIndex {
             });
             let after = self.read.get(site, stream.id, lane);
             let found = |event: &Stored| {
-                let hash = read(view, event).key().map(|(key, _)| hash(key));
-                let hash = hash.filter(|hash| only.map_or(self.is_in_part(*hash), |only| only.contains(hash)));
-                self.entries.extend(hash.map(|hash| (hash, number, event.mark.seq)));
+                for hash in read(view, event).keys().map(|(key, _)| hash(key)) {
+                    if only.map_or(self.is_in_part(hash), |only| only.contains(&hash)) {
+                        self.entries.insert((hash, number, event.mark.seq));
+                    }
+                }
                 self.read.advance(&event.mark.dot(stream.id));
                 count += 1;
                 Ok(if count < READ_AT_ONCE { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })

@@ -18,10 +18,11 @@ use crate::view::fold::Source;
 use crate::view::merge::Origin;
 use crate::view::reverts::AffectedKey;
 use crate::view::states::{Busy, States};
+use crate::view::subtraction::Judge;
 use crate::view::table::ViewTable;
-use gundb_core::fold::{Appended, EventPosition};
+use gundb_core::fold::{Appended, EventPosition, RowState};
 use gundb_core::view::{Batch, Group};
-use gundb_core::{Datum, Dot};
+use gundb_core::{Datum, Dot, StreamId};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -35,6 +36,14 @@ pub struct LockedKey {
     pub state: Vec<u8>,
     /// True if the key must be folded again from all of its events.
     pub again: bool,
+    /// Its state without the events that the batch reverts, if they could be subtracted.
+    pub reduced: Option<RowState>,
+}
+
+impl LockedKey {
+    pub fn new(key: Vec<Datum>, events: Vec<Appended>, state: Vec<u8>, again: bool) -> LockedKey {
+        LockedKey { key, events, state, again, reduced: None }
+    }
 }
 
 /// The keys to be changed.
@@ -61,6 +70,8 @@ pub struct BatchContext<'a> {
     pub keyless: &'a [(Uuid, EventPosition)],
     /// Keys to fold again because of reverts, even if no events come to them.
     pub reverted: &'a BTreeMap<Vec<u8>, AffectedKey>,
+    /// True if these are all keys of the batch, so that none has been folded with its events yet.
+    pub is_whole: bool,
 }
 
 /// Locks the keys of a batch, and returns them with all events to fold in.
@@ -81,12 +92,12 @@ pub unsafe fn lock(
     let mut found = states.lock(&groups.keys().map(Vec::as_slice).collect::<Vec<_>>(), busy)?;
     let mut taken = LockedKeys::default();
     let mut left: BTreeMap<Vec<u8>, Group> = BTreeMap::new();
-    for (bytes, group) in groups {
+    let mut removed = Vec::new();
+    for (bytes, mut group) in groups {
         match found.remove(&bytes) {
             Some(state) => {
-                let again = context.reverted.contains_key(&bytes);
-                let locked = LockedKey { key: group.key, events: group.events, state, again };
-                taken.keys.insert(bytes, locked);
+                removed.append(&mut group.reverted);
+                taken.keys.insert(bytes, LockedKey::new(group.key, group.events, state, false));
             }
             None => drop(left.insert(bytes, group)),
         }
@@ -98,36 +109,68 @@ pub unsafe fn lock(
     if database.deferred(DeferredWork::ViewUpdates).may_exist() {
         late_ids = unsafe { take_late(relation, stream, view, &mut taken, &mut keyless)? };
     }
-    let (mut repeated, mut late) = (Repeated::new(), Vec::new());
+    let had_late = !taken.waited.is_empty() || taken.keys.values().any(|locked| locked.again);
+    let (mut ids, mut late) = (BTreeSet::new(), Vec::new());
     if asks || !late_ids.is_empty() || !keyless.is_empty() {
         let mut probe = unsafe { Probe::begin(relation, stream) };
-        let mut ids = look_at_locked(&mut probe, stream, &mut taken, context, |id| asks || late_ids.contains(id));
+        ids = look_at_locked(&mut probe, stream, &mut taken, context, |id| asks || late_ids.contains(id));
         let others = left.values().flat_map(|group| &group.events).map(|event| event.id);
         ids.extend(others.filter(|id| asks && probe.occurrence(id) == Occurrence::Repeated));
         ids.extend(look_at_keyless(&mut probe, stream, keyless, &mut late));
-        repeated = unsafe { keys_of_repeated(relation, stream, view, ids)? };
     }
-    for (bytes, (key, dot)) in repeated {
+    if !(ids.is_empty() && context.reverted.is_empty()) {
+        if context.is_whole && context.origin != Origin::Retried && !had_late && view.shape.is_additive() {
+            unsafe { avoid_refolds(source, &mut taken, context, removed, &mut ids)? };
+        }
+        let reverted = taken.keys.iter_mut().filter(|(bytes, _)| context.reverted.contains_key(*bytes));
+        reverted.for_each(|(_, locked)| locked.again |= locked.reduced.is_none());
+    }
+    for (bytes, (key, dot)) in unsafe { keys_of_repeated(relation, stream, view, ids)? } {
         if let Some(locked) = taken.keys.get_mut(&bytes) {
             locked.again = true;
         } else if let Some(state) = states.lock(&[&bytes], Busy::Left)?.remove(&bytes) {
-            taken.keys.insert(bytes, LockedKey { key, events: Vec::new(), state, again: true });
+            taken.keys.insert(bytes, LockedKey::new(key, Vec::new(), state, true));
         } else {
             late.push(once_more(bytes, &key, dot));
         }
     }
-    for (bytes, group) in left {
-        let shown = shown(&group.key);
-        let event = |(dot, again)| LateEvent { key: bytes.clone(), shown: shown.clone(), dot, again, why: busy_key() };
-        let dots = group.events.iter().map(|event| (event.mark.dot(stream.id), false));
-        let again = context.reverted.get(&bytes).into_iter().flat_map(AffectedKey::dots);
-        late.extend(dots.chain(again.map(|dot| (dot, true))).map(event));
-    }
+    late.extend(left.iter().flat_map(|(bytes, group)| updates(stream.id, bytes, group, context.reverted, &busy_key())));
     if !late.is_empty() {
         defer(view, &late)?;
     }
-    taken.keys.retain(|_, locked| locked.again || !locked.events.is_empty());
+    taken.keys.retain(|_, locked| locked.again || locked.reduced.is_some() || !locked.events.is_empty());
     Ok(taken)
+}
+
+/// Subtracts reverted events from the states of an additive view, and takes equal copies out of the batch and out of
+/// `repeated`. `removed` are events of the batch that are reverted already.
+unsafe fn avoid_refolds(
+    source: Source,
+    taken: &mut LockedKeys,
+    context: &BatchContext,
+    removed: Vec<EventPosition>,
+    repeated: &mut BTreeSet<Uuid>,
+) -> Result<()> {
+    let new = taken.keys.values().flat_map(|locked| &locked.events).map(|event| event.mark).chain(removed).collect();
+    // SAFETY: the caller's promise.
+    let (judge, mut probe) = unsafe { (Judge::new(source, &new)?, Probe::begin(source.relation, source.stream)) };
+    let mut ignored = BTreeSet::new();
+    for id in repeated.clone() {
+        let copy = judge.equal_copy(&mut probe, id)?;
+        if let Some(copy) = copy.filter(|copy| copy.keys().all(|(key, _)| taken.keys.contains_key(key))) {
+            repeated.remove(&id);
+            ignored.insert(copy.mark);
+        }
+    }
+    for (bytes, locked) in &mut taken.keys {
+        let affected = context.reverted.get(bytes);
+        if let Some(affected) = affected {
+            locked.reduced = judge.without_reverted(&mut probe, (bytes, &locked.state), affected)?;
+        }
+        let is_reverted = |dot| affected.is_some_and(|affected| affected.events.contains_key(&dot));
+        locked.events.retain(|event| !ignored.contains(&event.mark) && !is_reverted(event.mark.dot(source.stream.id)));
+    }
+    Ok(())
 }
 
 /// Returns the repeated ids among the events of locked keys and the events reverted there. A key with an id in doubt is
@@ -187,6 +230,21 @@ pub fn defer(view: &ViewTable, late: &[LateEvent]) -> Result<()> {
     catalog::insert_late(view.number, late)
 }
 
+/// Returns the entries that defer the update of a key: for its events, and for the reverts that concern it.
+pub fn updates(
+    stream: StreamId,
+    key: &[u8],
+    group: &Group,
+    reverted: &BTreeMap<Vec<u8>, AffectedKey>,
+    why: &AttemptError,
+) -> Vec<LateEvent> {
+    let shown = shown(&group.key);
+    let entry = |(dot, again)| LateEvent { key: key.to_vec(), shown: shown.clone(), dot, again, why: why.clone() };
+    let dots = group.events.iter().map(|event| (event.mark.dot(stream), false));
+    let again = reverted.get(key).into_iter().flat_map(AffectedKey::dots);
+    dots.chain(again.map(|dot| (dot, true))).map(entry).collect()
+}
+
 fn busy_key() -> AttemptError {
     AttemptError { reason: "the key was locked when the event arrived".to_owned(), sqlstate: "55P03".to_owned() }
 }
@@ -217,7 +275,7 @@ pub unsafe fn keys_of_repeated(
     let mut repeated = Repeated::new();
     for id in ids {
         let events = unsafe { duplicate_ids::events_of_id(relation, stream, view, id, Visibility::Latest)? };
-        let keys = events.iter().filter_map(|event| Some((event.key()?, event.mark.dot(stream.id))));
+        let keys = events.iter().flat_map(|event| event.keys().map(|key| (key, event.mark.dot(stream.id))));
         repeated.extend(keys.map(|((bytes, key), dot)| (bytes.to_vec(), (key.to_vec(), dot))));
     }
     Ok(repeated)

@@ -29,9 +29,12 @@ pub fn warn_of_misspellings(view: &ViewTable) -> Result<()> {
     if warnings.is_empty() || !catalog::has_privilege(view.relation, "SELECT")? {
         return Ok(());
     }
-    let hint = "Correct the view with gundb.alter_view, or revert the event. If both are right, define the event's type \
-                with gundb.define_event.";
-    warnings.into_iter().try_for_each(|(warning, _)| warn_client(Error::new(b"01000", warning).hint(hint)))
+    let function = if view.view.query.is_some() { "define_view" } else { "alter_view" };
+    let hint = format!(
+        "Correct the view with gundb.{function}, or revert the event. If both are right, define the event's type with \
+         gundb.define_event."
+    );
+    warnings.into_iter().try_for_each(|(warning, _)| warn_client(Error::new(b"01000", warning).hint(&hint)))
 }
 
 /// Like [`warn_of_misspellings`] for events of other sites, which have no client here: `gundb.health` shows them.

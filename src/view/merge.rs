@@ -47,6 +47,8 @@ pub struct KeyEvents {
     pub key: Vec<Datum>,
     /// The state as it is stored.
     pub stored: Vec<u8>,
+    /// The state to go on from, if reverted events were subtracted from the stored one.
+    pub reduced: Option<RowState>,
     pub events: Vec<FoldEvent>,
     /// True if these are all events of the key that count, so that the state begins anew.
     pub are_all: bool,
@@ -55,7 +57,7 @@ pub struct KeyEvents {
 impl KeyEvents {
     /// All events of a key that count.
     pub fn all(bytes: Vec<u8>, key: Vec<Datum>, events: Vec<FoldEvent>) -> KeyEvents {
-        KeyEvents { bytes, key, stored: Vec::new(), events, are_all: true }
+        KeyEvents { bytes, key, stored: Vec::new(), reduced: None, events, are_all: true }
     }
 }
 
@@ -118,7 +120,7 @@ pub unsafe fn merge(
     if reverted.is_empty() {
         fast_path::merge(source, &mut groups, origin)?;
     }
-    let context = BatchContext { origin, keyless: &keyless, reverted: &reverted };
+    let key_count = groups.len();
     // Only appenders are warned: nobody waits for retries or for events of other sites.
     let told = (origin == Origin::Own && tried.is_empty() && !fails).then(|| RefCell::new(BTreeMap::new()));
     let tell = |left_out: &[LeftOut]| {
@@ -136,6 +138,8 @@ pub unsafe fn merge(
         for affected in groups.keys().filter_map(|key| reverted.get(key)) {
             catalog::delete_left_out(view.number, &affected.left_out)?;
         }
+        let context =
+            BatchContext { origin, keyless: &keyless, reverted: &reverted, is_whole: groups.len() == key_count };
         let mut states = None;
         let mut taken = key_locks::LockedKeys::default();
         if !groups.is_empty() || !keyless.is_empty() && key_locks::may_repeat(origin)? {
@@ -175,8 +179,10 @@ pub unsafe fn merge(
     // For events of other sites and deferred updates, the caller defers the whole batch if a row is refused.
     let brings = origin == Origin::Own || !tried.is_empty();
     let waits_itself = brings && !fails && !groups.is_empty() && view.can_refuse()?;
+    let refusable = Refusable { view, stream: stream.id, reverts: &reverted, merge, refuse };
     let left = match waits_itself {
-        true => Refusable { view, stream: stream.id, reverts: &reverted, merge, refuse }.take(groups, &nothing)?,
+        true if view.view.has_several_rows() => refusable.take_by_row(groups, &tell)?,
+        true => refusable.take(groups, &nothing)?,
         false => merge(groups, &nothing)?,
     };
     if let Some(told) = told {
@@ -215,7 +221,7 @@ pub unsafe fn fold_in(
     let keys = groups.into_iter().map(|(bytes, Group { key, events, .. })| {
         let state = found.remove(&bytes).unwrap_or_default();
         let again = again.contains(&bytes);
-        (bytes, LockedKey { key, events, state, again })
+        (bytes, LockedKey::new(key, events, state, again))
     });
     unsafe { fold_locked(source, keys.collect()) }
 }
@@ -226,9 +232,9 @@ unsafe fn fold_locked(source: Source, keys: BTreeMap<Vec<u8>, LockedKey>) -> Res
     let anew = keys.iter().filter(|(_, locked)| locked.again);
     let anew = anew.map(|(bytes, locked)| (bytes.clone(), locked.key.clone())).collect();
     let mut anew = unsafe { held_events(source, anew, None, &BTreeSet::new(), &mut doubtful)? };
-    let keys = keys.into_iter().map(|(bytes, LockedKey { key, events, state: stored, again: are_all })| {
+    let keys = keys.into_iter().map(|(bytes, LockedKey { key, events, state: stored, again: are_all, reduced })| {
         let events = anew.remove(&bytes).unwrap_or_else(|| fold_events(events));
-        KeyEvents { bytes, key, stored, events, are_all }
+        KeyEvents { bytes, key, stored, reduced, events, are_all }
     });
     let FoldedKeys { keys, left_out, mut in_doubt, contested } = unsafe { fold_keys(source, keys.collect())? };
     in_doubt.append(&mut doubtful);
@@ -256,7 +262,7 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
     let mut all = FoldedKeys::default();
     let contexts = contexts(stream.id);
     let folder = view.folder(&contexts);
-    for KeyEvents { bytes, key, stored, events, are_all } in keys {
+    for KeyEvents { bytes, key, stored, reduced, events, are_all } in keys {
         let before = if stored.is_empty() {
             RowState::empty(&view.shape)
         } else {
@@ -266,7 +272,7 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
         let mut is_contested = is_noted && (are_all || before.is_contested_by(&events, &contexts));
         let Folded { state, values, left_out } = match are_all {
             true => folder.fold(events),
-            false => folder.merge(before, events, |_, others| {
+            false => folder.merge(reduced.unwrap_or(before), events, |_, others| {
                 is_contested = is_noted;
                 let others = others.iter().map(|mark| mark.dot(stream.id)).collect();
                 unsafe { held_events_of(source, (&bytes, &key), None, &others, &mut all.in_doubt) }

@@ -16,6 +16,7 @@
 //! | `write` | writing of states and rows |
 //! | `constraint_errors` | rows that the view's table refuses |
 //! | `reverts` | lookup of reverted events |
+//! | `subtraction` | reverts and copies in views of sums, without a scan |
 //! | `replaced` | events that an order to forget has shortened |
 //! | `reducer_merge` | a batch, merged into the states of a reducer |
 //! | `reducer` | calls of a user's reducer |
@@ -34,6 +35,8 @@
 //! | `lock` | short exclusive locks |
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
+//! | `define` | SQL functions for views in SQL, and for shared views |
+//! | `shared` | this site's views for the shared definitions |
 //! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns and their `begin` |
 //! | `upcast` | SQL functions for upcasts, and rebuilds of the views that they affect |
 //! | `heap_writer` | rows written without plans, into tables that the user has not extended |
@@ -56,6 +59,7 @@ pub mod contexts;
 pub mod cost;
 pub mod declare;
 mod deferred;
+mod define;
 pub mod difference;
 pub mod duplicate_ids;
 mod fast_path;
@@ -78,7 +82,9 @@ mod reducer_merge;
 mod reduction;
 mod replaced;
 pub mod reverts;
+pub mod shared;
 mod states;
+mod subtraction;
 pub mod table;
 pub mod upcast;
 mod write;

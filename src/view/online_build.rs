@@ -148,7 +148,11 @@ impl OnlineBuild {
                             }
                         }
                         waiting += 1;
-                        Ok(if waiting < CHUNK { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+                        Ok(if waiting.max(batch.effects) < CHUNK {
+                            ControlFlow::Continue(())
+                        } else {
+                            ControlFlow::Break(())
+                        })
                     })?;
                 }
                 if after == before {
@@ -156,7 +160,7 @@ impl OnlineBuild {
                 }
                 events += after - before;
                 reached.advance(&Dot { seq: after, ..head });
-                if waiting >= CHUNK {
+                if waiting.max(batch.effects) >= CHUNK {
                     let (batch, ids) = (core::mem::take(&mut batch), core::mem::take(&mut ids));
                     unsafe { self.fold_appended(relation, stream, batch, &ids, &reached)? };
                     waiting = 0;
@@ -188,7 +192,7 @@ impl OnlineBuild {
         for id in repeated {
             let mut dots = unsafe { events_of_id(relation, stream, &self.view, id, Visibility::Latest)? };
             dots.retain(|event| reached.covers(&event.mark.dot(stream.id)));
-            for (bytes, key) in dots.iter().filter(|_| dots.len() > 1).filter_map(|event| event.key()) {
+            for (bytes, key) in dots.iter().filter(|_| dots.len() > 1).flat_map(|event| event.keys()) {
                 batch.group(bytes.to_vec(), key.to_vec());
                 again.insert(bytes.to_vec());
             }

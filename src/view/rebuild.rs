@@ -49,6 +49,7 @@ fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {
     if begins == view.record.begins {
         return Ok(());
     }
+    view.refuse_query()?;
     if view.record.reducer.is_some() {
         let label = catalog::table_label(view.relation)?;
         let message = format!("cannot set begin of view {label}, because a reducer computes its rows");

@@ -23,7 +23,7 @@ pub unsafe fn fold_keys(source: Source, record: &ReducerRecord, keys: Vec<KeyEve
     as_table_owner(view.relation, || {
         // SAFETY: the relation stays open.
         let mut reducer = unsafe { Reducer::new(relation, stream, view, record)? };
-        for KeyEvents { bytes, key, stored, events, are_all } in keys {
+        for KeyEvents { bytes, key, stored, events, are_all, .. } in keys {
             let mut state = decoded(&stored)?;
             let existed = state.latest().is_some();
             if are_all {

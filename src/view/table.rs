@@ -11,7 +11,9 @@ use crate::view::reduction;
 use gundb_core::Datum;
 use gundb_core::fold::{Causality, FoldValue, RowState, Shape};
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::{Column, Columns, Filter, Folder, Key, Misspellings, View, example};
+use gundb_core::view::{
+    Column, Columns, DefinitionError, Filter, Folder, Key, Misspellings, View, example, stored_query,
+};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -180,6 +182,17 @@ impl ViewTable {
         self.view.values(&state).map_err(|error| damaged(error.to_string()))
     }
 
+    /// Raises an error if a query defines the view, which the caller wants to change in another way.
+    pub fn refuse_query(&self) -> Result<()> {
+        if self.view.query.is_none() {
+            return Ok(());
+        }
+        let label = catalog::table_label(self.relation)?;
+        Err(Error::new(state::WRONG_OBJECT, format!("cannot alter view {label}, because a query defines it"))
+            .hint("Call gundb.define_view with the new query and a higher version.")
+            .into())
+    }
+
     /// Returns whether two views are the same, apart from their tables.
     pub fn is_same(&self, other: &ViewTable) -> bool {
         self.view == other.view
@@ -189,7 +202,14 @@ impl ViewTable {
     }
 }
 
+pub fn invalid_definition(error: DefinitionError) -> Error {
+    Error::new(state::INVALID_PARAMETER, error.message).hint(error.hint)
+}
+
 fn parse(record: &ViewRecord) -> Result<View> {
+    if let Some(query) = stored_query(&record.columns) {
+        return Ok(View::of_query(&query).map_err(|error| invalid_definition(error.into()))?);
+    }
     let wrong = |what: &str, why: String| {
         Error::new(state::INVALID_PARAMETER, format!("invalid {what} of the view: {why}")).hint(example(what))
     };
@@ -216,7 +236,7 @@ fn parse(record: &ViewRecord) -> Result<View> {
             .into());
     }
     let (types, deletes, begins) = (record.types.clone(), record.deletes.clone(), record.begins.clone());
-    let view = View { key, filter, types, deletes, begins, columns };
+    let view = View { key, filter, types, deletes, begins, columns, query: None };
     view.check_begins()
         .map_err(|why| Error::new(state::INVALID_PARAMETER, why.to_string()).hint("Remove it from begin."))?;
     Ok(view)

@@ -43,7 +43,7 @@ fn define(name: &str, upcast: &Upcast) -> Result<()> {
     if name == SYSTEM_STREAM {
         return Err(Error::new(b"42939", "cannot define upcasts in the stream of definitions").into());
     }
-    if !catalog::may_define_events()? {
+    if !catalog::may_call(catalog::DEFINE_EVENT)? {
         return Err(Error::new(state::PRIVILEGE, "permission denied to define upcasts")
             .hint("It takes the right to define event types: SELECT gundb.grant_admin('role');")
             .into());

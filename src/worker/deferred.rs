@@ -8,7 +8,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
-use crate::worker::upcasts::OutdatedViews;
+use crate::worker::views::OutdatedViews;
 use crate::{apply, catalog, replication, view};
 use gundb_core::retry::RetrySchedule;
 use std::time::{Duration, Instant};

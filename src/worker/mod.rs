@@ -13,7 +13,7 @@
 //! | `deferred` | deferred work and its retries |
 //! | `tables` | late rows and blocks of keys of tracked tables |
 //! | `waiting_tables` | tables that wait to be tracked |
-//! | `upcasts` | rebuilds of views for upcasts of other sites |
+//! | `views` | shared views, and rebuilds for upcasts of other sites |
 //! | `orders` | orders to forget, and acknowledgements |
 //! | `revocations` | revocations, and the reverts that follow from them |
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
@@ -49,7 +49,7 @@ mod self_check;
 mod store;
 mod tables;
 mod transaction;
-mod upcasts;
+mod views;
 mod violations;
 mod waiting_tables;
 

@@ -231,6 +231,13 @@ impl Datum {
         }
     }
 
+    /// Returns a JSON array of values, with `null` for None. None if there are no values, as from `jsonb_agg`.
+    pub(crate) fn json_array<'a>(values: impl Iterator<Item = Option<&'a Datum>>) -> Option<Datum> {
+        let texts: Vec<String> =
+            values.map(|value| value.map_or_else(|| "null".to_owned(), Datum::json_text)).collect();
+        (!texts.is_empty()).then(|| Datum::Jsonb(format!("[{}]", texts.join(", "))))
+    }
+
     /// Encodes the type as one byte, then the canonical text with its length.
     pub(crate) fn encode(&self, bytes: &mut Vec<u8>) {
         let at = TYPES.iter().position(|(candidate, _)| *candidate == self.datum_type());

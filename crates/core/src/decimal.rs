@@ -1,7 +1,7 @@
-//! Exact decimals that can be added, compared and averaged, with the results of PostgreSQL's `numeric`.
+//! Exact decimals and their arithmetic, with the results of PostgreSQL's `numeric`.
 //!
 //! Invariant: a decimal has one form, without trailing zeros after the point (`trim_scale`), so equal numbers are equal
-//! here, in bytes and in text. Only averages are rounded, as `numeric` rounds them. Sums may exceed what `numeric`
+//! here, in bytes and in text. Only quotients are rounded, as `numeric` rounds them. Sums may exceed what `numeric`
 //! holds; [`Decimal::checked`] refuses those.
 
 use std::cmp::Ordering;
@@ -75,20 +75,53 @@ impl Decimal {
     /// The result of `trim_scale(sum / count)` in SQL: rounded half away from zero, at the scale that `numeric` chooses
     /// for a quotient. None if the count is 0.
     pub fn average(&self, count: u64) -> Option<Decimal> {
-        if count == 0 {
-            return None;
-        }
         let divisor = Decimal { digits: BigInt::from(count), scale: 0 };
-        let scale = quotient_scale(self, &divisor);
-        // Twice the quotient, plus one away from zero, halved: this rounds half away from zero without a remainder.
-        let raised = &self.digits * power_of_ten(scale.saturating_sub(self.scale));
-        let lowered = &divisor.digits * power_of_ten(self.scale.saturating_sub(scale));
-        let twice: BigInt = raised * 2 / lowered;
-        let away = match twice.sign() {
-            Sign::Minus => twice - 1,
-            _ => twice + 1,
-        };
-        Some(trimmed(away / 2, scale))
+        self.divided(&divisor, self.quotient_scale(&divisor))
+    }
+
+    /// The product.
+    pub(crate) fn times(&self, other: &Decimal) -> Decimal {
+        trimmed(&self.digits * &other.digits, self.scale + other.scale)
+    }
+
+    /// The quotient, rounded half away from zero at a scale. None if the divisor is 0.
+    pub(crate) fn divided(&self, divisor: &Decimal, scale: u32) -> Option<Decimal> {
+        let raised = &self.digits * power_of_ten((scale + divisor.scale).saturating_sub(self.scale));
+        let lowered = &divisor.digits * power_of_ten(self.scale.saturating_sub(scale + divisor.scale));
+        (divisor.digits != BigInt::ZERO).then(|| trimmed(rounded_quotient(raised, lowered), scale))
+    }
+
+    /// Scale of a quotient, as from `select_div_scale` in PostgreSQL's `numeric.c`: at least 16 significant digits, in
+    /// groups of four.
+    pub(crate) fn quotient_scale(&self, divisor: &Decimal) -> u32 {
+        const SIGNIFICANT_DIGITS_MIN: i64 = 16;
+        const GROUP_DIGITS: i64 = 4;
+        const DISPLAY_SCALE_MAX: i64 = 1000;
+        let ((weight, first), (divisor_weight, divisor_first)) = (self.first_group(), divisor.first_group());
+        let quotient_weight = weight - divisor_weight - i64::from(first <= divisor_first);
+        let scale = SIGNIFICANT_DIGITS_MIN - quotient_weight * GROUP_DIGITS;
+        scale.max(i64::from(self.scale)).clamp(0, DISPLAY_SCALE_MAX) as u32
+    }
+
+    /// The number rounded half away from zero, to digits after the point or, if negative, before it.
+    pub(crate) fn rounded(&self, places: i32) -> Decimal {
+        let Ok(dropped @ 1..) = u32::try_from(i64::from(self.scale) - i64::from(places)) else { return self.clone() };
+        let digits = rounded_quotient(self.digits.clone(), power_of_ten(dropped));
+        match u32::try_from(places) {
+            Ok(scale) => trimmed(digits, scale),
+            Err(_) => Decimal { digits: digits * power_of_ten(places.unsigned_abs()), scale: 0 },
+        }
+    }
+
+    /// Returns true if the number has at most `exponent` digits before the point.
+    pub(crate) fn is_below_power_of_ten(&self, exponent: u32) -> bool {
+        let exponent = exponent + self.scale;
+        self.digits.bits() <= 3 * u64::from(exponent) || self.digits.magnitude() < power_of_ten(exponent).magnitude()
+    }
+
+    /// Roughly the bytes of the number's text.
+    pub(crate) fn size(&self) -> usize {
+        1 + (self.digits.bits() as usize / 3).max(self.scale as usize)
     }
 
     /// The number as a 64-bit integer, if it is one.
@@ -121,16 +154,12 @@ impl Decimal {
     }
 }
 
-/// Scale of a quotient, as from `select_div_scale` in PostgreSQL's `numeric.c`: at least 16 significant digits, in
-/// groups of four.
-fn quotient_scale(dividend: &Decimal, divisor: &Decimal) -> u32 {
-    const SIGNIFICANT_DIGITS_MIN: i64 = 16;
-    const GROUP_DIGITS: i64 = 4;
-    const DISPLAY_SCALE_MAX: i64 = 1000;
-    let ((weight, first), (divisor_weight, divisor_first)) = (dividend.first_group(), divisor.first_group());
-    let quotient_weight = weight - divisor_weight - i64::from(first <= divisor_first);
-    let scale = SIGNIFICANT_DIGITS_MIN - quotient_weight * GROUP_DIGITS;
-    scale.max(i64::from(dividend.scale)).clamp(0, DISPLAY_SCALE_MAX) as u32
+/// Divides, and rounds half away from zero. The divisor is not 0.
+fn rounded_quotient(dividend: BigInt, divisor: BigInt) -> BigInt {
+    // Twice the quotient, plus one away from zero, halved: this needs no remainder.
+    let twice: BigInt = dividend * 2 / divisor;
+    let away: BigInt = if twice.sign() == Sign::Minus { twice - 1 } else { twice + 1 };
+    away / 2
 }
 
 fn power_of_ten(exponent: u32) -> BigInt {

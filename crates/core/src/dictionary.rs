@@ -23,7 +23,7 @@ const fn entry(name: &'static str, fold: Option<Fold>, kind: Option<Kind>, meani
 }
 
 /// All names.
-pub const DICTIONARY: [Entry; 19] = [
+pub const DICTIONARY: [Entry; 20] = [
     entry("sum", Some(Fold::Sum), None, "the exact sum"),
     entry("count", Some(Fold::Count), None, "how many events"),
     entry("min", Some(Fold::Min), None, "the least value"),
@@ -38,6 +38,7 @@ pub const DICTIONARY: [Entry; 19] = [
     entry("dw_flag", Some(Fold::DwFlag), Some(Kind::DwFlag), "on where an enable has seen every disable"),
     entry("map", Some(Fold::Map), Some(Kind::Map), "entries: the last of the writes that none has seen"),
     entry("merge", Some(Fold::Merge), None, "CRDT values, merged"),
+    entry("list", Some(Fold::List), None, "all values, in order"),
     entry("gcounter", None, Some(Kind::Gcounter), "a counter that grows"),
     entry("pncounter", None, Some(Kind::Pncounter), "a counter that grows and shrinks"),
     entry("gset", None, Some(Kind::Gset), "a set that grows"),

@@ -19,6 +19,18 @@ pub struct Micros(i64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Days(i32);
 
+/// A unit of `date_trunc`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TimeUnit {
+    Minute,
+    Hour,
+    Day,
+    Week,
+    Month,
+    Quarter,
+    Year,
+}
+
 /// Reason why a text is not a time or a day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TimeProblem {
@@ -58,6 +70,7 @@ const UNIX_EPOCH: PrimitiveDateTime = match Date::from_ordinal_date(1970, 1) {
 const EPOCH_JULIAN_DAY: i32 = UNIX_EPOCH.date().to_julian_day();
 const SECONDS_OF_DAY: u32 = 86_400;
 const MICROS_OF_SECOND: i64 = 1_000_000;
+const MICROS_OF_DAY: i64 = SECONDS_OF_DAY as i64 * MICROS_OF_SECOND;
 
 impl Micros {
     /// Creates a time from microseconds since 1970. None outside of the years 1 to 9999.
@@ -70,12 +83,41 @@ impl Micros {
     pub fn get(self) -> i64 {
         self.0
     }
+
+    /// The day in UTC.
+    pub(crate) fn day(self) -> Days {
+        Days(self.0.div_euclid(MICROS_OF_DAY) as i32)
+    }
+
+    /// The beginning of the unit in UTC that contains this time.
+    pub(crate) fn truncated(self, unit: TimeUnit) -> Micros {
+        let date = UNIX_EPOCH.saturating_add(Duration::microseconds(self.0)).date();
+        let since_first_of = |month: Month| {
+            Date::from_calendar_date(date.year(), month, 1).map_or(0, |first| date.ordinal() - first.ordinal())
+        };
+        let days = match unit {
+            TimeUnit::Minute => return Micros(self.0 - self.0.rem_euclid(60 * MICROS_OF_SECOND)),
+            TimeUnit::Hour => return Micros(self.0 - self.0.rem_euclid(3_600 * MICROS_OF_SECOND)),
+            TimeUnit::Day => 0,
+            TimeUnit::Week => date.weekday().number_days_from_monday().into(),
+            TimeUnit::Month => since_first_of(date.month()),
+            TimeUnit::Quarter => since_first_of(date.month().nth_prev((u8::from(date.month()) - 1) % 3)),
+            TimeUnit::Year => since_first_of(Month::January),
+        };
+        // The year 1 begins on a Monday.
+        Days(self.day().0 - i32::from(days)).midnight()
+    }
 }
 
 impl Days {
     /// Days since 1970.
     pub fn get(self) -> i32 {
         self.0
+    }
+
+    /// The beginning of the day in UTC.
+    pub(crate) fn midnight(self) -> Micros {
+        Micros(i64::from(self.0) * MICROS_OF_DAY)
     }
 }
 

@@ -97,6 +97,7 @@ impl<'a> Maintained<'a> {
             deletes: Vec::new(),
             begins: Vec::new(),
             columns,
+            query: None,
         };
         let state = RowState::empty(&shape);
         Maintained { world, view, state, shape, fault, held: BTreeMap::new(), refolds: BTreeMap::new() }
@@ -124,7 +125,7 @@ impl<'a> Maintained<'a> {
 
     fn arrive(&mut self, batch: &[Appended]) {
         let read = |Appended { id, mark, effect }: &Appended| {
-            let reading = Reading::Event { key: Vec::new(), bytes: KEY.to_vec(), effect: effect.clone() };
+            let reading = Reading::of_row(Vec::new(), KEY.to_vec(), effect.clone());
             ReadEvent { id: *id, mark: *mark, reading }
         };
         self.receive(batch.iter().map(read).collect());
@@ -187,9 +188,9 @@ impl<'a> Maintained<'a> {
     fn specified(&self) -> Option<Vec<FoldValue>> {
         let (mut events, mut reverts) = (Vec::new(), BTreeSet::new());
         for ReadEvent { id, mark, reading } in self.held.values().flatten().cloned() {
-            match reading {
-                Reading::Event { effect, .. } => events.push(Appended { id, mark, effect }),
-                _ => drop(reverts.insert(id)),
+            match reading.effect_on(KEY).cloned() {
+                Some(effect) => events.push(Appended { id, mark, effect }),
+                None => drop(reverts.insert(id)),
             }
         }
         specification::row(&self.shape.folds, &events, &reverts, &self.world.contexts).unwrap()

@@ -8,7 +8,7 @@ use std::convert::Infallible;
 
 use gundb_core::fold::*;
 use gundb_core::tracked::{ADD, CLASH, Change, Clash, DELETED, History, INSERTED, SEEN, UPDATED, YIELDED};
-use gundb_core::view::{Batch, EventView, Folder, Lookup, ReadEvent, Reading, Update, View, as_one};
+use gundb_core::view::{Batch, EventView, Folder, Lookup, ReadEvent, Update, View, as_one};
 use gundb_core::*;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -28,6 +28,7 @@ fn view() -> View {
         deletes: vec![DELETED.into()],
         begins: vec![INSERTED.into()],
         columns: columns.parse().unwrap(),
+        query: None,
     }
 }
 
@@ -174,7 +175,7 @@ fn changes_of_one_writer_need_no_refold() {
     for (seq, kind) in (1..).zip([INSERTED, UPDATED, DELETED, INSERTED, UPDATED]) {
         let data = json!({ "name": seq, ADD: { "on_hand": seq } });
         let (event, _) = read(&view, Uuid::from_u128(seq.into()), mark(seq), kind, [data, json!({})]);
-        let Reading::Event { effect, .. } = event.reading else { panic!("{event:?}") };
+        let effect = event.reading.rows()[0].effect.clone();
         let outcome = state.merge(&[FoldEvent::new(event.mark, effect)], &contexts);
         let Ok(Outcome::Merged(merged)) = outcome else { panic!("{kind}: {outcome:?}") };
         state = merged;

@@ -225,13 +225,17 @@ fn view(columns: &str) -> View {
         deletes: vec!["Gone".into()],
         begins: Vec::new(),
         columns: columns.parse().unwrap(),
+        query: None,
     }
 }
 
 fn operations(columns: &str, kind: &str, data: &str) -> Result<Vec<Operation>, String> {
     let (data, meta) = (json(data), json(r#"{"at": 5}"#));
     match view(columns).read(&event(kind, Some("k"), &data, &meta)) {
-        Reading::Event { effect: Effect::Fold(mut columns), .. } => Ok(columns.remove(0)),
+        Reading::Event { mut rows, .. } => match rows.remove(0).effect {
+            Effect::Fold(mut columns) => Ok(columns.remove(0)),
+            other => panic!("{other:?}"),
+        },
         Reading::LeftOut { error, .. } => Err(error.to_string()),
         other => panic!("{other:?}"),
     }
@@ -308,7 +312,7 @@ fn types_filter_key_and_deletes_classify_an_event() {
     let mut view = view(r#"{"n": {"fold": "count"}}"#);
     let read = |view: &View, kind, key| view.read(&event(kind, key, &data, &meta));
     let key = vec![Datum::Text("k".into())];
-    let gone = Reading::Event { bytes: encode_key(&key), key, effect: Effect::Delete };
+    let gone = Reading::of_row(key.clone(), encode_key(&key), Effect::Delete);
     assert_eq!(read(&view, "Gone", Some("k")), gone);
     assert_eq!(read(&view, "Sold", None), Reading::NoKey);
     view.types = Some(vec!["Sold".into()]);

@@ -195,3 +195,55 @@ fn all_conflicts_are_those_of_all_keys_whenever_events_arrive() {
     }
     assert!(found > 0);
 }
+
+#[test]
+fn rows_of_arrays_match_the_specification_at_all_sites_with_reverts_and_repeated_ids() {
+    let (mut random, directory) = (Random(seed()), tempdir().unwrap());
+    let sites = ["a", "b", "c"].map(|name| create(&directory.path().join(name), name));
+    let query = "SELECT line->>'sku' AS sku, sum((line->>'qty')::numeric / 3), gundb.last(n ORDER BY hlc),
+                        jsonb_agg(line->'qty' ORDER BY (line->>'qty')::int)
+                   FROM s, jsonb_array_elements(data) WITH ORDINALITY AS l (line, n) GROUP BY 1";
+    sites.iter().for_each(|site| assert!(site.create_stream("s", false).unwrap()));
+    assert!(sites[0].define_view("v", 1, Definition::of_query(query, false).unwrap()).unwrap());
+    sites[1..].iter().for_each(|site| support::carry(&sites[0], site));
+    for _ in 0..80 {
+        let [site, other] = [0, 1].map(|_| &sites[random.below(3) as usize]);
+        let id = uuid::Uuid::from_u128(1 + u128::from(random.below(60)));
+        let lines =
+            (0..random.below(4)).map(|_| format!(r#"{{"sku": {}, "qty": {}}}"#, random.below(4), random.below(3)));
+        let ticket = event("s", "A", "k", &format!("[{}]", lines.collect::<Vec<_>>().join(", ")));
+        if let Err(error) = site.append_one(gundb_node::New { id: Some(id), ..ticket }) {
+            // The site has the id with other content.
+            assert_eq!(error.kind, Kind::Conflict);
+            assert!(site.revert("s", &[id]).err().is_none_or(|error| error.kind == Kind::Conflict));
+        }
+        if random.percent(30) && !std::ptr::eq(site, other) {
+            support::carry(site, other);
+        }
+        assert_eq!(other.view_rows("v", None).unwrap(), specified(other, "v"));
+    }
+    [(0, 1), (1, 2), (2, 0), (2, 1)].into_iter().for_each(|(from, to)| support::carry(&sites[from], &sites[to]));
+    sites[0].rebuild_view("v").unwrap();
+    for site in &sites {
+        assert_eq!(site.view_digest("v").unwrap(), sites[0].view_digest("v").unwrap());
+        assert_eq!(site.check_view("v").unwrap(), []);
+        assert_eq!(site.self_check().unwrap().pop().map(|one| (one.record.keys, one.record.differing)), Some((4, 0)));
+    }
+}
+
+#[test]
+fn a_shared_view_waits_for_its_name_and_health_says_so() {
+    use gundb_node::site::Site;
+    let directory = tempdir().unwrap();
+    let [a, b] = ["a", "b"].map(|name| create(&directory.path().join(name), name));
+    [&a, &b].into_iter().for_each(|site| assert!(site.create_stream("s", false).unwrap()));
+    let shared = Definition::of_query("SELECT key FROM s GROUP BY key", false).unwrap();
+    b.create_view("v", every_fold("s")).unwrap();
+    assert_eq!(b.define_view("v", 1, shared.clone()).unwrap_err().kind, Kind::Conflict);
+    a.define_view("v", 1, shared.clone()).unwrap();
+    support::carry(&a, &b);
+    let warns = || b.health(&[]).unwrap().iter().any(|finding| finding.message.contains("has its name"));
+    assert!(warns() && b.view("v").unwrap().definition == every_fold("s"));
+    b.drop_view("v").unwrap();
+    assert!(!warns() && b.view("v").unwrap().definition == shared);
+}

@@ -22,6 +22,7 @@ pub static VIEW: LazyLock<View> = LazyLock::new(|| {
     types: None,
     deletes: vec![DELETED.to_owned()],
     begins: Vec::new(),
+    query: None,
     columns: r#"{
         "total": {"fold": "sum", "value": "n"}, "events": {"fold": "count"}, "average": {"fold": "avg", "value": "n"},
         "least": {"fold": "min", "value": "n"}, "greatest": {"fold": "max", "value": "n"},

@@ -11,7 +11,7 @@ use gundb_core::fold::{
     Appended, Causality, EventPosition, FoldEvent, FoldValue, RowState, is_reverted, specification,
 };
 use gundb_core::sync::filter::system_stream;
-use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Reading, Update, as_one};
+use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Reading, RowEffect, Update, as_one};
 use gundb_core::{Clock, Epoch, StreamId, happened_before};
 use uuid::Uuid;
 
@@ -108,7 +108,7 @@ impl Views {
             let same = self.ids.entry((stream, read.id)).or_default();
             let at = same.partition_point(|other| other.mark < read.mark);
             same.insert(at, read.clone());
-            if let Some((key, _)) = read.key() {
+            for (key, _) in read.keys() {
                 self.keyed.entry((stream, key.to_vec())).or_default().insert(read.id);
             }
             if mutation != Mutation::RevertNotRefolded || read.reverts().is_none() {
@@ -223,9 +223,11 @@ pub fn specified(events: &[Rc<Stored>], epochs: &Epochs) -> Result<BTreeMap<Row,
     for event in events.iter().filter(|event| event.dot.stream != system_stream()) {
         let ReadEvent { id, mark, reading } = &**event.read();
         match reading {
-            Reading::Event { bytes, effect, .. } => {
-                let appended = Appended { id: *id, mark: *mark, effect: effect.clone() };
-                ids.entry((event.dot.stream, *id)).or_default().push((bytes.clone(), appended));
+            Reading::Event { rows, .. } => {
+                let keyed = |row: &RowEffect| {
+                    (row.bytes.clone(), Appended { id: *id, mark: *mark, effect: row.effect.clone() })
+                };
+                ids.entry((event.dot.stream, *id)).or_default().extend(rows.iter().map(keyed));
             }
             Reading::Reverts(_) => drop(reverts.entry(event.dot.stream).or_default().insert(*id)),
             _ => {}

@@ -33,6 +33,7 @@ mod nodes;
 mod order;
 mod owners;
 mod peering;
+mod queries;
 mod reducers;
 mod replication;
 mod restores;

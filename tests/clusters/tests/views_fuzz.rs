@@ -17,7 +17,8 @@ use tokio::time::sleep;
 /// SQL functions that export and apply transactions, shared with the SQL tests. Lines for psql are left out.
 const FUNCTIONS: &str = include_str!("../../sql/include/apply.sql");
 const LEVELS: [&str; 4] = ["READ COMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"];
-const VIEWS: [&str; 6] = ["plain", "causal", "living", "guarded", "echoing", "reduced"];
+const VIEWS: [&str; 10] =
+    ["plain", "causal", "living", "guarded", "echoing", "reduced", "sums", "parts", "guarded_parts", "listed"];
 const ROUND: Duration = Duration::from_secs(4);
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -59,6 +60,15 @@ const SETUP: &str = r#"
         RETURN jsonb_build_object('n', (state->>'n')::integer + 1, 'last', event.data->>'label');
     END $$;
     SELECT gundb.create_reducer_view('reduced', 'moves', 'reduce(jsonb, gundb.event)', initial => '{"n": 0}');
+
+    SELECT gundb.create_view('sums', 'moves', '{"n": {"fold": "count"}, "total": {"fold": "sum", "value": "n"}}', key => 'label');
+    SELECT gundb.define_view(name, $$SELECT part->>0 AS part, count(*), sum((data->>'n')::numeric), avg((data->>'n')::numeric)
+                                       FROM moves, jsonb_array_elements(data->'parts') AS part GROUP BY 1$$)
+      FROM unnest('{parts, guarded_parts}'::text[]) AS name;
+    ALTER TABLE guarded_parts ADD CONSTRAINT enough CHECK (sum::integer % 4 <> 1);
+    SELECT gundb.define_view('listed', $$
+        SELECT key, part->>0 AS part, jsonb_agg(data->'n' ORDER BY hlc) FILTER (WHERE type = 'Gone'), gundb.last(type ORDER BY hlc)
+          FROM moves, jsonb_array_elements(data->'parts') AS part GROUP BY 1, 2$$);
 "#;
 
 #[derive(Default)]
@@ -77,17 +87,19 @@ fn pick<'a>(random: &mut fastrand::Rng, all: &[&'a str]) -> &'a str {
 
 fn insert(random: &mut fastrand::Rng) -> String {
     let event = |random: &mut fastrand::Rng| {
-        let id = match random.u8(..6) {
-            0 => format!("md5('{}')::uuid", random.u16(..400)),
-            _ => "NULL".to_owned(),
-        };
+        let number = (random.u8(..6) == 0).then(|| random.u64(..400));
+        let id = number.map_or("NULL".to_owned(), |number| format!("md5('{number}')::uuid"));
+        // Half of the repeated ids come with equal content.
+        let random =
+            &mut number.filter(|number| number % 2 == 0).map_or_else(|| random.fork(), fastrand::Rng::with_seed);
         format!(
-            "('{}', 'k{}', jsonb_build_object('sku', '{}', 'n', {}, 'label', '{}'), {id}::uuid)",
+            "('{}', 'k{}', jsonb_build_object('sku', '{}', 'n', {}, 'label', '{}', 'parts', ARRAY{:?}), {id}::uuid)",
             pick(random, &["Moved", "Moved", "Moved", "Added", "Added", "Removed", "Gone"]),
             random.u8(..4),
             pick(random, &["x", "y", "z"]),
             random.i8(-5..9),
             pick(random, &["red", "green", "blue"]),
+            [(); 3].map(|()| random.u8(..5)),
         )
     };
     let events: Vec<String> = (0..random.usize(1..5)).map(|_| event(random)).collect();
@@ -181,8 +193,8 @@ async fn administrator(cluster: Arc<Cluster>, shared: Arc<Shared>, database: Str
         let sql = match random.u8(..4) {
             0 if view == "plain" => r#"SELECT gundb.alter_view('plain', drop => '{most}'); SELECT gundb.alter_view('plain', add => '{"most": {"fold": "max", "value": "n"}}')"#.to_owned(),
             0 if view == "living" => r#"SELECT gundb.alter_view('living', change => '{"n": {"fold": "count", "value": "n"}}'); SELECT gundb.alter_view('living', change => '{"n": {"fold": "count"}}')"#.to_owned(),
-            // Rebuilding the view `guarded` would fail because of its refused rows.
-            0 | 1 if view != "guarded" => format!("SELECT gundb.rebuild_view('{view}')"),
+            // Rebuilding a guarded view would fail because of its refused rows.
+            0 | 1 if !view.starts_with("guarded") => format!("SELECT gundb.rebuild_view('{view}')"),
             _ => {
                 if let Ok(wrong) = session.try_rows(&format!("SELECT * FROM gundb.check_view('{view}')")).await {
                     assert!(wrong.is_empty(), "check_view('{view}') meanwhile: {wrong:?}");
@@ -332,6 +344,7 @@ async fn round(cluster: &Arc<Cluster>, number: usize, random: &mut fastrand::Rng
     session
         .run("DROP TRIGGER meddle ON guarded; ALTER TABLE guarded DROP CONSTRAINT enough; DROP TRIGGER echo ON echoing")
         .await;
+    session.run("ALTER TABLE guarded_parts DROP CONSTRAINT enough").await;
     session.run("SELECT gundb.retry_pending()").await;
     assert_sound(&session, "once nothing is refused").await;
     let maintained = everything(&session).await;

@@ -19,9 +19,9 @@ pub enum Operation {
     Count,
     /// `sum min max avg`: contributes a value, which is numeric or bigint for `sum` and `avg`.
     Give(Datum),
-    /// `lww fww mv`: writes a value or NULL.
+    /// `lww fww mv list`: writes a value or NULL.
     Write {
-        /// Value that `lww` and `fww` compare before the total order.
+        /// Value that `lww`, `fww` and `list` compare before the total order.
         by: Option<Datum>,
         /// Value to write.
         value: Option<Datum>,

@@ -10,7 +10,7 @@
 //! | `position` | positions of events, and what their authors had seen |
 //! | `event` | effects of an event on each column |
 //! | `specification` | the definition of every fold |
-//! | `plain` | columns that need no contexts: `sum count min max avg lww fww merge` |
+//! | `plain` | columns that need no contexts: `sum count min max avg lww fww merge list` |
 //! | `rank` | the order of `by` |
 //! | `causal` | columns that need contexts: `mv set rw_set flag dw_flag map` |
 //! | `conflict` | concurrent writes that lost a `lww` column, and rows changed while somebody else deleted them |
@@ -68,6 +68,7 @@ pub enum Fold {
     DwFlag = 12,
     Map = 13,
     Merge = 14,
+    List = 15,
 }
 
 /// Error for a name that no fold has.

@@ -24,9 +24,11 @@ pub(super) enum Plain {
     Written(Option<Written>),
     /// `merge`
     Merged(Option<Crdt>),
+    /// `list`: in order. The values of one event keep the order of its operations.
+    List(Vec<Written>),
 }
 
-/// The write that has won so far.
+/// The write that has won so far, or an entry of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Written {
     /// Value of `by` as the event gave it.
@@ -44,6 +46,16 @@ impl Written {
     fn order(&self) -> (&Rank, EventPosition) {
         (&self.rank, self.mark)
     }
+
+    fn encode(&self, bytes: &mut Vec<u8>) {
+        put_optional(bytes, self.by.as_ref());
+        self.mark.encode(bytes);
+        put_optional(bytes, self.value.as_ref());
+    }
+
+    fn decode(reader: &mut Reader<'_>) -> Result<Written, DecodeError> {
+        Ok(Written::new(optional(reader)?, EventPosition::decode(reader)?, optional(reader)?))
+    }
 }
 
 impl Plain {
@@ -55,6 +67,7 @@ impl Plain {
             Fold::Min | Fold::Max => Some(Plain::Extreme(None)),
             Fold::Lww | Fold::Fww => Some(Plain::Written(None)),
             Fold::Merge => Some(Plain::Merged(None)),
+            Fold::List => Some(Plain::List(Vec::new())),
             _ => None,
         }
     }
@@ -75,11 +88,26 @@ impl Plain {
                 (Fold::Sum | Fold::Avg, Datum::Bigint(number)) => Plain::Sum { sum: Decimal::from(*number), count: 1 },
                 _ => return Err(FoldError::Operation { column }),
             },
+            Operation::Write { by, value } if fold == Fold::List => {
+                Plain::List(vec![Written::new(by.clone(), mark, value.clone())])
+            }
             Operation::Write { by, value } => Plain::Written(Some(Written::new(by.clone(), mark, value.clone()))),
             Operation::Merge(value) => Plain::Merged(Some(value.clone())),
             _ => return Err(FoldError::Operation { column }),
         };
         self.merge(fold, own, column)
+    }
+
+    /// Takes back an operation of `count`, `sum` or `avg`. None if the state cannot contain it.
+    pub(super) fn subtract(&mut self, operation: &Operation) -> Option<()> {
+        let (sum, count, number) = match (self, operation) {
+            (Plain::Count(count), Operation::Count) => return count.checked_sub(1).map(|less| *count = less),
+            (Plain::Sum { sum, count }, Operation::Give(Datum::Numeric(number))) => (sum, count, number.clone()),
+            (Plain::Sum { sum, count }, Operation::Give(Datum::Bigint(number))) => (sum, count, Decimal::from(*number)),
+            _ => return None,
+        };
+        (*sum, *count) = (sum.plus(&number.negated()), count.checked_sub(1)?);
+        (*count > 0 || *sum == Decimal::zero()).then_some(())
     }
 
     /// Returns true if, of the winner of a `lww` column and one of these writes, the better has not seen the other.
@@ -119,6 +147,11 @@ impl Plain {
                 (None, other) => *own = other,
                 (Some(_), None) => {}
             },
+            (Plain::List(own), Plain::List(other)) => {
+                for entry in other {
+                    own.insert(own.partition_point(|earlier| earlier.order() <= entry.order()), entry);
+                }
+            }
             _ => return Err(FoldError::Operation { column }),
         }
         Ok(())
@@ -137,6 +170,7 @@ impl Plain {
             Plain::Extreme(datum) => datum.clone(),
             Plain::Written(written) => written.as_ref().and_then(|written| written.value.clone()),
             Plain::Merged(value) => return Ok(FoldValue::Crdt(value.clone())),
+            Plain::List(entries) => Datum::json_array(entries.iter().map(|entry| entry.value.as_ref())),
         };
         Ok(FoldValue::Datum(datum))
     }
@@ -151,11 +185,11 @@ impl Plain {
             Plain::Extreme(datum) => put_optional(bytes, datum.as_ref()),
             Plain::Written(written) => {
                 bytes.push(u8::from(written.is_some()));
-                if let Some(Written { by, mark, value, .. }) = written {
-                    put_optional(bytes, by.as_ref());
-                    mark.encode(bytes);
-                    put_optional(bytes, value.as_ref());
-                }
+                written.iter().for_each(|written| written.encode(bytes));
+            }
+            Plain::List(entries) => {
+                put_varint(bytes, entries.len() as u64);
+                entries.iter().for_each(|entry| entry.encode(bytes));
             }
             Plain::Merged(value) => {
                 let encoded = value.as_ref().map(Crdt::encode).unwrap_or_default();
@@ -180,10 +214,16 @@ impl Plain {
                 Plain::Sum { sum, count }
             }
             Some(Plain::Extreme(_)) => Plain::Extreme(optional(reader)?),
-            Some(Plain::Written(_)) => Plain::Written(match reader.bool()? {
-                false => None,
-                true => Some(Written::new(optional(reader)?, EventPosition::decode(reader)?, optional(reader)?)),
-            }),
+            Some(Plain::Written(_)) => Plain::Written(reader.bool()?.then(|| Written::decode(reader)).transpose()?),
+            Some(Plain::List(_)) => {
+                let offset = reader.offset();
+                let entries = (0..reader.count(EventPosition::BYTES_MIN)?).map(|_| Written::decode(reader));
+                let entries = entries.collect::<Result<Vec<_>, _>>()?;
+                if !entries.is_sorted_by(|a, b| a.order() <= b.order()) {
+                    return Err(Reader::error_at(offset, DecodeProblem::Order));
+                }
+                Plain::List(entries)
+            }
             Some(Plain::Merged(_)) => {
                 let offset = reader.offset();
                 let encoded = reader.counted()?;

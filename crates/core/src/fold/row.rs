@@ -33,6 +33,11 @@ impl Shape {
         self.deletes || self.folds.contains(&Fold::Lww)
     }
 
+    /// Returns true if rows only count and add, so that their states do not depend on the positions of events.
+    pub fn is_additive(&self) -> bool {
+        !self.is_causal() && self.folds.iter().all(|fold| matches!(fold, Fold::Count | Fold::Sum | Fold::Avg))
+    }
+
     /// Returns true if any row depends on contexts.
     pub fn is_causal(&self) -> bool {
         self.deletes || self.begins || self.folds.iter().any(|fold| fold.is_causal())
@@ -205,6 +210,18 @@ impl RowState {
             }
         }
         Ok(Some(state))
+    }
+
+    /// Returns the state without an event that it contains. None unless the row is [additive](Shape::is_additive), or
+    /// if the state cannot contain the event.
+    pub fn without(mut self, effect: &Effect) -> Option<RowState> {
+        let (Effect::Fold(columns), None, None) = (effect, &self.life, &self.extents) else { return None };
+        self.alive = self.alive.checked_sub(1)?;
+        for (column, operations) in self.columns.iter_mut().zip(columns) {
+            let ColumnState::Plain(plain) = &mut column.state else { return None };
+            operations.iter().try_for_each(|operation| plain.subtract(operation))?;
+        }
+        Some(self)
     }
 
     fn take(&mut self, event: &FoldEvent, causality: &impl Causality) -> Result<Option<RefoldReason>, FoldError> {

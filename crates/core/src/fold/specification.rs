@@ -244,6 +244,11 @@ fn value(fold: Fold, acts: &[Act<'_>], causality: &impl Causality, column: usize
         Fold::DwFlag => boolean(dw_flag(acts, causality)),
         Fold::Map => Ok(FoldValue::Entries(map(acts, causality))),
         Fold::Merge => merge(acts, column),
+        Fold::List => {
+            let mut writes = writes(acts);
+            writes.sort_by_key(|write| write.0.clone());
+            datum(Datum::json_array(writes.iter().map(|write| write.1.as_ref())))
+        }
     }
 }
 

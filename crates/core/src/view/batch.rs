@@ -1,8 +1,8 @@
 //! Decides which keys of a view merge new events into their state, which are folded again from all of their events, and
 //! why.
 //!
-//! Invariants: a reverted event does not count. An id is one event: that of its first dot in total order, with the key
-//! and effect found there. So the keys to fold again are those of the events that a revert removes or restores, and
+//! Invariants: a reverted event does not count. An id is one event: that of its first dot in total order, with the keys
+//! and effects found there. So the keys to fold again are those of the events that a revert removes or restores, and
 //! those of ids that have several dots; [`Folder`](super::Folder) finds the others when it merges.
 //!
 //! A site reads events and states, locks, and writes. [`Lookup`] is all that the decision needs from it.
@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::definition::Reading;
+use super::reading::{Reading, RowEffect};
 use crate::datum::Datum;
 use crate::fold::{Appended, EventPosition, FoldEvent, RefoldReason};
 
@@ -49,7 +49,9 @@ pub trait Lookup {
 pub struct Batch {
     /// Events by encoded key. Keys ascend, so that all sites lock them in the same order.
     pub groups: BTreeMap<Vec<u8>, Group>,
-    /// Number of events without a key.
+    /// Number of effects on rows that were added, which the batch's memory grows with.
+    pub effects: usize,
+    /// Number of events, or elements of arrays, without a key.
     pub skipped: u64,
     /// Events that the view cannot read.
     pub left_out: Vec<LeftOut>,
@@ -124,11 +126,23 @@ pub enum Update {
 impl Batch {
     /// Adds an event.
     pub fn insert(&mut self, event: ReadEvent) {
+        self.insert_where(event, |_| true);
+    }
+
+    /// Adds an event, without its effects on the rows whose encoded keys `fits` does not accept.
+    pub fn insert_where(&mut self, event: ReadEvent, mut fits: impl FnMut(&[u8]) -> bool) {
         let ReadEvent { id, mark, reading } = event;
         match reading {
             Reading::Reverts(of) => return self.reverts.push(Revert { id, mark, of }),
-            Reading::Event { key, bytes, effect } => {
-                return self.group(bytes, key).events.push(Appended { id, mark, effect });
+            Reading::Event { rows, skipped } => {
+                self.skipped += skipped;
+                if !rows.is_empty() {
+                    for RowEffect { key, bytes, effect } in rows.into_iter().filter(|row| fits(&row.bytes)) {
+                        self.effects += 1;
+                        self.group(bytes, key).events.push(Appended { id, mark, effect });
+                    }
+                    return;
+                }
             }
             Reading::LeftOut { key, error } => {
                 self.left_out.push(LeftOut { id, mark, key, reason: error.to_string() });
@@ -175,14 +189,14 @@ impl Batch {
                 Entry::Vacant(entry) => {
                     let mut keys = BTreeSet::new();
                     for event in lookup.events(&id)? {
-                        match &event.reading {
-                            Reading::Reverts(_) => continue,
-                            Reading::Event { bytes, .. } => {
-                                reverted.keys.entry(bytes.clone()).or_default().events.insert(event.mark, id);
-                                keys.insert(bytes.clone());
-                            }
-                            _ => reverted.keyless.push(event.mark),
+                        if event.reverts().is_some() {
+                            continue;
                         }
+                        for (key, _) in event.keys() {
+                            reverted.keys.entry(key.to_vec()).or_default().events.insert(event.mark, id);
+                            keys.insert(key.to_vec());
+                        }
+                        reverted.keyless.extend(event.reading.rows().is_empty().then_some(event.mark));
                         restored.insert(event);
                     }
                     entry.insert(keys)
@@ -209,7 +223,7 @@ impl Batch {
         let others = self.reverts.iter().map(|revert| revert.id).chain(self.keyless.iter().map(|(id, _)| *id));
         for id in events.chain(others).collect::<BTreeSet<_>>() {
             if lookup.is_repeated(&id)? {
-                for (key, _) in lookup.events(&id)?.iter().filter_map(ReadEvent::key) {
+                for (key, _) in lookup.events(&id)?.iter().flat_map(ReadEvent::keys) {
                     updates.entry(key.to_vec()).or_insert(Update::Refold(RefoldReason::SameId));
                 }
             }
@@ -224,12 +238,16 @@ impl Batch {
 }
 
 impl ReadEvent {
-    /// Returns the encoded key and its values.
-    pub fn key(&self) -> Option<(&[u8], &[Datum])> {
-        match &self.reading {
-            Reading::Event { bytes, key, .. } => Some((bytes, key)),
-            _ => None,
-        }
+    /// Returns the key of each row that the event affects: encoded, and its values.
+    pub fn keys(&self) -> impl Iterator<Item = (&[u8], &[Datum])> {
+        self.reading.rows().iter().map(|row| (row.bytes.as_slice(), row.key.as_slice()))
+    }
+
+    /// Returns the event with only the rows whose encoded keys `fits` accepts. None if there are none.
+    pub fn restricted(mut self, fits: impl Fn(&[u8]) -> bool) -> Option<ReadEvent> {
+        let Reading::Event { rows, .. } = &mut self.reading else { return None };
+        rows.retain(|row| fits(&row.bytes));
+        (!rows.is_empty()).then_some(self)
     }
 
     /// Returns the id of the event that this one reverts.
@@ -251,17 +269,13 @@ pub fn original<E>(mut id: Uuid, mut reverts: impl FnMut(&Uuid) -> Result<Option
     Ok(id)
 }
 
-/// Returns the event that all stored events with one id, in total order, count as. None if its key is another one, or
-/// if the view does not take it.
+/// Returns the event that all stored events with one id, in total order, count as. None if it does not affect
+/// this key.
 pub fn as_one<'a>(events: impl IntoIterator<Item = &'a ReadEvent>, key: &[u8]) -> Option<FoldEvent> {
     let mut events = events.into_iter();
     let ReadEvent { mark, reading, .. } = events.next()?;
-    match reading {
-        Reading::Event { bytes, effect, .. } if bytes == key => {
-            Some(FoldEvent { mark: *mark, others: events.map(|event| event.mark).collect(), effect: effect.clone() })
-        }
-        _ => None,
-    }
+    let effect = reading.effect_on(key)?.clone();
+    Some(FoldEvent { mark: *mark, others: events.map(|event| event.mark).collect(), effect })
 }
 
 /// Converts events to the form that folds take. Each id must have only one dot.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use super::key::NAME_BYTES_MAX;
 use super::language::{LanguageError, LanguageProblem};
-use super::path::Path;
+use super::path::{Path, Root, WHOLE_DATA};
 use crate::crdt::{Kind, UnknownKind};
 use crate::datum::{DatumType, UnknownType, did_you_mean, excerpt};
 use crate::fold::{Fold, UnknownFold};
@@ -60,7 +60,7 @@ pub struct Column {
     pub column_type: ColumnType,
     /// Value that an event contributes; for `set rw_set`, the element that it adds. None for a `count` of all events.
     pub value: Option<Selector>,
-    /// Value that `lww fww` compare before the total order.
+    /// Value that `lww fww list` compare before the total order.
     pub by: Option<Selector>,
     /// Type that `by` is cast to; None: its value is compared as it comes.
     pub by_type: Option<DatumType>,
@@ -228,17 +228,23 @@ fn entries(scanner: &mut Scanner<'_>) -> Result<Vec<Entry>, ColumnsError> {
 impl Columns {
     /// The only column of a view with a reducer. It reads nothing from events.
     pub fn reduced() -> Columns {
-        let column_type = ColumnType::Datum(DatumType::Jsonb);
-        Columns(vec![Column {
-            name: "state".to_owned(),
-            fold: Fold::Lww,
+        Columns(vec![Column::bare("state", Fold::Lww, ColumnType::Datum(DatumType::Jsonb))])
+    }
+}
+
+impl Column {
+    /// Returns a column without selectors, whose values come from a reducer or a query.
+    pub(super) fn bare(name: &str, fold: Fold, column_type: ColumnType) -> Column {
+        Column {
+            name: name.to_owned(),
+            fold,
             column_type,
             value: None,
             by: None,
             by_type: None,
             remove: None,
             key: None,
-        }])
+        }
     }
 }
 
@@ -278,6 +284,7 @@ fn properties(fold: Fold) -> &'static [(&'static str, bool)] {
         Fold::Count => &[("value", false)],
         Fold::Sum | Fold::Avg | Fold::Min | Fold::Max | Fold::Mv => &[("value", true), ("type", false)],
         Fold::Lww | Fold::Fww => &[("value", true), ("type", false), ("by", false), ("by_type", false)],
+        Fold::List => &[("value", true), ("by", false), ("by_type", false)],
         Fold::Set | Fold::RwSet => &[("add", true), ("remove", false), ("type", false)],
         Fold::Flag | Fold::DwFlag => &[("value", true)],
         Fold::Map => &[("key", true), ("value", true), ("remove", false)],
@@ -291,7 +298,7 @@ fn default_type(fold: Fold) -> DatumType {
         Fold::Sum | Fold::Avg | Fold::Min | Fold::Max => DatumType::Numeric,
         Fold::Count => DatumType::Bigint,
         Fold::Flag | Fold::DwFlag => DatumType::Boolean,
-        Fold::Map => DatumType::Jsonb,
+        Fold::Map | Fold::List => DatumType::Jsonb,
         Fold::Lww | Fold::Fww | Fold::Mv | Fold::Set | Fold::RwSet | Fold::Merge => DatumType::Text,
     }
 }
@@ -406,6 +413,10 @@ fn selector(node: &Node, numeric: bool) -> Result<Selector, ColumnsError> {
 
 fn source(node: &Node, numeric: bool) -> Result<Source, ColumnsError> {
     match &node.value {
+        // Other paths, such as those of upcasts, are read by sites that do not know `@data`.
+        NodeValue::Scalar(Json::String(text)) if text.trim() == WHOLE_DATA => {
+            Ok(Source::Path(Path { negated: false, root: Root::Data, steps: Vec::new() }))
+        }
         NodeValue::Scalar(Json::String(text)) => {
             let path: Path = text.parse().map_err(|LanguageError { offset, problem }| {
                 let path = excerpt(text);

@@ -1,10 +1,11 @@
 //! The complete definition of a view, and the effect of an event on one of its rows.
 //!
-//! Invariant: a path that leads nowhere has no effect. JSON null becomes NULL for `lww fww mv` and has no effect
-//! elsewhere. A value that cannot be cast is an error that names the column and the path, and affects only its own
+//! Invariant: a path that leads nowhere has no effect. JSON null becomes NULL for `lww fww mv`, is listed by
+//! `list`, and has no effect elsewhere. A value that cannot be cast is an error that names the column and the path, and affects only its own
 //! event.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use uuid::Uuid;
 
@@ -13,6 +14,8 @@ use super::filter::Filter;
 use super::key::{Key, KeyPart, encode_key};
 use super::life::yielded_in;
 use super::path::{Document, EventView, Step};
+use super::query::{self, Query, QueryError};
+use super::reading::{ReadError, Reading};
 use crate::crdt::{Crdt, CrdtTextError};
 use crate::datum::{CastError, Datum, DatumType};
 use crate::decimal::Decimal;
@@ -36,74 +39,23 @@ pub struct View {
     pub begins: Vec<String>,
     /// Columns of the view.
     pub columns: Columns,
-}
-
-/// Result of reading an event for a view.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Reading {
-    /// The event reverts the one with this id.
-    Reverts(Uuid),
-    /// The event's type or the filter excludes it.
-    NotTaken,
-    /// The event has no key and is counted as skipped.
-    NoKey,
-    /// The view cannot read the event, and leaves it out.
-    LeftOut {
-        /// Key of the event, if it can be read.
-        key: Option<Vec<Datum>>,
-        /// Reason for leaving out the event.
-        error: ReadError,
-    },
-    /// The event affects a row, if only by making it exist.
-    Event {
-        /// Key of the row.
-        key: Vec<Datum>,
-        /// The key as [`encode_key`] encodes it.
-        bytes: Vec<u8>,
-        /// Effect on the row.
-        effect: Effect,
-    },
-}
-
-/// An event that a view cannot read.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReadError {
-    /// A part of the key cannot be cast.
-    #[error("key {name:?}, path {path}: {error}")]
-    Key {
-        /// Name of the part.
-        name: String,
-        /// Path to the value.
-        path: String,
-        /// Error of the cast.
-        error: CastError,
-    },
-    /// The encoded key is too long.
-    #[error("the key is longer than {VIEW_KEY_BYTES_MAX} bytes")]
-    KeyLength,
-    /// A value of a column cannot be cast.
-    #[error("column {column:?}, {source_text}: {error}")]
-    Cast {
-        /// The column.
-        column: String,
-        /// The path, or the constant.
-        source_text: String,
-        /// Error of the cast.
-        error: CastError,
-    },
-    /// A value of a column is not a CRDT value of the column's kind.
-    #[error("column {column:?}, {source_text}: {error}")]
-    Crdt {
-        /// The column.
-        column: String,
-        /// The path, or the constant.
-        source_text: String,
-        /// Error in the value.
-        error: CrdtTextError,
-    },
+    /// Query that computes key and columns. A view with a query has no filter, types, deletes or begins.
+    pub query: Option<Arc<Query>>,
 }
 
 impl View {
+    /// Compiles a `SELECT`.
+    pub fn of_query(text: &str) -> Result<View, QueryError> {
+        let (query, key, columns) = query::compile(text)?;
+        let (deletes, begins, query) = (Vec::new(), Vec::new(), Some(Arc::new(query)));
+        Ok(View { key, filter: None, types: None, deletes, begins, columns, query })
+    }
+
+    /// Returns true if an event can affect several rows.
+    pub fn has_several_rows(&self) -> bool {
+        self.query.as_ref().is_some_and(|query| query.has_array())
+    }
+
     /// Structure of the view's rows.
     pub fn shape(&self) -> Shape {
         Shape {
@@ -135,6 +87,9 @@ impl View {
         if event.kind == crate::forget::FORGOTTEN {
             return Reading::NotTaken;
         }
+        if let Some(query) = &self.query {
+            return query.read(event);
+        }
         let deletes = self.deletes.iter().any(|kind| kind == event.kind);
         let of_type = self.types.as_ref().is_none_or(|types| types.iter().any(|kind| kind == event.kind));
         let begins = self.begins.iter().any(|kind| kind == event.kind);
@@ -150,7 +105,8 @@ impl View {
             Ok(Some(key)) => key,
             Ok(None) => return Reading::NoKey,
             Err((KeyPart { name, path, .. }, error)) => {
-                let error = ReadError::Key { name: name.clone(), path: path.to_string(), error };
+                let path = path.as_ref().map(ToString::to_string).unwrap_or_default();
+                let error = ReadError::Key { name: name.clone(), path, error };
                 return Reading::LeftOut { key: None, error };
             }
         };
@@ -166,7 +122,7 @@ impl View {
             self.columns.0.iter().map(|column| column.operations(event)).collect::<Result<_, _>>().map(Effect::Fold)
         };
         match effect {
-            Ok(effect) => Reading::Event { key, bytes, effect },
+            Ok(effect) => Reading::of_row(key, bytes, effect),
             Err(error) => Reading::LeftOut { key: Some(key), error },
         }
     }
@@ -210,7 +166,7 @@ impl Column {
                 let datum = value.map(|given| cast(&given)).transpose()?.flatten();
                 datum.map(Operation::Give).into_iter().collect()
             }
-            Fold::Lww | Fold::Fww | Fold::Mv => {
+            Fold::Lww | Fold::Fww | Fold::Mv | Fold::List => {
                 let typed = |given: Given<'_>| match self.by_type {
                     Some(datum_type) => self.cast(&given, datum_type),
                     None => self.scalar(&given),

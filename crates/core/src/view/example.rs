@@ -7,7 +7,7 @@ pub fn example(what: &str) -> &'static str {
         "filter" => "For example 'qty <> 0 and @meta.test is null'.",
         _ => {
             "For example '{\"on_hand\": {\"fold\": \"sum\", \"value\": \"qty\"}}'. Folds are sum, count, min, max, avg, \
-             lww, fww, mv, set, rw_set, flag, dw_flag, map and merge."
+             lww, fww, mv, set, rw_set, flag, dw_flag, map, merge and list."
         }
     }
 }

@@ -5,7 +5,7 @@
 use std::str::FromStr;
 
 use super::language::{Cursor, LanguageError, LanguageProblem};
-use super::path::{EventView, Path};
+use super::path::{EventView, Path, Root};
 use crate::bytes::{DecodeError, Reader};
 use crate::datum::{CastError, Datum, DatumType};
 
@@ -16,8 +16,8 @@ pub struct Key(pub Vec<KeyPart>);
 /// One column of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyPart {
-    /// Path to the value.
-    pub path: Path,
+    /// Path to the value; None if a query computes it.
+    pub path: Option<Path>,
     /// Type of the value; text by default.
     pub datum_type: DatumType,
     /// Name of the column; by default the last name in the path.
@@ -28,12 +28,18 @@ pub struct KeyPart {
 pub(super) const NAME_BYTES_MAX: usize = 63;
 
 impl Key {
+    /// Returns the position of the part that is the event's own key.
+    pub fn event_key(&self) -> Option<usize> {
+        let is_it = |path: &Path| path.root == Root::Key;
+        self.0.iter().position(|part| part.datum_type == DatumType::Text && part.path.as_ref().is_some_and(is_it))
+    }
+
     /// Returns the key of an event, or None if a part is missing or null. An error comes with the part that could not
     /// be cast.
     pub fn of(&self, event: &EventView<'_>) -> Result<Option<Vec<Datum>>, (&KeyPart, CastError)> {
         let mut values = Vec::with_capacity(self.0.len());
         for part in &self.0 {
-            let Some(json) = part.path.find(event) else {
+            let Some(json) = part.path.as_ref().and_then(|path| path.find(event)) else {
                 return Ok(None);
             };
             match part.datum_type.cast(&json).map_err(|error| (part, error))? {
@@ -56,7 +62,7 @@ impl FromStr for Key {
             let offset = cursor.offset();
             let part = part(&mut cursor)?;
             let at_part = |problem| LanguageError { offset, problem };
-            if part.path.negated {
+            if part.path.as_ref().is_some_and(|path| path.negated) {
                 return Err(at_part(LanguageProblem::Negative));
             }
             if part.datum_type == DatumType::Jsonb {
@@ -113,5 +119,5 @@ fn part(cursor: &mut Cursor<'_>) -> Result<KeyPart, LanguageError> {
         let name = path.default_name().map(str::to_owned);
         name.ok_or_else(|| cursor.expected("'as' and a name"))?
     };
-    Ok(KeyPart { path, datum_type, name })
+    Ok(KeyPart { path: Some(path), datum_type, name })
 }

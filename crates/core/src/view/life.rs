@@ -3,8 +3,9 @@
 //! Invariant: views without `begin` use nothing of this file, so their rows and states do not depend on it.
 
 use super::columns::{Column, ColumnType, Selector, Source};
-use super::definition::{ReadError, View, given_by};
+use super::definition::{View, given_by};
 use super::path::{EventView, Path, Root, Step};
+use super::reading::ReadError;
 use crate::clock::Clock;
 use crate::datum::Datum;
 use crate::fold::{Fold, LifeAction, LifeEffect, Operation, REVERTED, Replacement};

@@ -10,8 +10,9 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 use super::columns::{Column, Selector, Source};
-use super::definition::{Reading, View};
+use super::definition::View;
 use super::path::{EventView, Path, Root, Step};
+use super::reading::{Reading, RowEffect};
 use crate::fold::Effect;
 
 /// Minimum letters of the longer name for a wrong letter to count as a slip.
@@ -70,17 +71,21 @@ pub struct Misspellings {
 impl Misspellings {
     /// Checks an event that the view has read. An event that gives a value to every column costs nothing more.
     pub fn check(&mut self, view: &View, event: &EventView<'_>, reading: &Reading) {
-        let slip = match reading {
-            Reading::Event { effect: Effect::Fold(columns), .. } if columns.iter().any(Vec::is_empty) => {
+        let slip = match (reading, reading.rows().first()) {
+            (_, Some(RowEffect { effect: Effect::Fold(columns), .. })) if columns.iter().any(Vec::is_empty) => {
                 let idle = view.columns.0.iter().zip(columns).filter(|(_, operations)| operations.is_empty());
-                let mut paths = idle.flat_map(|(column, _)| paths_of(column, event.kind));
+                let mut paths = idle.flat_map(|(column, _)| paths_of(column, event.kind)).chain(paths_of_query(view));
                 let misspelt =
                     misspelt_type(view, event).or_else(|| paths.find_map(|path| misspelt_property(view, event, path)));
                 misspelt.or_else(|| missing_value(view, event))
             }
-            Reading::NotTaken => misspelt_type(view, event),
-            Reading::NoKey => {
-                let misspelt = view.key.0.iter().find_map(|part| misspelt_property(view, event, &part.path));
+            (Reading::NotTaken, _) => misspelt_type(view, event).or_else(|| {
+                // The property may be one of a condition, or the array.
+                let is_named = view.event_types().any(|named| named == event.kind);
+                paths_of_query(view).filter(|_| is_named).find_map(|path| misspelt_property(view, event, path))
+            }),
+            (Reading::NoKey | Reading::Event { .. }, None) => {
+                let misspelt = paths_of_key(view).find_map(|path| misspelt_property(view, event, path));
                 misspelt.or_else(|| view.event_types().any(|named| named == event.kind).then_some(Slip::NoKey))
             }
             _ => None,
@@ -124,11 +129,20 @@ fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<
     let (parent, [Step::Name(expected), ..]) = path.steps.split_at(missing) else { return None };
     let is_read = |name: &str| {
         let of_columns = view.columns.0.iter().flat_map(|column| paths_of(column, event.kind));
-        let mut paths = of_columns.chain(view.key.0.iter().map(|part| &part.path));
+        let mut paths = of_columns.chain(paths_of_key(view));
         paths.any(|other| matches!(other.steps.strip_prefix(parent), Some([Step::Name(read), ..]) if read == name))
     };
     let found = document.find_name(parent, &|name| is_near(expected, name) && !is_read(name))?;
     Some(Slip::Property { found, expected: expected.clone() })
+}
+
+fn paths_of_query(view: &View) -> impl Iterator<Item = &Path> {
+    view.query.iter().flat_map(|query| query.paths())
+}
+
+/// Returns the paths that the key may depend on.
+fn paths_of_key(view: &View) -> impl Iterator<Item = &Path> {
+    view.key.0.iter().filter_map(|part| part.path.as_ref()).chain(paths_of_query(view))
 }
 
 /// Returns the paths that a column follows in events of a type.

@@ -1,7 +1,7 @@
 //! Views: their key, filter and columns, parsed from text and applied to events.
 //!
-//! Invariant: a string is always a path, never SQL. Nothing depends on a setting or a locale, so every site reads an
-//! event the same way. Every error says where it is, what was expected, and what was perhaps meant.
+//! Invariant: PostgreSQL runs no text of a definition. Nothing depends on a setting or a locale, so every site reads
+//! an event the same way. Every error says where it is, what was expected, and what was perhaps meant.
 //!
 //! | file | contents |
 //! |---|---|
@@ -10,6 +10,10 @@
 //! | `key` | the key that groups events |
 //! | `filter` | conditions on events |
 //! | `columns` | the columns, parsed from JSON |
+//! | `query` | views that a `SELECT` defines |
+//! | `reading` | the rows that an event affects |
+//! | `source` | a definition as its author wrote it |
+//! | `shared` | definitions that travel between sites |
 //! | `definition` | the complete view, and the effect of an event on a row |
 //! | `life` | the effect of an event in a view with `begin` |
 //! | `example` | examples for the hints of errors |
@@ -33,6 +37,10 @@ mod left_out;
 mod life;
 mod misspelling;
 mod path;
+mod query;
+mod reading;
+pub mod shared;
+mod source;
 mod undefined_types;
 
 pub use alteration::{Alteration, AlterationError};
@@ -40,7 +48,7 @@ pub use batch::{
     Batch, Group, LeftOut, Lookup, ReadEvent, Revert, Reverted, RevertedKey, Update, as_one, fold_events, original,
 };
 pub use columns::{Column, ColumnType, Columns, ColumnsError, ColumnsProblem, Selector, Source};
-pub use definition::{ReadError, Reading, View, reverted_by};
+pub use definition::{View, reverted_by};
 pub use example::example;
 pub use filter::{Condition, Filter, Literal, Test};
 pub use folder::{Folded, Folder, PastEvent};
@@ -50,4 +58,7 @@ pub use left_out::not_updated;
 pub use life::BeginError;
 pub use misspelling::{Misspelling, Misspellings};
 pub use path::{Document, EventView, Path, Root, Step};
+pub use query::{Query, QueryError};
+pub use reading::{ReadError, Reading, RowEffect};
+pub use source::{Definition, DefinitionError, stored_query};
 pub use undefined_types::undefined_types;

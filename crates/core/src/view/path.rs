@@ -88,6 +88,9 @@ const FIELDS: [(Root, &str); 6] = [
     (Root::Meta, "meta"),
 ];
 
+/// The value of a column that stands for all of an event's data.
+pub(super) const WHOLE_DATA: &str = "@data";
+
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Step {
@@ -198,6 +201,8 @@ impl fmt::Display for Path {
         let field = FIELDS.into_iter().find(|(root, _)| *root == self.root);
         if let Some((_, field)) = field {
             write!(f, "@{field}")?;
+        } else if self.steps.is_empty() {
+            f.write_str(WHOLE_DATA)?;
         }
         for (at, step) in self.steps.iter().enumerate() {
             match step {

@@ -21,7 +21,8 @@ impl View {
             Selector::ByType(sources) => sources.as_slice(),
         });
         let of_view = self.types.iter().flatten().chain(&self.deletes).chain(&self.begins);
-        of_view.chain(of_columns.map(|(kind, _)| kind)).map(String::as_str)
+        let of_query = self.query.iter().flat_map(|query| query.event_types());
+        of_view.chain(of_columns.map(|(kind, _)| kind)).map(String::as_str).chain(of_query)
     }
 }
 

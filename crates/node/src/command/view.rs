@@ -16,11 +16,44 @@ use crate::site::Site;
 use crate::site::inspect::{Conflict, Inspect};
 use crate::site::postgres::Database;
 use crate::store::Edge;
-use crate::view::{Definition, Row};
+use crate::view::{Definition, Row, invalid};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum View {
-    /// Create a view of a stream
+    /// Define a view by a SELECT, for all sites
+    Define {
+        /// Name of the view
+        name: String,
+        /// Query, such as "SELECT key, count(*) AS events FROM stock GROUP BY key"
+        #[arg(required_unless_present = "query_file")]
+        query: Option<String>,
+        /// File with the query; - is standard input
+        #[arg(long, value_name = "FILE", conflicts_with = "query")]
+        query_file: Option<PathBuf>,
+        /// Version of the definition; a higher one replaces the view at all sites
+        #[arg(long, default_value_t = 1)]
+        version: i32,
+        /// Refuse to append events that the view cannot use, instead of leaving them out
+        #[arg(long)]
+        strict: bool,
+        /// Keep the view at this site
+        #[arg(long, conflicts_with = "version")]
+        local: bool,
+    },
+    /// Make all sites build a view of this site
+    Share {
+        /// Name of the view
+        name: String,
+        /// Version of the definition; a higher one replaces the view at all sites
+        #[arg(long, default_value_t = 1)]
+        version: i32,
+    },
+    /// Drop a shared view at all sites
+    Withdraw {
+        /// Name of the view
+        name: String,
+    },
+    /// Create a view of a stream from folds, at this site
     Create {
         /// Name of the view
         name: String,
@@ -133,6 +166,20 @@ fn find(site: &dyn Site, name: &str) -> Result<Arc<crate::view::View>> {
 impl View {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self {
+            View::Define { name, query, query_file, version, strict, local } => {
+                let query = query_file.map_or(Ok(query.unwrap_or_default()), |file| text_of(&file))?;
+                let definition = Definition::of_query(&query, strict).map_err(invalid)?;
+                define(context, &name, (!local).then_some(version), |_| Ok(definition))
+            }
+            View::Share { name, version } => {
+                define(context, &name, Some(version), |site| Ok(find(site, &name)?.definition.clone()))
+            }
+            View::Withdraw { name } => {
+                let site = context.site()?;
+                site.withdraw_view(&name)?;
+                site.close()?;
+                context.out.tell(json!({ "view": name }), format!("view {name} withdrawn"))
+            }
             View::Create {
                 name,
                 stream,
@@ -253,6 +300,32 @@ impl View {
             }
         }
     }
+}
+
+/// Defines a version of a shared view or, without a version, a view of this site.
+fn define(
+    context: &mut Context,
+    name: &str,
+    version: Option<i32>,
+    definition: impl FnOnce(&dyn Site) -> Result<Definition>,
+) -> Result<()> {
+    let site = context.site()?;
+    let definition = definition(site.as_ref())?;
+    let is_new = context.watched("building", Counted::Steps, |_, progress| match version {
+        Some(version) => site.define_view(name, version, definition),
+        None => site.create_view(name, definition, progress),
+    })?;
+    if is_new {
+        warn_of_undefined_types(context, site.as_ref(), name)?;
+        warn_of_left_out(context, site.as_ref(), name)?;
+    }
+    site.close()?;
+    let outcome = match (is_new, version) {
+        (true, _) => "defined",
+        (false, Some(_)) => "unchanged: it has this version or a later one, or was withdrawn",
+        (false, None) => "already exists",
+    };
+    context.out.tell(json!({ "view": name, "new": is_new }), format!("view {name} {outcome}"))
 }
 
 /// Warns if a view that was just built lacks events.

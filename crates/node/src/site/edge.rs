@@ -148,6 +148,14 @@ impl Site for Edge {
         Edge::create_view_told(self, name, definition, progress)
     }
 
+    fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool> {
+        Edge::define_view(self, name, version, definition)
+    }
+
+    fn withdraw_view(&self, name: &str) -> Result<()> {
+        Edge::withdraw_view(self, name)
+    }
+
     fn create_reducer_view(&self, _name: &str, _stream: &str, _reducer: &str, _key: &str) -> Result<bool> {
         Err(Error::new(Kind::Invalid, "reducers are SQL functions, which an edge node cannot run")
             .hint("Create the view at a PostgreSQL site, or define it with folds instead."))

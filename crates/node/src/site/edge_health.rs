@@ -31,7 +31,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         .into_iter()
         .chain(judged)
         .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?])
-        .chain(outdated_view(edge))
+        .chain(outdated_view(edge).or(shared_views(edge)?))
         .collect())
 }
 
@@ -73,6 +73,14 @@ fn outdated_view(edge: &Edge) -> Option<Finding> {
     let view = shown.views.0.values().find(|view| view.is_outdated(&shown.definitions))?;
     let message = format!("View \"{}\" does not use the upcasts of its stream yet.", view.name);
     Some(Finding::new("rebuild", Status::Warning, message, "Rebuild it: gundb view rebuild NAME"))
+}
+
+/// Reports shared views that this store does not have in their current version.
+fn shared_views(edge: &Edge) -> Result<Option<Finding>> {
+    let problems = Vec::from_iter(edge.shared_view_problems()?.iter().map(|(name, why)| format!("\"{name}\": {why}")));
+    let message = format!("Shared views that differ from their current version: {}.", problems.join("; "));
+    let advice = "Drop a view that has the name with gundb view drop NAME. Otherwise, update gundb.";
+    Ok((!problems.is_empty()).then(|| Finding::new("rebuild", Status::Warning, message, advice)))
 }
 
 /// Checks the daemon, which is to an edge node what the worker is to a PostgreSQL site.

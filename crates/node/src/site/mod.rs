@@ -89,6 +89,11 @@ pub trait Site {
 
     /// Creates a view. Returns false if it exists already.
     fn create_view(&self, name: &str, definition: Definition, progress: &Progress) -> Result<bool>;
+    /// Defines a version of a view for all sites: by a query, or as a view of this site is defined. Returns false if
+    /// the view has this version or a later one already.
+    fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool>;
+    /// Drops a shared view at all sites.
+    fn withdraw_view(&self, name: &str) -> Result<()>;
     /// Creates a view whose rows are computed by an SQL function. Returns false if it exists already.
     fn create_reducer_view(&self, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool>;
     /// Returns the views by name.

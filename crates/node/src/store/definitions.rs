@@ -14,6 +14,7 @@ use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::tracked::{Layout, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
+use gundb_core::view::shared::{SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
 use serde::Deserialize;
 use serde_json::Value;
@@ -34,6 +35,8 @@ pub struct Definitions {
     pub sites: BTreeMap<SiteId, String>,
     /// Declared streams that this store does not have yet.
     pub missing: BTreeSet<String>,
+    /// Views that this site and trusted sites have shared.
+    pub views: SharedViews,
     /// Number of admissions, revocations and answers to them.
     pub trust_events: u64,
     /// True if any site has revoked another.
@@ -99,6 +102,8 @@ impl Definitions {
             definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
             definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
         }
+        let views = events.iter().filter(|(counts, event)| *counts && event.kind == VIEW_DEFINED);
+        definitions.views = SharedViews::of(views.filter_map(|(_, event)| Some((event.key.as_deref()?, &*event.data))));
         events.retain(|(counts, event)| *counts && DEFINITION_TYPES.contains(&event.kind.as_str()));
         for (name, stream) in &mut definitions.streams {
             let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));

@@ -74,6 +74,11 @@ pub fn walked(view: u32) -> String {
     format!("walked {view}")
 }
 
+/// Key of the data of the last definition of a shared view that was carried out here.
+pub fn settled(view: &str) -> String {
+    format!("shared view {view}")
+}
+
 /// Key of the note that parcels were addressed to an invited peer.
 pub fn invited(peer: &str) -> String {
     format!("invited {peer}")

@@ -233,6 +233,9 @@ impl<'w, 't> StoreTransaction<'w, 't> {
             }
         }
         view::rebuild_outdated(self)?;
+        if defines {
+            view::follow_shared(self)?;
+        }
         Ok(places)
     }
 

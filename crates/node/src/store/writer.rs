@@ -283,6 +283,8 @@ impl Thread {
                 _ => break Upkeep::PAUSE_MAX,
             }
         };
+        // An earlier release may have stored their definitions, or their author may have become trusted since.
+        self.call(crate::view::follow_shared);
         self.call(crate::view::contested::review);
         self.call(self_check::mark_new);
         if self.walks.pause().is_zero()

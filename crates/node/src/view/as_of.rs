@@ -215,15 +215,15 @@ fn keys_from_events(
     problem: &mut dyn FnMut(&[u8], &str) -> Result<()>,
 ) -> Result<BTreeSet<Vec<u8>>> {
     let mut indexed = BTreeSet::new();
-    snapshot.each_keyed(view.group, None, &mut |_, place| {
-        indexed.insert(place);
+    snapshot.each_keyed(view.group, None, &mut |hash, place| {
+        indexed.insert((hash, place));
         Ok(true)
     })?;
     let mut keys = BTreeSet::new();
     for (number, head) in snapshot.lanes(Some(view.stream))? {
         snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |place, event| {
-            if let Some((key, _)) = read(view, &event)?.key() {
-                if !indexed.contains(&place) {
+            for (key, _) in read(view, &event)?.keys() {
+                if !indexed.contains(&(crate::store::tables::hash(key), place)) {
                     problem(key, "the index does not lead to one of its events")?;
                 }
                 keys.insert(key.to_vec());

@@ -17,7 +17,7 @@ use crate::store::writer_state::Views;
 use crate::store::{Edge, meta_keys};
 use crate::view::maintain::fold_again;
 use crate::view::reading::read;
-use crate::view::{Definition, View, contested, rebuild_outdated, self_check};
+use crate::view::{Definition, View, contested, follow_shared, rebuild_outdated, self_check};
 
 /// Events that are read before their index entries are written.
 const CHUNK_EVENTS: usize = 10_000;
@@ -37,7 +37,7 @@ impl Edge {
         View::new(name.to_owned(), 0, definition.clone())?;
         let (name, progress) = (name.to_owned(), progress.clone());
         self.writer.call(false, move |writing| {
-            let upcasts = writing.state.definitions.stream(&definition.stream)?.upcasts.clone();
+            writing.state.definitions.stream(&definition.stream)?;
             if let Some(there) = writing.state.views.0.get(&name) {
                 if there.definition == definition {
                     return Ok(false);
@@ -48,13 +48,7 @@ impl Edge {
                 )
                 .hint(format!("To define it again: gundb view drop {name}, then create it.")));
             }
-            let view = View { upcasts, ..View::new(name.clone(), writing.next_group()?, definition.clone())? };
-            writing.tables.view.insert(name.as_str(), view.kept()?.as_slice())?;
-            build(writing, &view, &progress)?;
-            let mut views = writing.state.views.0.clone();
-            views.insert(name.clone(), Arc::new(view));
-            writing.state.views = Arc::new(Views(views));
-            Ok(true)
+            add(writing, &name, &definition, &progress).map(|()| true)
         })
     }
 
@@ -63,13 +57,9 @@ impl Edge {
         let name = name.to_owned();
         self.writer.call(false, move |writing| {
             let view = writing.state.views.view(&name)?.clone();
-            writing.change();
-            clear(writing, &view)?;
-            writing.tables.view.remove(name.as_str())?;
-            let mut views = writing.state.views.0.clone();
-            views.remove(&name);
-            writing.state.views = Arc::new(Views(views));
-            Ok(())
+            remove(writing, &view)?;
+            // A shared view may have waited for the name.
+            follow_shared(writing)
         })
     }
 
@@ -107,6 +97,34 @@ impl Views {
     }
 }
 
+/// Builds a view whose name is free.
+pub fn add(
+    writing: &mut StoreTransaction<'_, '_>,
+    name: &str,
+    definition: &Definition,
+    progress: &Progress,
+) -> Result<()> {
+    let upcasts = writing.state.definitions.stream(&definition.stream)?.upcasts.clone();
+    let view = View { upcasts, ..View::new(name.to_owned(), writing.next_group()?, definition.clone())? };
+    writing.tables.view.insert(name, view.kept()?.as_slice())?;
+    build(writing, &view, progress)?;
+    let mut views = writing.state.views.0.clone();
+    views.insert(name.to_owned(), Arc::new(view));
+    writing.state.views = Arc::new(Views(views));
+    Ok(())
+}
+
+/// Removes a view with all that is stored for it.
+pub fn remove(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
+    writing.change();
+    clear(writing, view)?;
+    writing.tables.view.remove(view.name.as_str())?;
+    let mut views = writing.state.views.0.clone();
+    views.remove(&view.name);
+    writing.state.views = Arc::new(Views(views));
+    Ok(())
+}
+
 /// Clears a view and builds it again from its stream.
 pub fn fold_anew(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progress) -> Result<()> {
     writing.change();
@@ -137,7 +155,10 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
                 next = event.dot.seq + 1;
                 progress.advance(1);
                 match read(view, &event)?.reading {
-                    Reading::Event { bytes, .. } => found.push((place, Ok(hash(&bytes)))),
+                    Reading::Event { rows, .. } => {
+                        progress.expect(rows.len().saturating_sub(1) as u64);
+                        found.extend(rows.iter().map(|row| (place, Ok(hash(&row.bytes)))));
+                    }
                     Reading::LeftOut { error, .. } => found.push((place, Err(error.to_string()))),
                     Reading::Reverts(_) | Reading::NotTaken | Reading::NoKey => progress.advance(1),
                 }
@@ -184,11 +205,11 @@ fn next_hash(writing: &StoreTransaction<'_, '_>, view: &View, from: Option<u64>)
 fn keys_of_hash(
     writing: &StoreTransaction<'_, '_>,
     view: &View,
-    hash: u64,
+    wanted: u64,
     progress: &Progress,
 ) -> Result<BTreeSet<Vec<u8>>> {
     let mut places = Vec::new();
-    writing.tables.each_keyed(view.group, Some(hash), &mut |_, place| {
+    writing.tables.each_keyed(view.group, Some(wanted), &mut |_, place| {
         places.push(place);
         Ok(true)
     })?;
@@ -197,7 +218,7 @@ fn keys_of_hash(
     for place in places {
         let event =
             writing.tables.event(place)?.ok_or_else(|| Error::damaged("a view's key refers to a missing event"))?;
-        keys.extend(read(view, &event)?.key().map(|(key, _)| key.to_vec()));
+        keys.extend(read(view, &event)?.keys().filter(|(key, _)| hash(key) == wanted).map(|(key, _)| key.to_vec()));
     }
     Ok(keys)
 }

@@ -53,7 +53,7 @@ pub fn events_of_key(reader: &impl Reader, view: &View, key: &[u8], covered: Cov
     for place in places {
         let event = reader.event(place)?.ok_or_else(|| Error::damaged("a view's key refers to a missing event"))?;
         let reading = read(view, &event)?;
-        if reading.key().is_none_or(|(of, _)| of != key) || !counts(covered, &event) || !ids.insert(event.id) {
+        if reading.reading.effect_on(key).is_none() || !counts(covered, &event) || !ids.insert(event.id) {
             continue;
         }
         let mut dots = reader.events_of_id(view.stream, &event.id)?;

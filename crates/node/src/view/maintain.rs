@@ -57,7 +57,7 @@ pub fn maintain(
         let mut batch = Batch::default();
         for (place, event) in events {
             let event = read(view, event)?;
-            if let Some((key, _)) = event.key() {
+            for (key, _) in event.keys() {
                 writing.tables.keyed.insert(&keyed_bytes(view.group, hash(key), *place), ())?;
             }
             batch.insert(event);
@@ -91,11 +91,11 @@ pub fn replace(
                 continue;
             }
             writing.tables.left_out.remove((view.group, place.0))?;
-            if let Some((key, values)) = before.key() {
+            for (key, values) in before.keys() {
                 writing.tables.keyed.remove(&keyed_bytes(view.group, hash(key), *place))?;
                 batch.group(key.to_vec(), values.to_vec());
             }
-            if let Some((key, _)) = after.key() {
+            for (key, _) in after.keys() {
                 writing.tables.keyed.insert(&keyed_bytes(view.group, hash(key), *place), ())?;
             }
             batch.insert(after);

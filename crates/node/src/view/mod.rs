@@ -14,6 +14,7 @@
 //! | `conflict` | writes whose authors had not seen each other's |
 //! | `revert` | events that revert others |
 //! | `self_check` | the daily comparison of rows with their events, and with other sites |
+//! | `shared` | views that travel between sites |
 //! | `upcast` | rebuilds for new upcasts |
 //! | `warnings` | warnings about events that were just appended |
 //! | `text` | values as printed by PostgreSQL, and digests |
@@ -27,6 +28,7 @@ mod maintain;
 mod reading;
 mod revert;
 pub(crate) mod self_check;
+mod shared;
 mod text;
 mod upcast;
 mod warnings;
@@ -34,42 +36,17 @@ mod warnings;
 use gundb_core::StreamId;
 use gundb_core::fold::Shape;
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::example;
+use gundb_core::view::DefinitionError;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Kind, Result};
 
 pub use as_of::{Change, Row, key_values, shown};
 pub use build::fold_anew;
+pub use gundb_core::view::Definition;
 pub use maintain::{maintain, replace};
+pub use shared::follow_shared;
 pub use upcast::rebuild_outdated;
-
-/// Definition of a view, with the parameters of `gundb.create_view` and `gundb.set_view_begin`.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Definition {
-    /// Name of the stream.
-    pub stream: String,
-    /// Expression that groups the events.
-    pub key: String,
-    /// Columns as JSON text, which keeps their order and spelling.
-    pub columns: String,
-    /// Event types that the view includes. None includes all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub types: Option<Vec<String>>,
-    /// Condition that events must also meet.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub filter: Option<String>,
-    /// Event types that delete a row.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub delete: Vec<String>,
-    /// Event types that begin a row. If there are none, any event does.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub begin: Vec<String>,
-    /// True if this site refuses to append events that the view cannot fold. Such events from other sites are always
-    /// left out instead.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub strict: bool,
-}
 
 #[derive(Debug)]
 pub struct View {
@@ -121,7 +98,7 @@ impl View {
     }
 
     fn new(name: String, group: u32, definition: Definition) -> Result<View> {
-        let parsed = parse(&definition)?;
+        let parsed = definition.parse().map_err(invalid)?;
         let shape = parsed.shape();
         let stream = StreamId::of_name(&definition.stream);
         Ok(View { name, group, stream, definition, parsed, shape, upcasts: Upcasts::default() })
@@ -133,27 +110,7 @@ impl View {
     }
 }
 
-fn parse(definition: &Definition) -> Result<gundb_core::view::View> {
-    let invalid = |what: &str, why: String| {
-        Error::new(Kind::Invalid, format!("invalid {what} of the view: {why}")).hint(example(what))
-    };
-    let view = gundb_core::view::View {
-        key: definition.key.parse().map_err(|why: gundb_core::view::LanguageError| invalid("key", why.to_string()))?,
-        filter: definition
-            .filter
-            .as_deref()
-            .map(|filter| {
-                filter.parse().map_err(|why: gundb_core::view::LanguageError| invalid("filter", why.to_string()))
-            })
-            .transpose()?,
-        types: definition.types.clone(),
-        deletes: definition.delete.clone(),
-        begins: definition.begin.clone(),
-        columns: definition
-            .columns
-            .parse()
-            .map_err(|why: gundb_core::view::ColumnsError| invalid("columns", why.to_string()))?,
-    };
-    view.check_begins().map_err(|why| Error::new(Kind::Invalid, why.to_string()).hint("Remove it from --begin."))?;
-    Ok(view)
+/// Converts the error in a definition.
+pub fn invalid(error: DefinitionError) -> Error {
+    Error::new(Kind::Invalid, error.message).hint(error.hint)
 }

@@ -104,16 +104,17 @@ impl Walk {
             (from, EventAddress(0))..=(u64::MAX, EventAddress(u64::MAX)),
             &mut |hash, place| {
                 next = (places.len() >= AT_ONCE && last != Some(hash)).then_some(hash);
-                places.extend(next.is_none().then_some(place));
+                places.extend(next.is_none().then_some((hash, place)));
                 last = Some(hash);
                 Ok(next.is_none())
             },
         )?;
         let mut keys = std::collections::BTreeSet::new();
-        for place in places {
+        for (wanted, place) in places {
             let event =
                 snapshot.event(place)?.ok_or_else(|| Error::damaged("a view's key refers to a missing event"))?;
-            keys.extend(read(view, &event)?.key().map(|(key, _)| key.to_vec()));
+            // The other keys of an event have their own turn.
+            keys.extend(read(view, &event)?.keys().filter(|(key, _)| hash(key) == wanted).map(|(key, _)| key.to_vec()));
         }
         let now = Reader::clock(snapshot)?.restrict_to_streams(|stream| stream == view.stream);
         for key in keys {
@@ -155,10 +156,10 @@ impl Walk {
     ) -> Result<Option<(u32, LaneKey, Seq, Seq)>> {
         let (view, end) = (&*self.view, last.min(first + AT_ONCE as u64));
         snapshot.each_event((number, &lane), (first, end), &mut |place, event| {
-            if let Some((key, _)) = read(view, &event)?.key()
-                && !is_indexed(snapshot, view, key, Some(place))?
-            {
-                self.suspects.add(key, Some(place));
+            for (key, _) in read(view, &event)?.keys() {
+                if !is_indexed(snapshot, view, key, Some(place))? {
+                    self.suspects.add(key, Some(place));
+                }
             }
             Ok(true)
         })?;
@@ -219,7 +220,7 @@ fn is_indexed(reader: &impl Reader, view: &View, key: &[u8], event: Option<Event
 
 fn differs(reader: &impl Reader, view: &View, key: &[u8], unindexed: Option<EventAddress>) -> Result<bool> {
     if let Some(event) = unindexed.map(|place| reader.event(place)).transpose()?.flatten()
-        && read(view, &event)?.key().is_some_and(|(of, _)| of == key)
+        && read(view, &event)?.reading.effect_on(key).is_some()
         && !is_indexed(reader, view, key, unindexed)?
     {
         return Ok(true);

@@ -7,7 +7,7 @@
 use std::slice;
 
 use gundb_core::fold::{Effect, Fold, FoldValue, LifeAction, Operation};
-use gundb_core::view::{Column, EventView, Reading};
+use gundb_core::view::{Column, EventView, Reading, RowEffect};
 use gundb_core::{Datum, Hlc, Json, Limits, SiteId};
 use uuid::Uuid;
 
@@ -168,7 +168,8 @@ fn repeat(
 
 /// Returns the key of an event's row and its operations on each column, if that is all that the event does.
 fn operations(view: &View, event: &EventView<'_>) -> Option<(Vec<Datum>, Vec<Vec<Operation>>)> {
-    let Reading::Event { key, effect, .. } = view.parsed.read(event) else { return None };
+    let Reading::Event { rows, .. } = view.parsed.read(event) else { return None };
+    let [RowEffect { key, effect, .. }] = <[RowEffect; 1]>::try_from(rows).ok()?;
     match effect {
         Effect::Fold(columns) if !view.is_reduced() => Some((key, columns)),
         Effect::Life(life) => match life.action {
@@ -205,6 +206,7 @@ fn writes(operations: &[Operation], chosen: &Side, now: Option<&FoldValue>) -> b
 fn change(column: &Column, operation: &Operation, now: Option<&FoldValue>) -> Option<String> {
     match (column.fold, operation, now) {
         (Fold::Min | Fold::Max | Fold::Fww | Fold::Merge, ..) => None,
+        (Fold::List, ..) => Some("by another entry".to_owned()),
         (_, Operation::Write { value, .. }, Some(FoldValue::Datum(now))) if value == now => None,
         (_, Operation::Write { value, .. }, Some(FoldValue::Array(now))) if now == slice::from_ref(value) => None,
         (_, Operation::Write { value, .. }, _) => {

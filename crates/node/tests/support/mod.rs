@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use gundb_core::bundle::encode_bundle;
-use gundb_core::fold::{Appended, Contexts, Effect, EventPosition, REVERTED, specification};
+use gundb_core::fold::{Appended, Contexts, EventPosition, REVERTED, specification};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::view::{EventView, Reading};
@@ -146,8 +146,8 @@ pub fn something(random: &mut Random, stream: &str) -> New {
     event(stream, kind, &key, &data)
 }
 
-/// A dot of an id, with its key and effect.
-type Dot = (EventPosition, Option<(Vec<Datum>, Effect)>);
+/// A dot of an id, with its effects.
+type Dot = (EventPosition, Reading);
 
 /// Returns the rows of a view according to core's specification, which is slow but simple.
 pub fn specified(edge: &Edge, view: &str) -> Vec<Row> {
@@ -182,18 +182,15 @@ pub fn specified(edge: &Edge, view: &str) -> Vec<Row> {
             data: &json(&event.data),
             meta: &json(&event.meta),
         };
-        let reading = match view.parsed.read(&seen) {
-            Reading::Event { key, effect, .. } => Some((key, effect)),
-            _ => None,
-        };
-        by_id.entry(event.id).or_default().push((mark, reading));
+        by_id.entry(event.id).or_default().push((mark, view.parsed.read(&seen)));
     }
-    // An id is one event, and belongs to the key of its first dot.
+    // An id is one event, and belongs to the keys of its first dot.
     let mut keys: BTreeMap<Vec<Datum>, Vec<Appended>> = BTreeMap::new();
     for (id, dots) in by_id {
-        let Some((key, effect)) = dots[0].1.clone() else { continue };
-        let appended = dots.into_iter().map(|(mark, _)| Appended { id, mark, effect: effect.clone() });
-        keys.entry(key).or_default().extend(appended);
+        for row in dots[0].1.rows() {
+            let appended = dots.iter().map(|(mark, _)| Appended { id, mark: *mark, effect: row.effect.clone() });
+            keys.entry(row.key.clone()).or_default().extend(appended);
+        }
     }
     let rows = keys.into_iter().filter_map(|(key, appended)| {
         let values = specification::row(&view.shape.folds, &appended, &reverts, &contexts).unwrap()?;

@@ -198,6 +198,14 @@ impl Site for Database {
         views::create(&self.connection, name, &definition)
     }
 
+    fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool> {
+        views::define(&self.connection, name, version, &definition)
+    }
+
+    fn withdraw_view(&self, name: &str) -> Result<()> {
+        views::withdraw(&self.connection, name)
+    }
+
     fn create_reducer_view(&self, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool> {
         views::create_reduced(&self.connection, name, stream, reducer, key)
     }

@@ -53,6 +53,12 @@ pub fn all(connection: &Connection) -> Result<Vec<(String, Definition)>> {
 
 pub fn create(connection: &Connection, name: &str, definition: &Definition) -> Result<bool> {
     let Definition { stream, key, columns, types, filter, delete, begin, strict } = definition;
+    if let Some(query) = definition.query() {
+        let is_known = Known::look(connection, name)?.is_some();
+        let values = [Value::Text(name), Value::Text(&query), Value::Text(if *strict { "true" } else { "false" })];
+        let statement = "SELECT gundb.define_view($1, $2, strict => $3::boolean, shared => false)::text";
+        return connection.row(statement, &values).map(|_| !is_known);
+    }
     let statement = "SELECT gundb.create_view($1, $2, $3::json, key => $4, types => $5, filter => $6, delete => $7, strict => $8::boolean)::text";
     let values = [
         Value::Text(name),
@@ -87,6 +93,31 @@ pub fn create(connection: &Connection, name: &str, definition: &Definition) -> R
             connection.row("SELECT gundb.set_view_begin($1::regclass, $2)", &values).map(|_| true)
         }
     }
+}
+
+pub fn define(connection: &Connection, name: &str, version: i32, definition: &Definition) -> Result<bool> {
+    let state = || {
+        connection
+            .value::<String>("SELECT coalesce(pg_catalog.array_agg(s), '{}')::text FROM gundb.shared_views() s", &[])
+    };
+    let (before, version, strict) = (state()?, version.to_string(), definition.strict.to_string());
+    let existing = Known::look(connection, name)?.filter(|known| known.view.definition == *definition);
+    match (existing, definition.query()) {
+        (Some(known), _) => {
+            let values = [Value::Text(&known.relation), Value::Text(&version)];
+            connection.row("SELECT gundb.share_view($1::oid::regclass, $2::integer)", &values)?
+        }
+        (None, query) => {
+            let values =
+                [Value::Text(name), Value::Maybe(query.as_deref()), Value::Text(&version), Value::Text(&strict)];
+            connection.row("SELECT gundb.define_view($1, $2, $3::integer, $4::boolean)::text", &values)?
+        }
+    };
+    Ok(state()? != before)
+}
+
+pub fn withdraw(connection: &Connection, name: &str) -> Result<()> {
+    connection.row("SELECT gundb.withdraw_view($1)", &[Value::Text(name)]).map(drop)
 }
 
 pub fn create_reduced(connection: &Connection, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool> {

@@ -1,0 +1,92 @@
+//! Shared views: their definitions, and what this site has done about each.
+
+use crate::catalog::definitions::define;
+use crate::catalog::own_table;
+use crate::catalog::upcasts::trusted_definitions;
+use crate::error::Result;
+use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
+use pgrx::pg_sys::{self, Oid};
+
+/// A row of `gundb.view_share`.
+#[derive(Default, Clone, PartialEq, Eq)]
+pub struct Share {
+    /// The view's table at this site.
+    pub relation: Option<Oid>,
+    /// Data of the last definition that this site has carried out.
+    pub settled: Option<String>,
+    /// Reason why the current definition could not be carried out.
+    pub problem: Option<String>,
+}
+
+/// Returns the views that this site and trusted sites have shared, as of now. There are none before the update of the
+/// extension to a version that has `gundb.view_share`.
+pub fn shared_views() -> Result<SharedViews> {
+    if own_table("view_share")?.is_none() {
+        return Ok(SharedViews::default());
+    }
+    let events = trusted_definitions(None, &[VIEW_DEFINED])?;
+    Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
+}
+
+/// Appends a version of a shared view, or its withdrawal.
+pub fn define_view(view: &SharedView) -> Result<()> {
+    define(VIEW_DEFINED, &view.stream, "$3::jsonb", &[arg::text(&view.data)])
+}
+
+/// Returns what this site has done about a shared view, as of now.
+pub fn share(name: &str) -> Result<Share> {
+    let statement = "SELECT relation::oid, settled, problem FROM gundb.view_share WHERE name = $1";
+    let share = |row: Row| Share { relation: row.oid(1), settled: row.text(2), problem: row.text(3) };
+    as_owner(|| {
+        spi::with_latest_snapshot(|| {
+            spi::connect(|spi| Ok(spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.first().map(share)))
+        })
+    })
+    .map(Option::unwrap_or_default)
+}
+
+/// Records what this site has done about a shared view.
+pub fn put_share(name: &str, share: &Share) -> Result<()> {
+    let args = [
+        arg::text(name),
+        arg::of(pg_sys::OIDOID, share.relation.map(Into::into)),
+        arg::text_or_null(share.settled.as_deref()),
+        arg::text_or_null(share.problem.as_deref()),
+    ];
+    let statement = "INSERT INTO gundb.view_share (name, relation, settled, problem) VALUES ($1, $2, $3, $4)
+                     ON CONFLICT (name) DO UPDATE
+                        SET relation = excluded.relation, settled = excluded.settled, problem = excluded.problem";
+    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
+}
+
+/// Records that a view's table is no longer that of a shared view.
+pub(super) fn unshare(relation: Oid) -> Result<()> {
+    if own_table("view_share")?.is_none() {
+        return Ok(());
+    }
+    let statement = "UPDATE gundb.view_share SET relation = NULL WHERE relation = $1";
+    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::oid(relation)], Mode::Latest, 0).map(drop)))
+}
+
+/// Returns the name under which a view is shared, if it is.
+pub fn shared_name(relation: Oid) -> Result<Option<String>> {
+    let statement = "SELECT name FROM gundb.view_share WHERE relation = $1";
+    as_owner(|| {
+        spi::connect(|spi| {
+            Ok(spi.run(statement, &[arg::oid(relation)], Mode::Latest, 1)?.first().and_then(|row| row.text(1)))
+        })
+    })
+}
+
+/// Returns whether a table has privileges, or other than `columns` columns.
+pub fn has_grants_or_columns(relation: Oid, columns: usize) -> Result<bool> {
+    let statement = "SELECT coalesce(c.relacl <> pg_catalog.acldefault('r', c.relowner), false)
+                         OR (SELECT pg_catalog.count(*) <> $2 OR pg_catalog.count(a.attacl) > 0 FROM pg_catalog.pg_attribute a
+                              WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)
+                       FROM pg_catalog.pg_class c WHERE c.oid = $1";
+    let args = [arg::oid(relation), arg::int8(columns as i64)];
+    spi::connect(
+        |spi| Ok(spi.run(statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.bool(1)) == Some(true)),
+    )
+}

@@ -1,0 +1,5 @@
+//! Views in SQL.
+
+mod generator;
+mod oracle;
+mod travel;
