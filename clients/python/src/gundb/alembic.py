@@ -10,8 +10,8 @@ Then autogenerate neither creates nor drops gundb's schema, nor the tables of st
 declared: in Python, in SQL, or at another site.
 
 A revision changes or drops columns of a view by ``op.invoke(AlterView("stock", drop=["place"]))``.
-``TrackTable``, ``UntrackTable`` and ``RunOnce`` are invoked likewise. Autogenerate proposes ``TrackTable`` for each
-table that is not tracked as declared.
+``DefineView``, ``TrackTable``, ``UntrackTable`` and ``RunOnce`` are invoked likewise. Autogenerate proposes
+``TrackTable`` for each table that is not tracked as declared.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ from sqlalchemy.sql.schema import SchemaItem
 
 from gundb.alter import Columns, ViewAlteration
 from gundb.base import quoted
+from gundb.declare import define_statement
 from gundb.errors import GundbError
 from gundb.fold import INFO
 from gundb.tables import IS_SITE, SCHEMA, TABLES
@@ -66,6 +67,22 @@ def _alter_view(operations: Operations, operation: AlterView) -> None:
     LOG.info("%s", operation.alteration)
     statement = text(operation.alteration.statement(lambda name: f":{name}"))
     operations.execute(statement.bindparams(**operation.alteration.parameters()))
+
+
+class DefineView(MigrateOperation):
+    """Defines a version of a view in SQL for all sites, in a revision. Does nothing if the view has a higher version.
+
+    op.invoke(DefineView("sales", "SELECT key, count(*) AS n FROM tickets GROUP BY key", version=2))
+    """
+
+    def __init__(self, name: str, query: str, *, version: int = 1, strict: bool = False) -> None:
+        self.name, self.query, self.version, self.strict = name, query, version, strict
+
+
+@Operations.implementation_for(DefineView)
+def _define_view(operations: Operations, operation: DefineView) -> None:
+    LOG.info("Define version %d of view %s", operation.version, operation.name)
+    operations.execute(define_statement(operation.name, operation.query, operation.version, operation.strict))
 
 
 class TrackTable(MigrateOperation):

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from sqlalchemy import text
+from sqlalchemy import TextClause, text
 from sqlalchemy.engine import Connection, Engine, Row
 from sqlalchemy.exc import ProgrammingError
 from sqlalchemy.orm import Session
@@ -51,6 +51,10 @@ CREATE_REDUCER_VIEW = text(
     "SELECT gundb.create_reducer_view(:name, :stream, CAST(:reducer AS regprocedure), "
     "initial => CAST(:initial AS jsonb), key => :key)"
 )
+SHARED_VIEW = text(
+    "SELECT s.version, v.query, v.strict FROM gundb.shared_views() s LEFT JOIN gundb.view v USING (view) "
+    "WHERE s.name = :name"
+)
 ALTER_VIEW = text(
     "SELECT gundb.alter_view(to_regclass(:name), add => CAST(:add AS json), change => CAST(:change AS json), "
     "drop => CAST(:drop AS text[]))"
@@ -80,6 +84,8 @@ def create_all(bind: Bind, metadata: SiteMetaData = metadata, *, change: bool = 
       lacks. Ask for either once, when no older program runs any more, not at each start.
     - Where a view's key, types, filter, deletes, ``strict`` or reducer changed, ``ViewChangedError`` says so: drop the
       view, and the next call recreates it.
+    - A view with ``__query__`` is defined for all sites, unless it has a higher version. Another query under the same
+      version is an error.
 
     With asyncio: ``await connection.run_sync(gundb.create_all)``.
     """
@@ -153,7 +159,23 @@ def _define(stream: type[EventStream], kind: str) -> Step:
     return Step(DEFINE_EVENT, {"stream": stream.__streamname__, "type": kind, "schema": schema})
 
 
+def _query_view(bind: Connection | Session, view: type[View], query: str) -> list[Step]:
+    found = _one(bind, SHARED_VIEW, {"name": view.__viewname__})
+    declared = (view.__version__, query.strip(), view.__strict__)
+    if found is not None and (found.version > view.__version__ or tuple(found) == declared):
+        return []
+    return [Step(define_statement(view.__viewname__, query, view.__version__, view.__strict__))]
+
+
+def define_statement(name: str, query: str, version: int, strict: bool) -> TextClause:
+    """Returns the call of ``gundb.define_view``."""
+    statement = text("SELECT gundb.define_view(quote_ident(:name), :query, :version, :strict)")
+    return statement.bindparams(name=name, query=query, version=version, strict=strict)
+
+
 def _view(bind: Connection | Session, view: type[View], change: bool, drop: bool) -> list[Step]:
+    if view.__query__ is not None:
+        return _query_view(bind, view, view.__query__)
     wanted = definition_of(view)
     name, stream = qualified(view), view.__stream__.__streamname__
     found = _one(bind, VIEW, {"name": name})

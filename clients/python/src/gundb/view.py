@@ -58,6 +58,9 @@ class View(Base):
 
     A reducer view declares ``__reducer__ = "spend(jsonb, gundb.event)"``, ``__initial__``, key columns, and
     ``state: Mapped[Any]``.
+
+    A view in SQL declares ``__query__ = "SELECT … GROUP BY …"``, and maps the query's columns without folds. All sites
+    build it. To change the query, raise ``__version__``.
     """
 
     __abstract__ = True
@@ -69,6 +72,8 @@ class View(Base):
     __strict__: ClassVar[bool] = False
     __reducer__: ClassVar[str | None] = None
     __initial__: ClassVar[Any] = {}
+    __query__: ClassVar[str | None] = None
+    __version__: ClassVar[int] = 1
 
     def __init_subclass__(cls, **keywords: Any) -> None:
         if "__abstract__" in cls.__dict__:
@@ -111,11 +116,14 @@ def definition_of(view: type[View]) -> Definition:
         if told is None:
             continue
         if "fold" not in told:
-            keys.append(_key(view, column, told["key"]))
+            keys.append(column.name if view.__query__ is not None else _key(view, column, told["key"]))
         else:
             columns[column.name] = _column(view, column, told)
     if not keys:
         raise DeclarationError(f"{view.__name__} has no key: key: Mapped[str] = key_column('@key')")
+    beside_query = (columns, view.__types__, view.__filter__, view.__delete__, view.__reducer__)
+    if view.__query__ is not None and any(beside_query):
+        raise DeclarationError(f"{view.__name__} has a query, so it cannot have folds, types, a filter or deletes")
     types = None if view.__types__ is None else [_type_name(view, one) for one in view.__types__]
     delete = [_type_name(view, one) for one in view.__delete__] or None
     return Definition(", ".join(keys), columns, types, view.__filter__, delete, view.__strict__)
