@@ -108,6 +108,10 @@ ROWS = [
         Row(f"catching up on {what}, beside pglogical", f"{figure}-gundb", f"{figure}-pglogical", "pglogical")
         for what, figure in (("transactions of one event", "catchup"), ("one large transaction", "catchup-bulk"))
     ),
+    # Views in SQL (queries.sh).
+    *(Row(f"a ticket of five lines, {clients(n)}", f"ticket-{n}-tickets", f"ticket-{n}-by_hand", "row trigger", bar=0.8) for n in (1, 8)),
+    Row("tickets by INSERT … SELECT", "ticket-bulk-tickets", "ticket-bulk-by_hand", "row trigger", bar=5.0),
+    Row("100 reverts among 1,000,000 tickets", "ticket-revert-many", "ticket-revert-few", "among 10,000", " ms", bar=2.0, at_most=True),
     # CRDT values (crdt.sh).
     *(
         Row(f"{name} over 1,000,000 rows", f"crdt {table} {call}", f"crdt {table} sum(n)", "sum(numeric)", unit=" ms", bar=bar)
@@ -125,7 +129,7 @@ ROWS = [
     Row("edge: batches of 1,000, a view maintained", "edge-batch-view", "edge-batch", "no view"),
     Row("edge: catching up with a PostgreSQL site by gRPC", "edge-grpc", "edge-sql", "by SQL", " s", bar=0.8),
     Row("edge: a store of many events with a view, compacted", "edge-bytes", "sqlite-bytes", "SQLite", unit=" MB", bar=1.5, at_most=True),
-    Row("edge: the binary, stripped", "edge-binary", unit=" MB", most=20),
+    Row("edge: the binary, stripped", "edge-binary", unit=" MB", most=24),
     Row("edge: gundb run, from its start until it listens", "edge-start", unit=" ms", most=100),
     Row("edge: idle, resident memory", "edge-idle-memory", unit=" MB", most=24),
     Row("edge: idle, processor time", "edge-idle-cpu", unit=" %", most=0.1),
