@@ -225,7 +225,7 @@ test-try: extension-15 ## make try: the README's session, Ctrl-C, and that nothi
 	@$(PROGRAM)
 	@tests/try.py
 
-example: extension-15 ## Run an example and see it: NAME=shop-stock, field-hospital or bank-ledger
+example: extension-15 ## Run an example and see it: NAME=point-of-sale, shop-stock, field-hospital or bank-ledger
 	@cargo build -p gundb-node
 	@tests/docs.sh --show examples/$(or $(NAME),shop-stock)/README.md
 
@@ -249,9 +249,9 @@ test-long: $(VERSIONS:%=extension-%) ## What make test leaves out, and the long 
 	@tests/regress.sh 18
 	@NEXTEST_PROFILE=long GUNDB_EVERY_VERSION=1 tests/clusters.sh
 	@NEXTEST_PROFILE=long GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
-	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 \
+	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 GUNDB_QUERIES=50000 \
 	    tests/clusters.sh --nocapture kills streams first_append order_of_arrival lost not_received come_back until_they \
-	    same_hub large_transaction causally_consistent key_with_many_events
+	    same_hub large_transaction causally_consistent key_with_many_events random_queries
 	@GUNDB_DEVICES=300 cargo test --release -p gundb-node --test processes -- --nocapture devices_join
 	@GUNDB_POWER_OPERATIONS=1000 cargo test --release -p gundb-node --test power -- --nocapture after_a_power_cut
 
@@ -269,7 +269,7 @@ extensions: extension-15
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config dev
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tables, clashes, edge, import, forget, self-check, console, growth, epochs, fleet
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, self-check, console, growth, epochs, fleet
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -311,6 +311,11 @@ bench-import: setup ## A CSV file of a million rows into a PostgreSQL site, besi
 bench-tables: setup ## A tracked table beside the plain one and a hand-written audit trigger (ROWS=… for some)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/tables.sh $(ROWS)
+
+.PHONY: bench-queries
+bench-queries: setup ## A view in SQL over tickets of five lines, beside a hand-written trigger
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/queries.sh
 
 bench-forget: setup ## Forgetting 1,000 events among ten million, beside reverting them (BENCH_EVENTS=… for fewer)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
