@@ -9,4 +9,4 @@ CREATE FUNCTION gundb.consume_next(name text, max integer DEFAULT 1, wait interv
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'gundb_consume_next';
 COMMENT ON FUNCTION gundb.consume_next(text, integer, interval) IS
     'Like gundb.consume, but returns at most max events, even if that splits a transaction. The consumer moves past '
-    'exactly these. at: the time of hlc. tries: how often the consumer has put the event off; always 0.';
+    'exactly these. at: the time of hlc. tries: how often the event was parked by gundb.park.';

@@ -12,7 +12,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
                     copies, clocks, adoption, rebuild, foreign_keys, standing, tables, self_check, forgotten,
-                    history, keys, reports}'::text[])
+                    history, keys, reports, consumers}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -204,6 +204,19 @@ BEGIN
 
     WHEN 'peers', 'reports' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_sites(check_health.name);
+
+    WHEN 'consumers' THEN
+        SELECT CASE WHEN count(*) > 0 THEN 'WARNING' ELSE 'OK' END,
+               coalesce(string_agg(p.message, ' ' ORDER BY b.name, p.message), 'No consumer has overdue events, or events that are parked without a retry or ten times.'),
+               string_agg(DISTINCT p.what_to_do, ' ')
+          INTO status, message, what_to_do
+          FROM gundb.consumer_backlogs() b, LATERAL (VALUES
+                   (b.overdue, format('Events that have waited for consumer "%s" longer than %s: %s.', b.name, b.overdue_after, b.overdue),
+                    'Start the consumer''s program, or drop a consumer that nobody uses. gundb.watch_consumer allows it more time.'),
+                   (b.stuck, format('Events that consumer "%s" has parked without a retry, or at least ten times: %s.', b.name, b.stuck),
+                    'gundb.parked has the reasons. Correct the cause, then run SELECT gundb.unpark(''consumer'');')
+               ) p (events, message, what_to_do)
+         WHERE p.events > 0;
     END CASE;
     IF facts IS NOT NULL THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_health(json_build_object(check_health.name, facts));

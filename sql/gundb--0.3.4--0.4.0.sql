@@ -32,6 +32,8 @@ $$;
 
 -- include 150-consume-next.sql
 
+-- include 155-parking.sql
+
 -- include 325-shared-views.sql
 
 -- replace 330-view-list.sql

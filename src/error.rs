@@ -106,6 +106,7 @@ impl From<Error> for Failure {
 /// The SQLSTATEs in use: PostgreSQL's first, then ours.
 pub mod state {
     pub const COMPLETED: &[u8; 5] = b"00000";
+    pub const WARNING: &[u8; 5] = b"01000";
     /// A row cannot be written as it is. Unlike other errors of gundb's own, this one only makes the row pending.
     pub const SERIALIZATION: &[u8; 5] = b"40001";
     pub const DEADLOCK: &[u8; 5] = b"40P01";

@@ -110,6 +110,7 @@ pub fn drop_consumer(name: &str) -> Result<()> {
             spi.run("DELETE FROM gundb.consumer_state WHERE name = $1", &[arg::text(name)], Mode::Write, 0).map(drop)
         })
     })?;
+    super::parked::delete_parked_and_watch(name)?;
     set_skips_reverted(name, false)
 }
 
@@ -137,13 +138,13 @@ pub fn set_skips_reverted(name: &str, skips: bool) -> Result<()> {
     as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::text(name)], Mode::Write, 0).map(drop)))
 }
 
-/// Returns whether a consumer has skipped an event.
+/// Returns whether a locked consumer has skipped an event, also in the running call.
 pub fn has_skipped(consumer: &str, stream: &str, id: &Uuid) -> Result<bool> {
     let args = [arg::text(consumer), arg::text(stream), arg::uuid(id.as_bytes())];
     as_owner(|| {
         spi::connect(|spi| {
             let statement = "SELECT FROM gundb.consumer_skipped WHERE consumer = $1 AND stream = $2 AND id = $3";
-            Ok(!spi.run(statement, &args, Mode::Read, 1)?.is_empty())
+            Ok(!spi.run(statement, &args, Mode::Write, 1)?.is_empty())
         })
     })
 }

@@ -122,6 +122,19 @@ macro_rules! reason_if {
     };
 }
 
+/// Query for the parked events. Its parameters are those of [`pending`].
+pub const PARKED: Monitored = Monitored {
+    tables: &["consumer_state", "consumer_parked"],
+    statement: concat!(
+        "SELECT p.consumer, p.stream, p.id, ",
+        reason_if!("is_owner OR p.reason IS NULL OR gundb.stream_id(p.stream)::text = ANY ($3)", "p.reason"),
+        ", p.tries, p.since, p.retry_at, p.behind
+          FROM gundb.consumer_parked p JOIN gundb.consumer_state c ON c.name = p.consumer,
+               pg_catalog.pg_has_role($1, c.owner::oid, 'USAGE') AS is_owner
+         WHERE NOT p.is_returned AND ($2 OR is_owner)"
+    ),
+};
+
 /// Query for the entries `e` of one kind that concern a view or tracked table `c`, whose owner sees them whole.
 macro_rules! entries_of_relations {
     ($kind:literal, $key:literal, $from:literal) => {

@@ -240,6 +240,10 @@ pub fn reset_positions() -> Result<()> {
         if own_table("consumer_skipped")?.is_some() {
             spi.run_once("TRUNCATE gundb.consumer_skipped", Mode::Write)?;
         }
+        if super::parks()? {
+            spi.run_once("TRUNCATE gundb.consumer_parked", Mode::Write)?;
+            spi.run_once("UPDATE gundb.consumer_watch SET examined = NULL", Mode::Write)?;
+        }
         spi.run_once("TRUNCATE gundb.span", Mode::Write).map(drop)
     })
 }

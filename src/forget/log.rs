@@ -240,7 +240,11 @@ impl LogMut for Database {
         while let Some(group) = groups.pop() {
             let ids = group.iter().copied().collect();
             // Entries go first: one that commits afterwards may be for an event that is not seen here.
-            let hide = || catalog::delete_due_ids(stream, &ids).and_then(|()| forget::hide(self, stream, &ids));
+            let hide = || {
+                catalog::delete_due_ids(stream, &ids)?;
+                catalog::erase_reasons(None, stream, &ids)?;
+                forget::hide(self, stream, &ids)
+            };
             let Err(why) = attempt(patience, hide)? else { continue };
             failures += 1;
             if group.len() > 1 && failures < FAILURES_MAX && why.sqlstate.as_bytes() != state::LOCK_NOT_AVAILABLE {

@@ -6,14 +6,14 @@
 
 use crate::error::{Error, Result, state};
 use crate::log::query::Query;
-use crate::log::read::Found;
+use crate::log::read::{Found, PageEnd};
 use crate::log::{closed, heads, read, run};
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::pg::{boundary, limit, spi};
 use crate::state::shared;
 use crate::{catalog, sql_function};
-use gundb_core::Clock;
+use gundb_core::{Clock, Dot, quantity};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum};
 
@@ -69,6 +69,11 @@ sql_function! {
         if consumer.skips_reverted {
             catalog::delete_all_skipped(name)?;
         }
+        catalog::set_examined(name, &Clock::new())?;
+        if let parked @ 1.. = catalog::count_parked(name)? {
+            let message = format!("consumer \"{name}\" still has {}", quantity(parked as u64, "parked event"));
+            boundary::notice_with_hint(message, "Moving a consumer does not unpark events. Use gundb.unpark(name).")?;
+        }
         Ok(call.void())
     }
 }
@@ -100,6 +105,10 @@ sql_function! {
     fn gundb_drop_consumer(call) {
         let name = call.required(call.text(0), "name")?;
         catalog::lock_consumer(name)?;
+        if let parked @ 1.. = catalog::count_parked(name)? {
+            let message = format!("dropping consumer \"{name}\" discards {}", quantity(parked as u64, "parked event"));
+            boundary::warning_with_hint(message, "The events stay in their streams, unhandled.")?;
+        }
         catalog::drop_consumer(name)?;
         Ok(call.void())
     }
@@ -114,7 +123,7 @@ sql_function! {
         if let Some(limit) = limit::above(call).filter(|limit| found > *limit) {
             let name = request.name;
             let message = format!("consumer \"{name}\" has moved past {found} events, but LIMIT keeps only {limit}");
-            let warning = Error::new(b"01000", message)
+            let warning = Error::new(state::WARNING, message)
                 .detail("Once the transaction commits, the consumer will not return the others.")
                 .hint("Use gundb.consume_next(name, max), which returns at most max events, without LIMIT.");
             boundary::report(PgLogLevel::WARNING, warning)?;
@@ -128,11 +137,51 @@ sql_function! {
     fn gundb_consume_next(call) {
         let rows = call.rows();
         Request::of(call, 1, true)?.consume(|event| {
-            let (at, tries) = (ret::timestamptz(event.hlc()), Datum::from(0i32));
+            let (at, tries) = (ret::timestamptz(event.hlc()), Datum::from(event.tries));
             rows.push_all(&[event.values.as_slice(), &[at, tries]].concat(), &[event.nulls.as_slice(), &[false; 2]].concat());
         })?;
         Ok(rows.done())
     }
+}
+
+/// Returns the query for all unread events of a consumer, parked or not.
+pub fn query_of(name: &str, consumer: catalog::Consumer) -> Result<Query> {
+    Ok(Query {
+        streams: read::streams(consumer.stream.as_deref())?,
+        after: consumer.position,
+        rows_max: usize::MAX,
+        splits: false,
+        // Whoever has copied events must hear when they are forgotten.
+        types: consumer.types.map(|types| [types, vec![gundb_core::forget::FORGOTTEN.to_owned()]].concat()),
+        key: None,
+        needs_orders: true,
+        skipping: consumer.skips_reverted.then(|| name.to_owned()),
+        parking: None,
+    })
+}
+
+/// Returns true if the transaction may see events that were committed after its statement began.
+pub fn sees_new_events() -> bool {
+    // SAFETY: reads a setting of the transaction.
+    unsafe { pg_sys::XactIsoLevel <= pg_sys::XACT_READ_COMMITTED as i32 }
+}
+
+/// Records the events after a consumer's last page, which row security hides from it. They are not overdue.
+fn note_hidden(name: &str, query: &Query, position: &Clock) -> Result<()> {
+    let mut hidden = Clock::new();
+    for table in &query.streams {
+        // SAFETY: a cache lookup.
+        let row_security = unsafe { pg_sys::check_enable_rls(table.table, pg_sys::Oid::INVALID, true) };
+        if row_security == pg_sys::CheckEnableRlsResult::RLS_ENABLED as i32 {
+            heads::each(Some(table), Visibility::Snapshot, |table, site, lane, head| {
+                let head = Dot { site, stream: table.stream, lane, seq: head.seq };
+                if !position.covers(&head) {
+                    hidden.advance(&head);
+                }
+            })?;
+        }
+    }
+    if hidden == Clock::new() { Ok(()) } else { catalog::set_examined(name, &hidden) }
 }
 
 /// A call for a consumer's next events.
@@ -159,31 +208,25 @@ impl Request<'_> {
     fn consume(&self, mut emit: impl FnMut(&Found)) -> Result<u64> {
         let Request { name, rows_max, mut wait_ms, splits } = *self;
         let consumer = catalog::lock_consumer(name)?;
-        let query = Query {
-            streams: read::streams(consumer.stream.as_deref())?,
-            after: consumer.position,
-            rows_max,
-            splits,
-            // Whoever has copied events must hear when they are forgotten.
-            types: consumer.types.map(|types| [types, vec![gundb_core::forget::FORGOTTEN.to_owned()]].concat()),
-            key: None,
-            needs_orders: true,
-            skipping: consumer.skips_reverted.then(|| name.to_owned()),
-        };
-        // SAFETY: reads a setting of the transaction.
-        let sees_new = unsafe { pg_sys::XactIsoLevel } <= pg_sys::XACT_READ_COMMITTED as i32;
+        let parking = catalog::has_parked(name)?.then(|| name.to_owned());
+        let query = Query { rows_max, splits, parking, ..query_of(name, consumer)? };
+        let sees_new = sees_new_events();
         let waiters = shared::database()?.waiters();
         let mut found = 0;
         let position = loop {
             // Prepare to sleep before looking, so that no event between the look and the sleep is missed.
             // SAFETY: a condition variable in shared memory; cancelled below, or by abort.
             unsafe { pg_sys::ConditionVariablePrepareToSleep(waiters) };
-            let mut look = || {
-                read::page(&query, |event| {
+            let mut look = || -> Result<Clock> {
+                let PageEnd { position, is_last } = read::page(&query, |event| {
                     found += 1;
                     emit(event);
                     Ok(())
-                })
+                })?;
+                if is_last {
+                    note_hidden(name, &query, &position)?;
+                }
+                Ok(position)
             };
             let position = if sees_new { spi::with_latest_snapshot(look)? } else { look()? };
             if found > 0 || wait_ms <= 0 || !sees_new {

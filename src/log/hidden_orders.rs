@@ -50,14 +50,19 @@ pub fn find(
     Ok((!orders.is_empty()).then(|| Value::Array(orders).to_string()))
 }
 
+/// Returns the ids of the events that an order names. `data` is the contents of its jsonb.
+pub fn named_ids(data: &[u8]) -> Vec<Uuid> {
+    let mut ids = Vec::new();
+    for (_, member) in jsonb::members_where(data, |name| name == "events").unwrap_or_default() {
+        let Json::Object(named) = member else { continue };
+        ids.extend(named.entries().iter().filter_map(|(id, _)| id.parse::<Uuid>().ok()));
+    }
+    ids
+}
+
 /// Returns an order as one that names the same events, and keeps nothing of them.
 fn without_content(order: &Stored) -> Value {
-    let mut events = serde_json::Map::new();
-    for (_, member) in jsonb::members_where(order.data, |name| name == "events").unwrap_or_default() {
-        let Json::Object(named) = member else { continue };
-        let ids = named.entries().iter().filter_map(|(id, _)| id.parse::<Uuid>().ok());
-        events.extend(ids.map(|id| (id.to_string(), json!({}))));
-    }
+    let events: serde_json::Map<_, _> = named_ids(order.data).iter().map(|id| (id.to_string(), json!({}))).collect();
     json!({
         "seq": order.mark.seq,
         "hlc": order.mark.hlc.to_string(),

@@ -9,6 +9,7 @@
 //! | `query`, `transactions`, `lane_rows` | reading: the request, the order, rows without a statement |
 //! | `read`, `consumer` | reading: pages, durable positions |
 //! | `copies`, `skip`, `upcast` | events that readers do not get, or get in another form |
+//! | `park`, `parking`, `derived_id` | events that a consumer puts off; ids of reactions |
 //! | `hidden_orders` | orders to forget that consumers get in spite of row security |
 //! | `closed` | notices about types that a closed stream does not accept |
 //! | `causality`, `clock_at`, `verify` | what authors had seen; clocks of earlier times; checks of the chains |
@@ -19,6 +20,7 @@ pub mod clock_at;
 pub mod closed;
 pub mod consumer;
 pub mod copies;
+mod derived_id;
 pub mod direct;
 pub mod duplicate;
 pub mod epoch;
@@ -27,6 +29,8 @@ pub mod hidden_orders;
 pub mod lane;
 mod lane_rows;
 pub mod multi_stream;
+mod park;
+mod parking;
 mod plain_insert;
 pub mod query;
 pub mod read;

@@ -19,6 +19,8 @@ pub struct Query {
     pub needs_orders: bool,
     /// The consumer that reads, if it skips reverted events.
     pub skipping: Option<String>,
+    /// The consumer that reads, if it has parked events.
+    pub parking: Option<String>,
 }
 
 /// The condition that an event `e` passes the filter. Its parameters are [`Query::filter_args`].

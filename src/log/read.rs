@@ -6,9 +6,10 @@
 use crate::catalog::lock_wait::Deadline;
 use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
+use crate::log::parking::Parking;
 use crate::log::query::{Query, at};
 use crate::log::skip::{Fate, Outcome};
-use crate::log::transactions::{Fetched, Transaction, Transactions};
+use crate::log::transactions::{Fetched, Transaction, Transactions, reached};
 use crate::log::{copies, heads, upcast};
 use crate::pg::call::ret;
 use crate::pg::datum::{self, VarlenaBuffer};
@@ -16,6 +17,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::sql_function;
 use crate::state::stream;
+use gundb_core::forget::FORGOTTEN;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
 use gundb_core::{Clock, Dot, EncodedClock, Hlc};
@@ -31,6 +33,8 @@ const BATCH_ROWS: usize = 512;
 pub struct Found<'a> {
     pub values: &'a [Datum; COLUMNS],
     pub nulls: &'a [bool; COLUMNS],
+    /// Number of times that the consumer has parked the event.
+    pub tries: i32,
 }
 
 /// Number of columns that `read` returns: stream, dot, hlc, xact, id, type, key, data, meta, next.
@@ -66,28 +70,44 @@ pub fn streams(name: Option<&str>) -> Result<Vec<StreamTable>> {
     }
 }
 
-/// Passes a page of events to `emit`, and returns the clock of what was read, including what the filter left out. All
-/// of it is seen through the active snapshot.
-pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<Clock> {
+/// The end of a page.
+pub struct PageEnd {
+    /// The clock of what was read, including what the filter left out.
+    pub position: Clock,
+    /// True if the caller may see no further event. It may also be false after a full page.
+    pub is_last: bool,
+}
+
+/// Passes a page of events to `emit`: a consumer's due events, then unread ones. All of it is seen through the active
+/// snapshot.
+pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<PageEnd> {
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
     let (clock, outcome) = (EncodedClock::new(query.after.clone()), Outcome::default());
-    let mut page = Page { query, names, upcasts, clock, next: VarlenaBuffer::default(), given: 0, outcome, emit };
-    spi::connect_as_caller(|spi| {
-        while page.fill(spi)? == Stop::Cut {}
-        Ok(())
+    let (next, parking) = (VarlenaBuffer::default(), Parking::of(query));
+    let mut page = Page { query, names, upcasts, clock, next, given: 0, outcome, parking, emit };
+    let stop = spi::connect_as_caller(|spi| {
+        page.give_due(spi)?;
+        loop {
+            match page.fill(spi)? {
+                Stop::Cut => {}
+                stop => return Ok(stop),
+            }
+        }
     })?;
     if let Some(consumer) = &query.skipping {
         page.outcome.remember(consumer)?;
     }
-    Ok(page.clock.into_clock())
+    page.parking.map(Parking::finish).transpose()?;
+    Ok(PageEnd { position: page.clock.into_clock(), is_last: stop == Stop::End })
 }
 
 /// The reason why no further rows are emitted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stop {
-    /// The page is full, or no event is left.
-    Complete,
+    Full,
+    /// No event is left.
+    End,
     /// The page has room, but the fetched part of a transaction is used up. The lanes must be merged anew.
     Cut,
 }
@@ -109,10 +129,22 @@ struct Page<'a, F> {
     /// Number of rows emitted.
     given: usize,
     outcome: Outcome,
+    parking: Option<Parking<'a>>,
     emit: F,
 }
 
 impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
+    /// Emits the parked events that are due, and that the position covers.
+    fn give_due(&mut self, spi: &Spi) -> Result<()> {
+        while self.given < self.query.rows_max
+            && let Some(parking) = &mut self.parking
+            && let Some(due) = parking.next_due(spi)?
+        {
+            self.give_back(spi, due.stream, &due.dot, due.tries)?;
+        }
+        Ok(())
+    }
+
     /// Emits the transactions after the position.
     fn fill(&mut self, spi: &Spi) -> Result<Stop> {
         let mut transactions = Transactions::after(self.query, self.clock.clock())?;
@@ -125,7 +157,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
                 batch.push(transaction);
             }
             if batch.is_empty() {
-                return Ok(Stop::Complete);
+                return Ok(if self.given < self.query.rows_max { Stop::End } else { Stop::Full });
             }
             let repeated = self.repeated(&batch)?;
             for transaction in &batch {
@@ -154,7 +186,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         let Query { rows_max, splits, .. } = *self.query;
         if !splits {
             if self.given > 0 && self.given + transaction.counted_rows > rows_max {
-                return Ok(Some(Stop::Complete));
+                return Ok(Some(Stop::Full));
             }
             transaction
                 .rows
@@ -170,7 +202,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
             self.give(spi, row, repeated)?;
             row.row.free();
             if splits && self.given == rows_max {
-                return Ok(Some(Stop::Complete));
+                return Ok(Some(Stop::Full));
             }
             if row.is_cut {
                 return Ok(Some(Stop::Cut));
@@ -185,16 +217,38 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         match row.fate {
             Fate::LeftOut => {}
             Fate::BringsBack(id) => {
-                if self.outcome.bring_back(&table.name, id) {
-                    self.give_back(spi, row.stream, id)?;
+                // If several copies have the id, the first that the caller may read is returned.
+                if self.outcome.bring_back(&table.name, id)
+                    && let Some(dot) = copies::of_id(spi, self.query, table, id)?.first()
+                    && let Some(tries) = self.parking.as_mut().map_or(Ok(Some(0)), |it| it.admit(row.stream, id))?
+                {
+                    self.give_back(spi, row.stream, dot, tries)?;
                 }
             }
             // A copy must not count as skipped either, or the consumer would miss the revert of an event that it got.
             _ if repeated.contains(&(row.stream, row.id())) && self.has_passed_copy(spi, row)? => {}
-            Fate::Given => self.give_one(row.stream, &row.dot, (&row.row.values, &row.row.nulls))?,
-            Fate::Skipped(id) => self.outcome.skip(&table.name, id),
+            Fate::Given => {
+                if let Some(tries) = self.tries(row)? {
+                    self.give_one(row.stream, &row.dot, (&row.row.values, &row.row.nulls), tries)?;
+                }
+            }
+            Fate::Skipped(id) => {
+                self.outcome.skip(&table.name, id);
+                self.parking.iter().try_for_each(|parking| parking.skip(row.stream, id))?;
+            }
         }
         Ok(())
+    }
+
+    /// Returns how often a row's event was parked, or None if it is parked now.
+    fn tries(&mut self, Fetched { stream, row, .. }: &Fetched) -> Result<Option<i32>> {
+        let Some(parking) = &mut self.parking else { return Ok(Some(0)) };
+        let event = reached(row)?;
+        if event.kind == FORGOTTEN && !row.nulls[at::DATA] {
+            // SAFETY: a column of type jsonb.
+            parking.erase_reasons(*stream, unsafe { datum::bytes_of(row.values[at::DATA]) })?;
+        }
+        parking.reach(*stream, &event)
     }
 
     fn has_passed_copy(&self, spi: &Spi, row: &Fetched) -> Result<bool> {
@@ -207,6 +261,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         table: usize,
         dot: &Dot,
         (from, null): (&[Datum; at::COUNT], &[bool; at::COUNT]),
+        tries: i32,
     ) -> Result<()> {
         let dot = dot.to_bytes();
         let next = self.next.set(self.clock.bytes());
@@ -240,16 +295,16 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
                 null[at::META],
                 false,
             ],
+            tries,
         })?;
         new_data.into_iter().for_each(datum::free);
         self.given += 1;
         Ok(())
     }
 
-    /// Emits an event that was skipped earlier, if the caller may read it. If several have its id, it is the first.
-    fn give_back(&mut self, spi: &Spi, table: usize, id: Uuid) -> Result<()> {
+    /// Emits an event that was skipped or parked earlier, and that the caller may read.
+    fn give_back(&mut self, spi: &Spi, table: usize, dot: &Dot, tries: i32) -> Result<()> {
         let stream = &self.query.streams[table];
-        let Some(&dot) = copies::of_id(spi, self.query, stream, id)?.first() else { return Ok(()) };
         let statement = format!(
             "SELECT e.seq, e.hlc, e.xact, true, false, e.id, e.type, e.key, e.data, e.meta FROM ONLY {} e
               WHERE e.site OPERATOR(pg_catalog.=) $1 AND e.lane OPERATOR(pg_catalog.=) $2
@@ -259,7 +314,7 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         let args = [arg::uuid(dot.site.0.as_bytes()), catalog::lane_arg(dot.lane)?, arg::int8(dot.seq as i64)];
         let Some(row) = spi.run(&statement, &args, Mode::Read, 1)?.first() else { return Ok(()) };
         let (values, nulls) = row.all::<{ at::COUNT }>();
-        self.give_one(table, &dot, (&values, &nulls))?;
+        self.give_one(table, dot, (&values, &nulls), tries)?;
         spi::free_rows_of(row);
         Ok(())
     }
@@ -286,6 +341,7 @@ sql_function! {
             key: call.text(4).map(str::to_owned),
             needs_orders: false,
             skipping: None,
+            parking: None,
         };
         let rows = call.rows();
         page(&query, |found| {

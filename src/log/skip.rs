@@ -2,9 +2,9 @@
 //!
 //! Whether an event is reverted is decided when the consumer reaches it. `gundb.consumer_skipped` remembers the skipped
 //! events: the consumer skips their reverts too, and if a revert brings such an event back, gets the event in the place
-//! of that revert.
+//! of that revert. A parked event is treated like a skipped one, since the consumer has yet to handle it.
 
-use crate::catalog::{self, StreamTable};
+use crate::catalog::{self, ParkedKey, StreamTable};
 use crate::error::Result;
 use crate::log::query::Query;
 use crate::pg::jsonb::Binary;
@@ -49,16 +49,30 @@ pub struct Skipping<'a> {
 impl Skipping<'_> {
     /// Returns the result for each event of a stream, as the active snapshot shows their reverts.
     pub fn fates(&self, table: &StreamTable, events: &[Reached]) -> Result<Vec<Fate>> {
-        let Some(stream) = stream::of_table(table.table)? else { return Ok(Vec::new()) };
-        // SAFETY: the relation is open while it is looked at.
-        unsafe {
-            let relation = pg_sys::relation_open(stream.table, pg_sys::AccessShareLock as i32);
-            let reverts =
-                Reverts::LookedUp { relation, stream: &stream, at: Visibility::Snapshot, shown: Box::new(|_| true) };
-            let fates = events.iter().map(|event| self.fate(relation, &stream, &reverts, event)).collect();
-            pg_sys::relation_close(relation, pg_sys::NoLock as i32);
-            fates
-        }
+        with_reverts(table, |relation, stream, reverts| {
+            // SAFETY: the relation is open.
+            events.iter().map(|event| unsafe { self.fate(relation, stream, reverts, event) }).collect()
+        })
+    }
+
+    /// Returns whether a due event that the consumer has passed is returned now. A reverted one is skipped instead. One
+    /// that an unread revert brings back comes in the place of that revert.
+    pub fn may_return_parked(&self, table: &StreamTable, id: Uuid) -> Result<bool> {
+        with_reverts(table, |relation, stream, reverts| {
+            // SAFETY: the relation is open.
+            let (original, chain) = unsafe { (event_of(relation, stream, id)?, reverts.of(&id)?) };
+            let Some(last) = chain.last().filter(|_| original == id) else { return Ok(true) };
+            if chain.len() % 2 == 1 {
+                return self.skip_parked(stream, id).map(|()| false);
+            }
+            Ok(self.query.after.covers(&last.mark.dot(stream.id)))
+        })
+    }
+
+    /// Turns a parked event that the consumer has passed into a skipped one.
+    fn skip_parked(&self, stream: &Stream, id: Uuid) -> Result<()> {
+        ParkedKey { consumer: self.consumer, stream: &stream.name, id }.remove()?;
+        catalog::remember_skipped(self.consumer, &[(stream.name.to_string(), id)].into())
     }
 
     /// # Safety
@@ -87,7 +101,7 @@ impl Skipping<'_> {
         }
     }
 
-    /// Returns whether the consumer has skipped an event, or skips it on the current page.
+    /// Returns whether the consumer has skipped or parked an event, or leaves it out on the current page.
     unsafe fn has_skipped(
         &self,
         relation: pg_sys::Relation,
@@ -103,12 +117,36 @@ impl Skipping<'_> {
                 is_wanted |= self.query.types.as_ref().is_none_or(|types| types.iter().any(|kind| kind == event.kind));
                 Ok(ControlFlow::Continue(()))
             })?;
-            if was_reached {
+            let key = ParkedKey { consumer: self.consumer, stream: &stream.name, id };
+            let parked = if self.query.parking.is_some() { key.find()? } else { None };
+            if let Some(parked) = parked.filter(|parked| was_reached || !parked.is_due) {
+                if was_reached && reverts.take_out(&id)? {
+                    self.skip_parked(stream, parked.id)?;
+                }
+                Ok(true)
+            } else if was_reached {
                 catalog::has_skipped(self.consumer, &stream.name, &id)
             } else {
                 Ok(is_wanted && reverts.take_out(&id)?)
             }
         }
+    }
+}
+
+/// Calls `f` with a stream's open table, and its reverts as the active snapshot shows them.
+fn with_reverts<T: Default>(
+    table: &StreamTable,
+    f: impl FnOnce(pg_sys::Relation, &Stream, &Reverts) -> Result<T>,
+) -> Result<T> {
+    let Some(stream) = stream::of_table(table.table)? else { return Ok(T::default()) };
+    // SAFETY: the relation is open while it is looked at.
+    unsafe {
+        let relation = pg_sys::relation_open(stream.table, pg_sys::AccessShareLock as i32);
+        let reverts =
+            Reverts::LookedUp { relation, stream: &stream, at: Visibility::Snapshot, shown: Box::new(|_| true) };
+        let result = f(relation, &stream, &reverts);
+        pg_sys::relation_close(relation, pg_sys::NoLock as i32);
+        result
     }
 }
 

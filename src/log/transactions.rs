@@ -362,7 +362,7 @@ impl Cursor {
 }
 
 /// Converts a fetched row to an event that a consumer reaches.
-fn reached<'a>(Selected { values, nulls, .. }: &Selected) -> Result<Reached<'a>> {
+pub fn reached<'a>(Selected { values, nulls, .. }: &Selected) -> Result<Reached<'a>> {
     if nulls[at::ID] || nulls[at::TYPE] || nulls[at::META] {
         return Err(internal("an event has a NULL id, type or meta"));
     }

@@ -3,6 +3,7 @@
 //! Must hold: no function waits long for a lock. A value that cannot be read is NULL, with the reason beside it, or an
 //! error that names the lock's holder. It is never silently too small.
 
+mod consumers;
 mod events;
 mod health;
 mod streams;

@@ -114,10 +114,10 @@ pub fn numbers<const N: usize>(query: &Monitored, args: &[Arg]) -> Result<[i64; 
 }
 
 /// Returns the rows of a query, or an error that names the holder of a lock on one of its tables.
-fn all(call: Call, query: &Monitored) -> Result<Datum> {
+fn all(call: Call, query: &Monitored, args: &[Arg]) -> Result<Datum> {
     let rows = call.rows();
     match lock(query.tables)? {
-        Ok(_readable) => push(&rows, query.statement, &[])?,
+        Ok(_readable) => push(&rows, query.statement, args)?,
         Err(locked) => return Err(locked.blocked.error(&locked.label())?.into()),
     }
     Ok(rows.done())
@@ -127,7 +127,7 @@ sql_function! {
     /// `definitions()`
     fn gundb_definitions(call) {
         // The table is created with the first definition.
-        if catalog::system_table()?.is_none() { Ok(call.rows().done()) } else { all(call, &catalog::DEFINITIONS) }
+        if catalog::system_table()?.is_none() { Ok(call.rows().done()) } else { all(call, &catalog::DEFINITIONS, &[]) }
     }
 }
 
@@ -153,12 +153,17 @@ sql_function! {
 
 sql_function! {
     /// `runs()`
-    fn gundb_runs(call) { all(call, &catalog::RUNS) }
+    fn gundb_runs(call) { all(call, &catalog::RUNS, &[]) }
 }
 
 sql_function! {
     /// `consumers()`
-    fn gundb_consumers(call) { all(call, &catalog::CONSUMERS) }
+    fn gundb_consumers(call) { all(call, &catalog::CONSUMERS, &[]) }
+}
+
+sql_function! {
+    /// `parked_events()`
+    fn gundb_parked_events(call) { all(call, &catalog::PARKED, &caller_args(sees_all()?)?) }
 }
 
 sql_function! {
@@ -229,16 +234,21 @@ fn readable_streams() -> Result<Vec<String>> {
     Ok(readable)
 }
 
-/// Returns the pending entries. Their ids are optional, since they have to be read from large documents.
-fn pending(call: Call, with_ids: bool) -> Result<Datum> {
-    let (rows, sees_all) = (call.rows(), sees_all()?);
-    let columns = &catalog::PENDING_COLUMNS[..catalog::PENDING_COLUMNS.len() - usize::from(!with_ids)];
+/// Returns the arguments that tell the queries of [`catalog::pending`] what the caller may see.
+fn caller_args(sees_all: bool) -> Result<[Arg; 3]> {
     // SAFETY: reads the current user.
     let role = unsafe { pg_sys::GetUserId() };
     // SAFETY: reads the rights of roles.
     let is_only_monitor = sees_all && !unsafe { pg_sys::has_privs_of_role(role, catalog::owner()?) };
     let readable = is_only_monitor.then(readable_streams).transpose()?;
-    let args = [arg::oid(role), arg::bool(sees_all), catalog::text_array_arg(readable.as_deref())];
+    Ok([arg::oid(role), arg::bool(sees_all), catalog::text_array_arg(readable.as_deref())])
+}
+
+/// Returns the pending entries. Their ids are optional, since they have to be read from large documents.
+fn pending(call: Call, with_ids: bool) -> Result<Datum> {
+    let (rows, sees_all) = (call.rows(), sees_all()?);
+    let columns = &catalog::PENDING_COLUMNS[..catalog::PENDING_COLUMNS.len() - usize::from(!with_ids)];
+    let args = caller_args(sees_all)?;
     for query in catalog::pending()?
         .filter(|query| sees_all || matches!(query.tables, ["view_definition" | "table_late" | "forget_due", ..]))
     {

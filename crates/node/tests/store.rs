@@ -247,7 +247,7 @@ fn kinds(events: &[Event]) -> Vec<&str> {
 
 #[test]
 fn a_lazy_store_syncs_once_and_then_rests() {
-    use gundb_replication::store::NodeStore;
+    use gundb_replication::NodeStore;
     use std::sync::{Arc, mpsc};
     use std::time::Duration;
     let directory = tempdir().unwrap();

@@ -75,7 +75,9 @@ async fn source(postgres: &Postgres) -> Cluster {
             "SELECT gundb.create_consumer('all of it'), gundb.create_consumer('some', 'moves', ARRAY['Numbers', 'a,\"b']);
              SELECT gundb.create_consumer('at the end', 'orders', start => 'end');
              SELECT count(*) FROM gundb.consume('all of it', 5);
-             SELECT count(*) FROM gundb.consume('some', 1);",
+             SELECT count(*) FROM gundb.consume('some', 1);
+             SELECT gundb.create_consumer('parking', 'moves'), gundb.watch_consumer('parking', '15 min');
+             SELECT gundb.park('parking', stream, id, 'not now', '1 hour') FROM gundb.consume_next('parking', 2);",
         )
         .await;
     cluster
@@ -119,6 +121,8 @@ async fn state(session: &Session) -> Vec<(&'static str, Vec<Vec<String>>)> {
         ("streams", "SELECT name, \"table\", closed, rows FROM gundb.stream ORDER BY name"),
         ("event types", "SELECT stream, type, version, schema, defined FROM gundb.event_type ORDER BY 1, 2"),
         ("consumers", "SELECT name, stream, types, position, owner, lag FROM gundb.consumer ORDER BY name"),
+        ("parked events", "SELECT * FROM gundb.parked ORDER BY since"),
+        ("backlogs", "SELECT name, overdue_after, lag, parked FROM gundb.consumer_backlogs()"),
         ("site", "SELECT gundb.site_id(), gundb.site_name()"),
         ("sites", "SELECT site, name, own, runs, since FROM gundb.site ORDER BY site"),
         ("clock", "SELECT gundb.site_clock()"),
@@ -190,6 +194,8 @@ async fn assert_goes_on(source: &Session, restored: &Session, how: &str) {
     assert!(new.len() == 1 && !before.contains(&new[0]), "{how}: {new:?} is to be one new run, beside {before:?}");
     assert_eq!(restored.number("SELECT count(*) FROM gundb.consume('all of it', 1000000)").await, unread + 3, "{how}");
     assert_eq!(restored.value("SELECT string_agg(type, ' ') FROM gundb.consume('at the end')").await, "Paid", "{how}");
+    assert_eq!(restored.number("SELECT gundb.unpark('parking')").await, 2, "{how}");
+    assert_eq!(restored.number("SELECT sum(tries) FROM gundb.consume_next('parking', 3)").await, 2, "{how}");
     assert_eq!(
         restored.refusal("SELECT gundb.append('orders', 'Ordered', '{\"sku\": \"B\"}')").await,
         "GD003",

@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 
 /// Queries that an administrator uses to find a problem.
-const QUESTIONS: [&str; 17] = [
+const QUESTIONS: [&str; 19] = [
     "SELECT * FROM gundb.health",
     "SELECT * FROM gundb.peer_status",
     "SELECT * FROM gundb.lag",
@@ -25,6 +25,8 @@ const QUESTIONS: [&str; 17] = [
     "SELECT * FROM gundb.event_type",
     "SELECT * FROM gundb.view",
     "SELECT * FROM gundb.consumer",
+    "SELECT * FROM gundb.consumer_backlogs()",
+    "SELECT * FROM gundb.parked",
     "SELECT * FROM gundb.status()",
     "SELECT * FROM gundb.clock_figures()",
     "SELECT * FROM gundb.peer_lag()",
@@ -130,7 +132,7 @@ async fn locked_data_shows_as_unknown_and_names_the_lock_holder() {
         "SELECT string_agg(\"check\", ',' ORDER BY \"check\") FROM gundb.health
                             WHERE status = 'UNKNOWN' AND message LIKE '%pid {pid}%' AND what_to_do IS NOT NULL"
     );
-    assert_eq!(watcher.value(&unknown).await, "clocks,copies,disk,history,peers");
+    assert_eq!(watcher.value(&unknown).await, "clocks,consumers,copies,disk,history,peers");
     let peer = format!("SELECT to_send, to_receive, problem LIKE '%pid {pid}%' FROM gundb.peer_status");
     assert_eq!(watcher.rows(&peer).await, [["∅", "∅", "t"]]);
     let Err(Failure::Refused(error)) = watcher.try_rows("SELECT gundb.site_clock()").await else { panic!("a clock") };
