@@ -15,7 +15,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Exchange events with other sites", &["invite", "join", "sync", "run", "peer", "bundle"]),
     ("Manage sites and keys", &["sites", "key", "revoke", "revoked", "retire"]),
     ("Erase data", &["forget", "forgotten", "acknowledge"]),
-    ("Monitor", &["status", "health", "web", "pending"]),
+    ("Monitor", &["status", "health", "web", "pending", "parked"]),
     ("Check and compare", &["verify", "self-check", "compare", "digest", "clock"]),
     ("Repair and maintain", &["restamp", "take-back", "compact"]),
     ("Set up your shell", &["completions", "manual"]),

@@ -23,6 +23,7 @@ mod join;
 mod keys;
 mod manual;
 mod output;
+mod parked;
 mod peer;
 mod peers;
 mod pending;
@@ -130,6 +131,8 @@ enum Command {
     Compact(compact::Compact),
     /// List what has arrived but waits, and retry, accept or dismiss it
     Pending(pending::Pending),
+    /// List the events that consumers have put off, and retry or discard them
+    Parked(parked::Parked),
     /// Append this site's events from the future again, after its clock was corrected
     Restamp(restamp::Restamp),
     /// Run the daemon, which exchanges events with peers
@@ -230,6 +233,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::SelfCheck(command) => command.run(context),
         Command::Compact(command) => command.run(context),
         Command::Pending(command) => command.run(context),
+        Command::Parked(command) => command.run(context),
         Command::Restamp(command) => command.run(context),
         Command::Run(command) => command.run(context),
         Command::Sync(command) => command.run(context),

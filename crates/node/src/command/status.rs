@@ -12,7 +12,11 @@ use crate::command::read::clock_json;
 use crate::command::time::parse_time;
 use crate::command::{Context, output, peer};
 use crate::error::{Error, Kind, Result};
+use crate::site::inspect::{Consumer, Inspect};
+use crate::site::postgres::Database;
+use crate::site::postgres::consumers::Backlog;
 use crate::site::{Figures, PeerStatus};
+use crate::store::Edge;
 
 /// Escape sequence that clears the screen and moves to its top.
 const CLEARED: &str = "\x1b[H\x1b[2J";
@@ -71,7 +75,12 @@ impl Status {
                 Err(error) if error.sqlstate.as_deref() == Some("55P03") => figures.problems.push(error.message),
                 read => sites = read?,
             }
-            return context.out.bytes(prometheus(&figures, &peers, &sites).as_bytes());
+            let mut consumers = Vec::new();
+            match backlogs(context) {
+                Err(error) if error.sqlstate.as_deref() == Some("55P03") => figures.problems.push(error.message),
+                read => consumers = read?,
+            }
+            return context.out.bytes(prometheus(&figures, &peers, &sites, &consumers).as_bytes());
         }
         let document = json!({
             "site": figures.site.map(|site| site.to_string()),
@@ -104,15 +113,26 @@ impl Status {
     }
 }
 
+/// Returns the backlogs of the site's consumers. An edge node counts only their lag.
+fn backlogs(context: &Context) -> Result<Vec<Backlog>> {
+    if let Some(url) = context.url() {
+        return Database::open(url)?.backlogs();
+    }
+    let consumers = Inspect::consumers(&Edge::open_to_read(&context.store, context.options)?)?;
+    let backlog = |Consumer { name, lag, .. }| Backlog { consumer: name, lag, overdue: None, parked: None };
+    Ok(consumers.into_iter().map(backlog).collect())
+}
+
+/// A figure of a consumer.
+type OfConsumer = fn(&Backlog) -> Option<u64>;
 /// A figure of a peer, from its entry in `peer list`.
 type OfPeer = fn(&Value) -> Option<u64>;
 /// A figure of another site, from its row of `gundb.site_status`.
 type OfSite = fn(&SiteStatus) -> Option<u64>;
 
-/// Formats metrics for Prometheus: those of the site, then one sample for each peer, and for each site behind
-/// them. Unknown figures have no sample,
-/// and a comment gives the reason.
-fn prometheus(figures: &Figures, peers: &[Value], sites: &[SiteStatus]) -> String {
+/// Formats metrics for Prometheus: those of the site, then one sample for each peer, for each site behind them, and for
+/// each consumer. Unknown figures have no sample, and a comment gives the reason.
+fn prometheus(figures: &Figures, peers: &[Value], sites: &[SiteStatus], consumers: &[Backlog]) -> String {
     let id = figures.site.map(|site| site.to_string()).unwrap_or_default();
     let site = format!("site=\"{id}\",name=\"{}\"", escaped(figures.name.as_deref().unwrap_or_default()));
     let last = figures.events.map(|_| figures.last_hlc.map_or(0, |last| last.millis()));
@@ -172,6 +192,15 @@ fn prometheus(figures: &Figures, peers: &[Value], sites: &[SiteStatus]) -> Strin
             Some((format!("{site},peer=\"{name}\",peer_site=\"{id}\",through=\"{through}\""), value(other)?))
         };
         text += &gauge(name, help, sites.iter().filter_map(sample));
+    }
+    let of_consumers: [(&str, &str, OfConsumer); 3] = [
+        ("consumer_lag", "Events that the consumer has not read.", |backlog| backlog.lag),
+        ("consumer_overdue", "Events that have waited for it longer than allowed.", |backlog| backlog.overdue),
+        ("consumer_parked", "Events that it has parked.", |backlog| backlog.parked),
+    ];
+    for (name, help, value) in of_consumers {
+        let sample = |one: &Backlog| Some((format!("{site},consumer=\"{}\"", escaped(&one.consumer)), value(one)?));
+        text += &gauge(name, help, consumers.iter().filter_map(sample));
     }
     text
 }

@@ -77,6 +77,43 @@ async fn init_makes_a_database_a_site_and_reports_its_steps() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn parked_events_are_listed_counted_retried_and_discarded() {
+    let (directory, cluster) = (tempfile::tempdir().expect("a directory"), Cluster::start(&Postgres::fifteen(), &[]));
+    let [file, site] = both(directory.path(), &cluster).await;
+    let sample = |store: &Store, gauge: &str| {
+        let figures = store.says(&["status", "--prometheus"]);
+        let line = figures.lines().find(|line| line.starts_with(&format!("gundb_consumer_{gauge}{{")));
+        line.and_then(|line| line.split_once(",consumer=\"mail\"} ")).map(|(_, value)| value.to_owned())
+    };
+    for store in [&file, &site] {
+        for _ in 0..3 {
+            store.says(&["append", "s", "A", "--key", "k", "--data", r#"{"n": 1}"#]);
+        }
+        store.says(&["consume", "s", "mail", "--limit", "2"]);
+        assert_eq!(sample(store, "lag").as_deref(), Some("1"));
+    }
+    assert_eq!((file.fails(&["parked"]).0, sample(&file, "parked")), (2, None));
+
+    let session = cluster.connect("shop").await;
+    session
+        .run("SELECT gundb.park('mail', 's', id, 'no address') FROM (SELECT id FROM s ORDER BY hlc LIMIT 2) e")
+        .await;
+    session.run("SELECT gundb.watch_consumer('mail', '0'); CREATE ROLE stranger LOGIN").await;
+    assert_eq!(["overdue", "parked"].map(|gauge| sample(&site, gauge)), ["1", "2"].map(|n| Some(n.to_owned())));
+    let listed: Vec<_> = site.says(&["--json", "parked"]).lines().map(json).collect();
+    assert_eq!((listed.len(), &listed[0]["reason"], &listed[0]["tries"]), (2, &"no address".into(), &1.into()));
+    let [first, second] = [0, 1].map(|at| listed[at]["id"].as_str().expect("an id"));
+    assert_eq!(site.says(&["parked", "mail", "--discard", first]).trim(), "1 event discarded");
+    assert_eq!(site.fails(&["parked", "mail", "--retry", first]).0, 3);
+    assert_eq!(site.says(&["parked", "mail", "--retry"]).trim(), "1 event unparked");
+    assert_eq!(json(&site.says(&["--json", "consume", "s", "mail", "--limit", "1"]))["id"], second);
+    assert_eq!(site.says(&["--json", "parked", "mail"]), "");
+    // Neither a misspelt name nor a lack of privileges looks like an empty list.
+    assert_eq!(site.fails(&["parked", "male"]).0, 3);
+    assert_eq!(Store { at: url(cluster.home(), "stranger", "shop") }.fails(&["parked", "mail"]).0, 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn status_reports_unavailable_information_within_a_second() {
     let cluster = Cluster::start(&Postgres::fifteen(), &[]);
     cluster.connect("postgres").await.run("CREATE DATABASE shop").await;

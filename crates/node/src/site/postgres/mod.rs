@@ -9,6 +9,7 @@
 //! | [`connection`] | statements with parameters and rows |
 //! | `fault` | conversion of PostgreSQL errors to [`crate::error`] |
 //! | `events` | streams, event types, events, consumers |
+//! | [`consumers`] | parked events, and what waits for consumers |
 //! | `views` | views and their rows |
 //! | `values` | column values, parsed from PostgreSQL's JSON |
 //! | `bundles` | export and import of bundles |
@@ -19,6 +20,7 @@
 
 pub(super) mod bundles;
 pub mod connection;
+pub mod consumers;
 mod events;
 mod fault;
 mod figures;
