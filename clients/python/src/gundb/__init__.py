@@ -6,7 +6,7 @@ See README.md for an introduction, and each module for details.
 from gundb import fold
 from gundb.base import SiteMetaData, metadata
 from gundb.conflict import DeleteConflict, IdConflict, RowConflict, ValueConflict, conflicts, settle
-from gundb.consumer import Consumer
+from gundb.consumer import Consumer, Parked
 from gundb.declare import create_all
 from gundb.errors import (
     AmbiguousSiteError,
@@ -37,7 +37,7 @@ from gundb.errors import (
     ViewNotUpdatedWarning,
     ViewWriteError,
 )
-from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored
+from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored, derived_id
 from gundb.personal import Personal
 from gundb.schema import Schema
 from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for, wait_for_flush
@@ -76,6 +76,7 @@ __all__ = [
     "NotPreloadedError",
     "Ordered",
     "Page",
+    "Parked",
     "Personal",
     "ReadOnlyError",
     "RenamedEventWarning",
@@ -99,6 +100,7 @@ __all__ = [
     "ViewWriteError",
     "conflicts",
     "create_all",
+    "derived_id",
     "drop_stream",
     "drop_view",
     "fold",

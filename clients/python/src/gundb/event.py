@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -123,6 +124,26 @@ def event_of(stream: str, type: str, data: Any, meta: Any, event_class: type[Eve
     return event_class.from_data(data)
 
 
+# uuid5(NAMESPACE_URL, "gundb:derived"). Part of the format: it never changes.
+DERIVED_NAMESPACE = UUID("3843e57b-b60d-5163-b784-a8dfb2c0c0f9")
+
+
+def derived_id(cause: UUID, name: str) -> UUID:
+    """Returns the id for an event that follows from another one, as ``gundb.derived_id`` does in SQL.
+
+    All sites get the same id, so the event counts once even if each appends it. ``name`` tells the reactions to one
+    cause apart.
+    """
+    if not isinstance(cause, UUID):
+        raise EventDataError(f"the cause: expected UUID, got {told(cause)}")
+    if not isinstance(name, str):
+        raise EventDataError(f"the name: expected str, got {told(name)}")
+    check_text(name, "the name")
+    # uuid5 takes bytes only since Python 3.12.
+    digest = hashlib.sha1(DERIVED_NAMESPACE.bytes + cause.bytes + name.encode(), usedforsecurity=False).digest()
+    return UUID(bytes=digest[:16], version=5)
+
+
 @dataclass(frozen=True)
 class New:
     """An event to append, with its options."""
@@ -208,6 +229,8 @@ class Stored:
     next: Clock | None = None
     """The clock after the event's whole transaction."""
     event_class: EventClass | None = field(default=None, repr=False, compare=False)
+    tries: int = field(default=0, compare=False)
+    """How often the consumer has parked the event. Only ``consume_next`` and ``handle`` set it."""
 
     @cached_property
     def event(self) -> Event:
