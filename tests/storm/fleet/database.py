@@ -30,6 +30,23 @@ BEGIN
     END LOOP;
 END $$;
 
+-- Parks half of the events at their first try, some until the next transaction and some until they are unparked.
+CREATE PROCEDURE handle_or_park(consumer text) LANGUAGE plpgsql AS $$
+DECLARE
+    e record;
+BEGIN
+    LOOP
+        SELECT * INTO e FROM gundb.consume_next(consumer);
+        EXIT WHEN NOT FOUND;
+        IF e.type <> 'gundb.Forgotten' AND e.tries = 0 AND e.id::text ~ '[0-7]$' THEN
+            PERFORM gundb.park(consumer, e.stream, e.id, e.data->>'name',
+                               CASE WHEN e.id::text ~ '[0-3]$' THEN interval '0' END);
+        ELSE
+            INSERT INTO handled (consumer, id) VALUES (consumer, e.id);
+        END IF;
+    END LOOP;
+END $$;
+
 CREATE FUNCTION tables_with(marker text) RETURNS SETOF text LANGUAGE plpgsql AS $$
 DECLARE
     t regclass;
@@ -45,6 +62,8 @@ END $$"""
 
 # Each site has a consumer of all types, and a consumer of one.
 CONSUMERS = {"search": "NULL", "letters": "'{Seen}'"}
+# Another consumer of all types parks events.
+PARKING = "mail"
 
 
 @dataclass(frozen=True)
@@ -68,6 +87,7 @@ class Database:
         self.session.ask("SELECT gundb.create_stream('prices'), gundb.create_view('chart', 'visits', %s)", VIEW)
         for consumer, types in CONSUMERS.items():
             self.session.ask(f"SELECT gundb.create_consumer('{consumer}', 'visits', {types})")
+        self.session.ask("SELECT gundb.create_consumer(%s, 'visits')", PARKING)
 
     def connect(self) -> None:
         self.session = Session(self.server.port, self.name, "postgres", self.note)
@@ -86,6 +106,12 @@ class Database:
     def consume(self) -> None:
         for consumer in CONSUMERS:
             self.session.ask(f"CALL handle('{consumer}')")
+        self.session.ask(f"CALL handle_or_park('{PARKING}')")
+
+    def consume_parked(self) -> None:
+        """Handles all parked events. Reverts that were behind them may be parked in turn."""
+        while self.session.ask("SELECT gundb.unpark(%s)", PARKING) != [0]:
+            self.consume()
 
     def places_with(self, marker: str) -> list[str]:
         """Returns the tables that show a text, once the application has acted on its events."""

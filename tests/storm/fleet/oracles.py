@@ -3,6 +3,7 @@
 import time
 from enum import Enum
 
+from storm.fleet.database import PARKING
 from storm.fleet.world import EXPECTED_SECONDS, Member, World
 from storm.server import holds_within
 from storm.verdict import Finding
@@ -80,12 +81,14 @@ def consumers_get_ids_once(world: World) -> None:
 
 
 def consumers_get_every_id(world: World) -> None:
-    unhandled = "SELECT id::text FROM visits EXCEPT SELECT id::text FROM handled WHERE consumer = 'search'"
+    unhandled = """SELECT concat_ws(' ', consumer, id) FROM visits, unnest(ARRAY['search', %s]) AS consumer
+                   EXCEPT SELECT concat_ws(' ', consumer, id) FROM handled"""
     for site in (world.hub, world.north):
         # The worker may append meanwhile.
         site.session.ask("BEGIN ISOLATION LEVEL REPEATABLE READ")
         site.consume()
-        missed = site.session.ask(unhandled)
+        site.consume_parked()
+        missed = site.session.ask(unhandled, PARKING)
         site.session.ask("COMMIT")
         if missed:
             raise Finding(Breach.NOT_ONCE, f"at {site.name}, these never came: {', '.join(missed)}")
