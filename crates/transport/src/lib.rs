@@ -13,6 +13,7 @@
 //! | [`courier`] | store-and-forward exchanges: the traits that parcels are written and read through |
 //! | [`postgres`] | sessions over SQL with another site's PostgreSQL (feature `postgres`) |
 //! | [`grpc`] | sessions over gRPC, client and server, and the service for applications (feature `grpc`) |
+//! | [`http`] | connections of applications over HTTP (feature `http`) |
 //! | [`file`] | parcels in a directory (feature `file`) |
 //! | [`exec`] | parcels through a command (feature `exec`) |
 
@@ -24,6 +25,8 @@ pub mod fault;
 pub mod file;
 #[cfg(feature = "grpc")]
 pub mod grpc;
+#[cfg(feature = "http")]
+pub mod http;
 #[cfg(feature = "postgres")]
 pub mod postgres;
 #[cfg(any(feature = "postgres", feature = "grpc"))]

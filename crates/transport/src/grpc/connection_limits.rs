@@ -19,24 +19,24 @@ use tokio_stream::Stream;
 use tonic::transport::server::Connected;
 
 /// Delay before accepting again after an error, such as a lack of file descriptors.
-const PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const PAUSE: Duration = Duration::from_millis(100);
 
 /// State of a connection that its requests can access.
 #[derive(Debug, Clone)]
-pub(super) struct ConnectionInfo {
-    pub(super) address: Option<SocketAddr>,
+pub(crate) struct ConnectionInfo {
+    pub(crate) address: Option<SocketAddr>,
     is_authenticated: Arc<AtomicBool>,
 }
 
 impl ConnectionInfo {
     /// Records that a caller was authenticated over this connection.
-    pub(super) fn mark_authenticated(&self) {
+    pub(crate) fn mark_authenticated(&self) {
         self.is_authenticated.store(true, Ordering::Relaxed);
     }
 }
 
 /// A connection that fails unless a caller is authenticated in time.
-pub(super) struct LimitedConnection {
+pub(crate) struct LimitedConnection {
     stream: TcpStream,
     connection_info: ConnectionInfo,
     /// Timer for the authentication; `None` once a caller was authenticated.
@@ -107,7 +107,7 @@ impl AsyncWrite for LimitedConnection {
 }
 
 /// Accepts connections, and closes those beyond the limit at once.
-pub(super) fn accept_limited(
+pub(crate) fn accept_limited(
     listener: TcpListener,
     connections_max: usize,
     timeout: Duration,

@@ -34,6 +34,8 @@ pub struct Credentials {
     pub by_key: bool,
     /// Address that the caller connects from.
     pub address: Option<SocketAddr>,
+    /// True if the caller came by the socket in the store's directory, so it may write the store itself.
+    pub is_owner: bool,
 }
 
 impl Token {
@@ -43,6 +45,22 @@ impl Token {
         let text = text.trim();
         let fits = (TOKEN_BYTES_LEAST..=TOKEN_BYTES_MAX).contains(&text.len());
         (fits && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| Token(blake3::hash(text.as_bytes())))
+    }
+
+    /// Parses the value of an `authorization` header.
+    pub(crate) fn of_header(value: &str) -> Option<Token> {
+        let (scheme, token) = value.split_once(' ')?;
+        if scheme.eq_ignore_ascii_case("bearer") { Token::of_text(token) } else { None }
+    }
+
+    /// Parses the result of [`Token::hash`].
+    pub fn of_hash(hash: &str) -> Option<Token> {
+        blake3::Hash::from_hex(hash).ok().map(Token)
+    }
+
+    /// Returns the BLAKE3 hash in hexadecimal digits. The hash of a random token is no secret.
+    pub fn hash(&self) -> String {
+        self.0.to_string()
     }
 }
 
@@ -54,13 +72,11 @@ impl fmt::Debug for Token {
 
 /// Returns the token of an `authorization: Bearer …` header.
 pub(super) fn token_of(metadata: &MetadataMap) -> Option<Token> {
-    let value = metadata.get("authorization")?.to_str().ok()?;
-    let (scheme, token) = value.split_once(' ')?;
-    if scheme.eq_ignore_ascii_case("bearer") { Token::of_text(token) } else { None }
+    Token::of_header(metadata.get("authorization")?.to_str().ok()?)
 }
 
 /// Returns the subject's common name and the DNS names of a certificate.
-pub(super) fn names_of(certificate: &[u8]) -> Vec<String> {
+pub(crate) fn names_of(certificate: &[u8]) -> Vec<String> {
     let Ok(certificate) = Certificate::from_der(certificate) else { return Vec::new() };
     let certificate = certificate.tbs_certificate;
     let attributes = certificate.subject.0.iter().flat_map(|names| names.0.iter());

@@ -12,13 +12,17 @@
 //! | [`credentials`] | a caller's token and certificate |
 //! | [`refusal`] | reasons for refusing a call, as gRPC statuses |
 //! | [`session_service`] | one session on the server |
-//! | [`application`] | the service for applications |
+//! | [`application`] | the interface of the service for applications |
+//! | [`calls`] | its limits and streams, which HTTP shares |
+//! | `application_service` | that service over gRPC |
 //! | `connection_limits` | limits on incoming connections |
 //! | [`wire`] | code generated from the proto files |
 
 pub mod application;
+mod application_service;
+pub mod calls;
 pub mod client;
-mod connection_limits;
+pub(crate) mod connection_limits;
 pub mod credentials;
 pub mod refusal;
 pub mod server;

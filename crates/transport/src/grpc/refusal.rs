@@ -15,6 +15,10 @@ pub struct Refusal {
     pub kind: RefusalKind,
     /// Message for the caller, without secrets.
     pub said: String,
+    /// The next step for the caller.
+    pub hint: Option<String>,
+    /// Index of the event at fault, if several were given.
+    pub event: Option<usize>,
 }
 
 /// Kinds of refusals. Each has its own gRPC status.
@@ -44,7 +48,12 @@ pub enum RefusalKind {
 
 impl Refusal {
     pub fn new(kind: RefusalKind, said: impl Into<String>) -> Refusal {
-        Refusal { kind, said: said.into() }
+        Refusal { kind, said: said.into(), hint: None, event: None }
+    }
+
+    /// Adds a hint.
+    pub fn hint(self, hint: impl Into<String>) -> Refusal {
+        Refusal { hint: Some(hint.into()), ..self }
     }
 }
 
@@ -62,7 +71,8 @@ impl From<Refusal> for Status {
             RefusalKind::NotReady => Code::Unavailable,
             RefusalKind::Failed => Code::Internal,
         };
-        Status::new(code, line(&refusal.said))
+        let hint = refusal.hint.map(|hint| format!(". {hint}")).unwrap_or_default();
+        Status::new(code, line(&format!("{}{hint}", refusal.said)))
     }
 }
 

@@ -1,7 +1,8 @@
 //! The gRPC server.
 
 use crate::fault::{Fault, source_text};
-use crate::grpc::application::{Application, ApplicationService};
+use crate::grpc::application::Application;
+use crate::grpc::application_service::ApplicationService;
 use crate::grpc::connection_limits::{ConnectionInfo, accept_limited};
 use crate::grpc::credentials::{BY_KEY, Credentials, names_of, token_of};
 use crate::grpc::refusal::{Refusal, RefusalKind, SizeLimited};
@@ -29,7 +30,7 @@ const STREAMS_MAX: u32 = 64;
 const UNPROVEN_MAX: usize = 8;
 const HEADERS_BYTES_MAX: u32 = 16 << 10;
 /// Time for connections to end when this site stops.
-const FAREWELL: Duration = Duration::from_secs(2);
+pub(crate) const FAREWELL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone)]
 pub struct ServerSettings {
@@ -105,6 +106,7 @@ impl ServerContext {
             by_key: request.metadata().contains_key(BY_KEY) && !request.metadata().contains_key("authorization"),
             names: certificates.and_then(|all| all.first().map(|own| names_of(own))).unwrap_or_default(),
             address: self.connection_info(request).and_then(|connection_info| connection_info.address),
+            is_owner: false,
         }
     }
 

@@ -118,9 +118,13 @@ async fn stalled_watcher_is_disconnected_and_buffers_one_page() {
     let mut pages = client.watch(ReadRequest::default()).await.unwrap().into_inner();
     tokio::time::sleep(Duration::from_millis(1_500)).await;
     let mut count = 0;
-    while let Ok(Some(page)) = pages.message().await {
-        count += page.events.len();
-    }
+    let end = loop {
+        match pages.message().await {
+            Ok(page) => count += page.expect("the stream ends as if it were complete").events.len(),
+            Err(status) => break status,
+        }
+    };
+    assert_eq!(end.code(), Code::Unavailable, "{end}");
     assert!((1..20_000).contains(&count), "{count} events came after all");
     assert!(client.append(append("readings")).await.is_ok());
 }

@@ -2,6 +2,8 @@
 #![cfg(feature = "grpc")]
 
 mod application;
+#[cfg(feature = "http")]
+mod http;
 mod proxy;
 mod sessions;
 mod site;

@@ -276,12 +276,12 @@ async fn stopping_site_notifies_peers_and_exits_promptly() {
 }
 
 /// Certificates of two authorities, of which only `ours` is trusted.
-struct Papers {
+pub struct Papers {
     directory: TempDir,
 }
 
 impl Papers {
-    fn new() -> Papers {
+    pub fn new() -> Papers {
         let papers = Papers { directory: TempDir::new().unwrap() };
         for name in ["ours", "theirs"] {
             let mut params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
@@ -315,11 +315,11 @@ impl Papers {
         private(self.directory.path(), &format!("{file}.key"), &key.serialize_pem());
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
 
-    fn server(&self, name: &str, roots: Option<&str>, required: bool) -> gundb_transport::grpc::ServerSettings {
+    pub fn server(&self, name: &str, roots: Option<&str>, required: bool) -> gundb_transport::grpc::ServerSettings {
         let tls = ServerTls {
             certificate: self.path(&format!("{name}.pem")),
             key: self.path(&format!("{name}.key")),
