@@ -1,4 +1,5 @@
-//! Reads for applications: whole transactions in causal order, each id once, from the streams that they may read.
+//! Reads for applications: whole transactions in causal order, each id once, upcast, from the streams that they may
+//! read.
 
 use crate::store::{Edge, has_passed_copy};
 use gundb_core::forget::Log;
@@ -78,7 +79,7 @@ pub fn read<F: Fn(&Event) -> bool>(
     // Pages are made for peers, who get forgotten content until it is destroyed.
     let log = edge.log()?;
     let forgetting: BTreeSet<StreamId> = log.records()?.iter().map(|record| record.dot.stream).collect();
-    let snapshot = edge.snapshot()?;
+    let (snapshot, definitions) = (edge.snapshot()?, edge.shown().definitions);
     for transaction in transactions {
         if read.events.len() >= wanted.limit {
             read.more = true;
@@ -94,6 +95,9 @@ pub fn read<F: Fn(&Event) -> bool>(
                 && (wanted.fits)(&event)
                 && !has_passed_copy(&snapshot, &event, &read.after, &wanted.fits)?;
             if let Some(name) = names.get(&event.dot.stream).filter(|_| is_wanted) {
+                if let Some(stream) = definitions.streams.get(name) {
+                    stream.upcast(std::slice::from_mut(&mut event))?;
+                }
                 read.events.push((name.clone(), event));
             }
         }
