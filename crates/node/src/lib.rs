@@ -9,6 +9,7 @@
 //! | [`typed`] | events and rows as Rust values |
 //! | [`command`] | the command line |
 //! | [`peers`] | sessions and couriers with other sites, and the daemon that runs them |
+//! | [`http`] | the service for applications over HTTP, and the socket in the store |
 //! | [`progress`] | progress of long operations |
 //! | [`web`] | the console, pages for a browser |
 //! | `durable` | directory entries that survive a power cut |
@@ -21,6 +22,7 @@
 pub mod command;
 mod durable;
 pub mod error;
+pub mod http;
 pub mod peers;
 pub mod progress;
 pub mod site;

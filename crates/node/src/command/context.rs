@@ -10,6 +10,7 @@ use crate::command::output::Output;
 use crate::error::{Kind, Result};
 use crate::site::Site;
 use crate::site::postgres::Database;
+use crate::site::served::Served;
 use crate::store::transaction::now_ms;
 use crate::store::{Edge, Options};
 
@@ -59,11 +60,16 @@ impl Context {
         let _ = writeln!(std::io::stderr(), "{text}");
     }
 
-    /// Opens the store for writing.
+    /// Opens the store for writing. If a daemon has it, writes go through the daemon.
     pub(super) fn site(&self) -> Result<Box<dyn Site>> {
         match self.url() {
             Some(url) => Ok(Box::new(Database::open(url)?)),
-            None => Ok(Box::new(self.open()?)),
+            None => match self.open() {
+                Err(busy) if busy.kind == Kind::Busy => {
+                    Ok(Box::new(Served::open(&self.store, self.options)?.ok_or(busy)?))
+                }
+                opened => Ok(Box::new(opened?)),
+            },
         }
     }
 

@@ -13,7 +13,7 @@ use crate::command::Arguments;
 const GROUPS: &[(&str, &[&str])] = &[
     ("Write and read events", &["init", "stream", "event", "append", "read", "tail", "consume", "revert", "view"]),
     ("Exchange events with other sites", &["invite", "join", "sync", "run", "peer", "bundle"]),
-    ("Manage sites and keys", &["sites", "key", "revoke", "revoked", "retire"]),
+    ("Manage sites and keys", &["sites", "key", "grant", "revoke", "revoked", "retire"]),
     ("Erase data", &["forget", "forgotten", "acknowledge"]),
     ("Monitor", &["status", "health", "web", "pending", "parked"]),
     ("Check and compare", &["verify", "self-check", "compare", "digest", "clock"]),

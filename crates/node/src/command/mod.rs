@@ -15,6 +15,7 @@ mod event;
 mod expect;
 mod forget;
 pub mod gateway;
+mod grant;
 mod health;
 mod help;
 mod init;
@@ -142,6 +143,8 @@ enum Command {
     /// Add, list, move, pause, resume and drop peers
     #[command(subcommand)]
     Peer(peer::Peer),
+    /// Let a program, a peer or a person in by a token; list and drop such grants
+    Grant(grant::Grant),
     /// Print the code with which one device joins this site
     Invite(invite::Invite),
     /// Join the site that made a code: create the store, add the peer, exchange events
@@ -238,6 +241,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Run(command) => command.run(context),
         Command::Sync(command) => command.run(context),
         Command::Peer(command) => command.run(context),
+        Command::Grant(command) => command.run(context),
         Command::Invite(command) => command.run(context),
         Command::Join(command) => command.run(context),
         Command::Revoke(command) => command.run(context),

@@ -10,8 +10,10 @@ use gundb_replication::SharedStore;
 
 use crate::command::{Context, gateway, output::Output, run, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Result};
+use crate::http;
 use crate::peers::application::Counter;
 use crate::peers::config::{self, Config};
+use crate::peers::daemon::{Daemon, DaemonError};
 use crate::peers::error::CommandError;
 use crate::peers::gateway::daemon::GatewayError;
 use crate::peers::{report, sync};
@@ -30,6 +32,9 @@ pub struct Run {
     /// Another host name by which browsers reach the pages, for example through a proxy
     #[arg(long, value_name = "NAME", requires = "web")]
     web_host: Vec<String>,
+    /// Serve applications by HTTP at this address, such as 127.0.0.1:4863 [default: the address of [http] in the file]
+    #[arg(long, value_name = "ADDRESS")]
+    http: Option<String>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -66,6 +71,10 @@ impl Run {
                 None => eprintln!("gundb: running"),
             };
             let configuration = self.config.clone().unwrap_or_default();
+            if self.http.is_some() || Config::read(&configuration).is_ok_and(|config| config.http.is_some()) {
+                return Err(Error::new(Kind::Invalid, "a PostgreSQL site has no HTTP service")
+                    .hint("Use a PostgreSQL driver, or PostgREST."));
+            }
             let _console = self.console(context, &configuration, Source::Database { url: url.clone(), role: None })?;
             return Ok(gateway::run(&url, Edge::limits(), self.config.as_deref(), ready)?);
         }
@@ -79,10 +88,12 @@ impl Run {
         };
         let console = self.console(context, &configuration, shown)?;
         let served = Arc::clone(&edge);
-        let serve = move |daemon: &crate::peers::daemon::Daemon| {
-            Some(Arc::new(Counter::new(served, Arc::clone(daemon.server()), daemon.states().clone(), daemon.news())))
+        let serve = |daemon: &mut Daemon| {
+            let counter = Counter::new(served, Arc::clone(daemon.server()), daemon.states().clone(), daemon.news());
+            let counter = Arc::new(counter);
+            self.serve_http(context, daemon, &counter, &configuration).map(|()| counter)
         };
-        let ready = |daemon: &crate::peers::daemon::Daemon| match daemon.address() {
+        let ready = |daemon: &Daemon| match daemon.address() {
             Some(address) => eprintln!("gundb: running, and listening at {address}"),
             None => eprintln!("gundb: running"),
         };
@@ -96,6 +107,33 @@ impl Run {
 }
 
 impl Run {
+    /// Serves applications by the socket in the store, and by HTTP if there is an address for it.
+    fn serve_http(
+        &self,
+        context: &Context,
+        daemon: &mut Daemon,
+        counter: &Arc<Counter>,
+        configuration: &Path,
+    ) -> Result<(), DaemonError> {
+        // Some file systems have no sockets. Peers and applications do not need this one.
+        if let Err(error) = http::serve_socket(daemon, counter, configuration, &context.store) {
+            warn(context, &error.to_string(), "Commands that write will fail while this daemon runs.");
+        }
+        let mut listen = daemon.config().http.clone();
+        if let Some(address) = &self.http {
+            listen.get_or_insert_default().address.clone_from(address);
+        }
+        let Some(listen) = listen else { return Ok(()) };
+        let address = http::serve_tcp(daemon, counter, configuration, &listen)?;
+        if listen.certificate.is_none() && !address.ip().is_loopback() {
+            let message = format!("{address} can be reached from other machines, and tokens and events go in clear");
+            warn(context, &message, "Add certificate and key to [http] in the configuration file.");
+        }
+        let scheme = if listen.certificate.is_some() { "https" } else { "http" };
+        eprintln!("gundb: applications are served at {scheme}://{address}");
+        Ok(())
+    }
+
     /// Starts the console if there is an address for it.
     fn console(&self, context: &Context, configuration: &Path, source: Source) -> Result<Option<Console>> {
         let Some(address) = self.web else { return Ok(None) };
@@ -165,7 +203,7 @@ impl From<CommandError> for Error {
         let kind = match error {
             CommandError::Store(error) => return error.into(),
             CommandError::Config(_) => Kind::Invalid,
-            CommandError::Daemon(crate::peers::daemon::DaemonError::Config(_)) => Kind::Invalid,
+            CommandError::Daemon(DaemonError::Config(_)) => Kind::Invalid,
             CommandError::Unsynced { .. } => Kind::Differs,
             CommandError::Gateway(GatewayError::Busy) => Kind::Busy,
             CommandError::Daemon(_)

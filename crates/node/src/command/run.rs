@@ -79,13 +79,13 @@ impl Signals<'_> {
     }
 }
 
-/// Runs until stopped. `serve` may return an application service. `ready` is called once everything has started.
+/// Runs until stopped. `serve` returns the service for applications. `ready` is called once everything has started.
 pub fn run<A: Application>(
     store: SharedStore,
     limits: WireLimits,
     configuration: &Path,
     report: &Path,
-    serve: impl FnOnce(&Daemon) -> Option<Arc<A>>,
+    serve: impl FnOnce(&mut Daemon) -> Result<Arc<A>, DaemonError>,
     ready: impl FnOnce(&Daemon),
 ) -> Result<(), CommandError> {
     let mut signals = Signals::new(configuration)?;
@@ -94,8 +94,8 @@ pub fn run<A: Application>(
     store.own_keys()?;
     let mut daemon = Daemon::new(store, limits)?;
     daemon.apply(config)?;
-    let application = serve(&daemon);
-    daemon.listen(application)?;
+    let application = serve(&mut daemon)?;
+    daemon.listen(Some(application))?;
     ready(&daemon);
     let (mut left, mut has_failed, mut contacts) = (None, false, Contacts::open(report));
     loop {

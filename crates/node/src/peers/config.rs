@@ -10,6 +10,7 @@ use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Accept;
 use gundb_replication::LinkConfiguration;
 use gundb_replication::session::sender::BUNDLE_BYTES;
+use gundb_transport::grpc::Token;
 use gundb_transport::url::{PeerUrl, UrlError, host_and_port};
 use gundb_trust::Expected;
 use serde::Deserialize;
@@ -27,6 +28,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 pub struct Config {
     /// Address to listen on. If absent, the site does not listen.
     pub listen: Option<Listen>,
+    /// Address at which applications are served by HTTP.
+    pub http: Option<Listen>,
     /// Peers that this site dials or reaches by courier.
     #[serde(rename = "peer")]
     pub peers: Vec<Peer>,
@@ -41,8 +44,8 @@ pub struct Config {
     pub expect: BTreeMap<String, u64>,
 }
 
-/// Address and limits of the listener.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+/// Address and limits of a listener.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Listen {
     /// Host and port, such as `[::]:4862`.
@@ -100,6 +103,8 @@ pub struct Grant {
     pub name: String,
     /// File with the token that the client shows.
     pub token_file: Option<PathBuf>,
+    /// BLAKE3 hash of the token, as `gundb grant add` writes it.
+    pub token_hash: Option<String>,
     /// Name in the certificate that the client shows.
     pub certificate: Option<String>,
     /// For a PostgreSQL site: role of the client in the database. The role's grants decide what is exchanged.
@@ -119,6 +124,12 @@ pub struct Grant {
     /// may read.
     #[serde(default)]
     pub application: bool,
+    /// True if the application may define the streams that it may send and read, their event types and their views.
+    #[serde(default)]
+    pub define: bool,
+    /// Origins of the web pages that may use this grant, such as `https://till.example`.
+    #[serde(default)]
+    pub origins: Vec<String>,
     /// Rights of a person in the console. If absent, the client cannot log in there.
     pub console: Option<ConsoleRights>,
 }
@@ -139,6 +150,27 @@ impl Grant {
     /// Returns true if the client may connect as a peer.
     pub fn is_peer(&self) -> bool {
         self.peer.unwrap_or(self.console.is_none())
+    }
+
+    fn check(&self) -> Result<(), ConfigError> {
+        let wrong = |why: String| Err(ConfigError::Wrong { why: format!("grant \"{}\" {why}", self.name) });
+        let credentials = [self.token_file.is_some(), self.token_hash.is_some(), self.certificate.is_some()];
+        if credentials.into_iter().filter(|is_given| *is_given).count() != 1 {
+            return wrong("needs either a token_file or a certificate, or a token_hash of gundb grant add".to_owned());
+        }
+        if self.token_hash.as_ref().is_some_and(|hash| Token::of_hash(hash).is_none()) {
+            return wrong("has an invalid token_hash: expected 64 hexadecimal digits".to_owned());
+        }
+        if !self.application && (self.define || !self.origins.is_empty()) {
+            return wrong("has define or origins, which need application = true".to_owned());
+        }
+        match self.origins.iter().find(|origin| !is_origin(origin)) {
+            Some(origin) => wrong(format!(
+                "has the invalid origin \"{origin}\": write it as browsers do, such as https://till.example or \
+                 http://localhost:8000, in lower case and without a path, a pattern or a default port"
+            )),
+            None => Ok(()),
+        }
     }
 }
 
@@ -250,24 +282,16 @@ impl Config {
         }
         for grant in &self.grants {
             self.link_configuration_of_grant(grant)?;
-            if grant.token_file.is_none() == grant.certificate.is_none() {
-                return wrong(format!("grant \"{}\" needs either a token_file or a certificate", grant.name));
-            }
+            grant.check()?;
         }
         if let Some(listen) = &self.listen {
             listen.place()?;
-            if listen.certificate.is_some() != listen.key.is_some() {
-                return wrong("listen: certificate and key must be given together".to_owned());
-            }
-            if listen.certificate.is_none() && listen.client_roots.is_some() {
-                return wrong(
-                    "listen: client_roots needs a certificate and a key, because clients show certificates only over \
-                     TLS"
-                    .to_owned(),
-                );
-            }
-            if listen.client_certificate_required && listen.client_roots.is_none() {
-                return wrong("listen: client_certificate_required needs client_roots".to_owned());
+            listen.check_tls("listen")?;
+        }
+        if let Some(http) = &self.http {
+            http.check_tls("http")?;
+            if http.sessions_max.is_some() {
+                return wrong("http: sessions_max belongs to [listen]".to_owned());
             }
         }
         Ok(())
@@ -342,6 +366,23 @@ impl Peer {
 }
 
 impl Listen {
+    /// Checks the settings of TLS. `table` is the listener's name in the file.
+    fn check_tls(&self, table: &str) -> Result<(), ConfigError> {
+        let wrong = |why: &str| Err(ConfigError::Wrong { why: format!("{table}: {why}") });
+        if self.certificate.is_some() != self.key.is_some() {
+            return wrong("certificate and key must be given together");
+        }
+        if self.certificate.is_none() && self.client_roots.is_some() {
+            return wrong(
+                "client_roots needs a certificate and a key, because clients show certificates only over TLS",
+            );
+        }
+        if self.client_certificate_required && self.client_roots.is_none() {
+            return wrong("client_certificate_required needs client_roots");
+        }
+        Ok(())
+    }
+
     /// Returns the host and the port.
     pub fn place(&self) -> Result<(String, u16), ConfigError> {
         let port = self.address.trim_start_matches(':');
@@ -365,6 +406,17 @@ impl From<Accepts> for Accept {
             Accepts::Any => Accept::Any,
         }
     }
+}
+
+/// Returns true if a browser could send this text as the origin of a page.
+fn is_origin(text: &str) -> bool {
+    let Some((scheme, host)) = text.split_once("://") else { return false };
+    let is_plain = |part: &str| {
+        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b".-_:[]".contains(&byte);
+        !part.is_empty() && part.bytes().all(is_allowed)
+    };
+    let has_default_port = scheme == "http" && host.ends_with(":80") || scheme == "https" && host.ends_with(":443");
+    is_plain(scheme) && is_plain(host) && !has_default_port
 }
 
 fn filter(name: &str, patterns: &[String]) -> Result<Filter, ConfigError> {

@@ -44,6 +44,8 @@ pub struct Daemon {
     news: watch::Receiver<u64>,
     stop: watch::Sender<bool>,
     listening: Option<(SocketAddr, tokio::task::JoinHandle<Result<(), Fault>>)>,
+    /// Further servers, which end when `stop` becomes true.
+    servers: Vec<tokio::task::JoinHandle<()>>,
     /// Receives every commit. Kept alive for as long as the daemon.
     _listener: Arc<Listener>,
     /// Describes the peers for this site's reports.
@@ -131,6 +133,7 @@ impl Daemon {
             news,
             stop: watch::Sender::new(false),
             listening: None,
+            servers: Vec::new(),
             _listener: listener,
             _links: links,
         })
@@ -208,6 +211,16 @@ impl Daemon {
         Ok(())
     }
 
+    /// Starts a further server on the network thread. It must end soon after its argument becomes true.
+    pub(crate) fn spawn<F: Future<Output = ()> + Send + 'static>(
+        &mut self,
+        start: impl FnOnce(watch::Receiver<bool>) -> Result<F, DaemonError>,
+    ) -> Result<(), DaemonError> {
+        let _inside = self.network.enter();
+        self.servers.push(self.network.spawn(start(self.stop.subscribe())?));
+        Ok(())
+    }
+
     /// Applies a configuration: starts new peers, ends removed ones, and updates the terms of all others.
     pub fn apply(&mut self, config: Config) -> Result<(), DaemonError> {
         self.server.renew(&config)?;
@@ -239,7 +252,7 @@ impl Daemon {
     }
 
     /// Returns the configuration in force.
-    pub(super) fn config(&self) -> &Config {
+    pub(crate) fn config(&self) -> &Config {
         &self.config
     }
 
@@ -316,6 +329,8 @@ impl Daemon {
         if let Some((_, task)) = self.listening.take() {
             let _ = self.network.block_on(async { tokio::time::timeout(FAREWELL, task).await });
         }
+        let servers = futures_util::future::join_all(self.servers);
+        let _ = self.network.block_on(async { tokio::time::timeout(FAREWELL, servers).await });
         self.network.shutdown_timeout(FAREWELL);
     }
 }

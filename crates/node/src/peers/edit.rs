@@ -1,4 +1,4 @@
-//! Changes to the configuration file: add, pause, resume or drop a peer. Everything else in the file stays as written.
+//! Changes to the configuration file: its peers and grants. Everything else in the file stays as written.
 
 use crate::durable::{keep_owner, sync_parent};
 use crate::peers::config::{Config, ConfigError, text_of};
@@ -112,6 +112,22 @@ impl Edit {
         Ok(())
     }
 
+    /// Adds a `[[grant]]`.
+    pub fn add_grant(&mut self, grant: Table) -> Result<(), ConfigError> {
+        let grants = self.document.entry("grant").or_insert(Item::ArrayOfTables(ArrayOfTables::new()));
+        grants.as_array_of_tables_mut().ok_or_else(grants_are_inline)?.push(grant);
+        Ok(())
+    }
+
+    /// Removes a grant. Returns false if there is no such grant.
+    pub fn drop_grant(&mut self, name: &str) -> Result<bool, ConfigError> {
+        let Some(grants) = self.document.get_mut("grant") else { return Ok(false) };
+        let grants = grants.as_array_of_tables_mut().ok_or_else(grants_are_inline)?;
+        let before = grants.len();
+        grants.retain(|grant| grant.get("name").and_then(Item::as_str) != Some(name));
+        Ok(grants.len() < before)
+    }
+
     /// Returns the changed text.
     pub fn text(&self) -> String {
         self.document.to_string()
@@ -150,4 +166,8 @@ impl Edit {
         let meant = meant.map(|meant| format!(": did you mean \"{meant}\"?")).unwrap_or_default();
         ConfigError::Wrong { why: format!("peer \"{name}\" does not exist{meant}") }
     }
+}
+
+fn grants_are_inline() -> ConfigError {
+    ConfigError::Wrong { why: "the file's grants are not in [[grant]] tables".to_owned() }
 }

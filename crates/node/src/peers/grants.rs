@@ -37,6 +37,12 @@ impl Grants {
         Ok(is_other)
     }
 
+    /// Returns true if any grant allows pages of this origin.
+    pub fn has_origin(&self, origin: &str) -> bool {
+        let grants = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        grants.iter().any(|client| client.grant.origins.iter().any(|allowed| allowed == origin))
+    }
+
     /// Returns the grant for these credentials.
     pub fn authenticate(&self, shown: &Credentials) -> Result<AuthorizedClient, Refusal> {
         let grants = self.0.read().unwrap_or_else(PoisonError::into_inner);
@@ -62,6 +68,7 @@ impl Grants {
 fn grants(config: &Config) -> Result<Vec<AuthorizedClient>, ConfigError> {
     let client = |grant: &Grant| {
         let token = grant.token_file.as_deref().map(token).transpose()?;
+        let token = token.or_else(|| grant.token_hash.as_deref().and_then(Token::of_hash));
         Ok(AuthorizedClient { grant: grant.clone(), configuration: config.link_configuration_of_grant(grant)?, token })
     };
     config.grants.iter().map(client).collect()

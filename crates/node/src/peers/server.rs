@@ -40,7 +40,7 @@ impl PeerServer {
 
     /// Applies a new configuration. If grants have changed, ends all sessions, which then begin again with the new
     /// configuration.
-    pub(super) fn renew(&self, config: &Config) -> Result<(), ConfigError> {
+    pub(crate) fn renew(&self, config: &Config) -> Result<(), ConfigError> {
         if self.grants.renew(config)? {
             self.generation.send_modify(|generation| *generation += 1);
             self.wake();
@@ -56,6 +56,11 @@ impl PeerServer {
     /// Returns the grant for these credentials.
     pub(super) fn authenticate(&self, shown: &Credentials) -> Result<AuthorizedClient, Refusal> {
         self.grants.authenticate(shown)
+    }
+
+    /// Returns true if any grant allows pages of this origin.
+    pub(crate) fn has_origin(&self, origin: &str) -> bool {
+        self.grants.has_origin(origin)
     }
 
     fn granted(&self, shown: &Credentials) -> Result<ServerSession, Refusal> {

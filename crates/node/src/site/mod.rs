@@ -11,6 +11,7 @@
 //! | [`inspect`], `edge_inspect` | reads for people who look around |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
+//! | `served` | an edge store that a daemon has, as a site |
 //! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
 
 mod edge;
@@ -21,6 +22,7 @@ pub mod forgetting;
 pub mod inspect;
 mod peer_status;
 pub mod postgres;
+pub(crate) mod served;
 pub mod trust;
 
 use std::sync::Arc;

@@ -6,10 +6,11 @@
 use gundb_core::{Clock, Event};
 use serde_json::{Value, json};
 
-use crate::error::{Error, Kind, Result};
+use crate::error::{Error, Kind, Reason, Result};
 use crate::store::Edge;
 use crate::store::page::{Selection, page};
 use crate::store::reader::Reader;
+use crate::store::transaction::StoreTransaction;
 
 /// Events for a consumer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,17 +29,7 @@ impl Edge {
         let definitions = self.shown().definitions;
         let defined = definitions.users_stream(stream)?;
         let snapshot = self.snapshot()?;
-        let position = match snapshot.consumer(consumer)? {
-            None => Clock::new(),
-            Some(kept) => {
-                let (of, position) = read(&kept)?;
-                if of != stream {
-                    return Err(Error::new(Kind::Conflict, format!("consumer \"{consumer}\" reads stream \"{of}\""))
-                        .hint("Use another consumer for another stream."));
-                }
-                position
-            }
-        };
+        let position = position_of(&snapshot, consumer, stream)?.unwrap_or_default();
         let mut page = page(&snapshot, defined, Selection::default(), &position, events_max)?;
         defined.upcast(&mut page.events)?;
         Ok(Batch { events: page.events, position: page.after, more: page.more })
@@ -52,18 +43,74 @@ impl Edge {
 
     /// Moves a consumer's position after its events were processed.
     pub fn consumed(&self, consumer: &str, stream: &str, position: &Clock) -> Result<()> {
-        if consumer.is_empty() || consumer.len() > 255 {
-            return Err(Error::new(Kind::Invalid, "a consumer's name must have 1 to 255 bytes"));
-        }
-        let kept = write(stream, position);
-        let consumer = consumer.to_owned();
+        check_consumer_name(consumer)?;
+        let (consumer, kept) = (consumer.to_owned(), write(stream, position));
+        self.writer.call(false, move |writing| store(writing, &consumer, Some(&kept)))
+    }
+
+    /// Like [`Edge::consumed`], for a position that comes from another process: it is checked, and the consumer never
+    /// moves back. Returns false if the consumer had passed the position already.
+    pub fn advance_consumer(&self, consumer: &str, stream: &str, position: Clock) -> Result<bool> {
+        check_consumer_name(consumer)?;
+        let (consumer, stream) = (consumer.to_owned(), stream.to_owned());
         self.writer.call(false, move |writing| {
-            writing.change();
-            writing.state.needs_upkeep |= !writing.state.forgetting.is_empty();
-            writing.tables.consumer.insert(consumer.as_str(), kept.as_slice())?;
-            Ok(())
+            let id = writing.state.definitions.users_stream(&stream)?.id;
+            let hint = "Read the consumer's events again, and pass the clock that comes with them.";
+            if position.iter().any(|dot| dot.stream != id) {
+                let message = format!("the clock covers events of other streams than \"{stream}\"");
+                return Err(Error::new(Kind::Invalid, message).hint(hint));
+            }
+            if !position.difference(&writing.state.clock).is_empty() {
+                let message = "the clock covers events that this site does not hold, as after a restore";
+                return Err(Error::new(Kind::Conflict, message).hint(hint).reason(Reason::NotHeld));
+            }
+            let before = position_of(writing.tables, &consumer, &stream)?;
+            let after = before.clone().unwrap_or_default().join(&position);
+            if before.as_ref() != Some(&after) {
+                store(writing, &consumer, Some(&write(&stream, &after)))?;
+            }
+            Ok(before.unwrap_or_default() != after)
         })
     }
+
+    /// Removes a consumer, so that orders to forget no longer wait for it.
+    pub fn drop_consumer(&self, consumer: &str, stream: &str) -> Result<()> {
+        let (consumer, stream) = (consumer.to_owned(), stream.to_owned());
+        self.writer.call(false, move |writing| match position_of(writing.tables, &consumer, &stream)? {
+            Some(_) => store(writing, &consumer, None),
+            None => Err(Error::new(Kind::NotFound, format!("consumer \"{consumer}\" does not exist"))),
+        })
+    }
+}
+
+/// Fails unless a consumer can have this name.
+pub(crate) fn check_consumer_name(consumer: &str) -> Result<()> {
+    if consumer.is_empty() || consumer.len() > 255 {
+        return Err(Error::new(Kind::Invalid, "a consumer's name must have 1 to 255 bytes"));
+    }
+    Ok(())
+}
+
+/// Returns a consumer's position, or None if it does not exist. Fails if it reads another stream.
+fn position_of(reader: &impl Reader, consumer: &str, stream: &str) -> Result<Option<Clock>> {
+    let Some(kept) = reader.consumer(consumer)? else { return Ok(None) };
+    let (of, position) = read(&kept)?;
+    if of != stream {
+        return Err(Error::new(Kind::Conflict, format!("consumer \"{consumer}\" reads stream \"{of}\""))
+            .hint("Use another consumer for another stream."));
+    }
+    Ok(Some(position))
+}
+
+/// Writes or removes a consumer.
+fn store(writing: &mut StoreTransaction<'_, '_>, consumer: &str, kept: Option<&[u8]>) -> Result<()> {
+    writing.change();
+    writing.state.needs_upkeep |= !writing.state.forgetting.is_empty();
+    match kept {
+        Some(kept) => writing.tables.consumer.insert(consumer, kept)?,
+        None => writing.tables.consumer.remove(consumer)?,
+    };
+    Ok(())
 }
 
 /// Encodes a consumer's stream and position.

@@ -68,6 +68,7 @@ use uuid::Uuid;
 
 pub use append::{Appended, DATA_BYTES_MAX, New};
 pub use consume::Batch;
+pub(crate) use consume::check_consumer_name;
 pub use definitions::{Definitions, Stream};
 pub(crate) use page::has_passed_copy;
 pub use page::{Reading, Selection};
@@ -85,7 +86,7 @@ use crate::store::writer_state::WriterState;
 use crate::view::self_check::Schedule;
 
 /// File name within the store's directory.
-const FILE: &str = "gundb.redb";
+pub(crate) const FILE: &str = "gundb.redb";
 /// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, and 3, which
 /// has no notes of contested keys, are still read; a file opened for writing is marked with this version.
 const FORMAT: u8 = 4;

@@ -1,6 +1,6 @@
 //! Reads of events: pages of a stream, like PostgreSQL's `gundb.read`; single events; digests.
 
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, HashSet};
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, SiteId, StreamId};
@@ -10,7 +10,7 @@ use crate::progress::Progress;
 use crate::store::Edge;
 use crate::store::page::{Reading, Selection, page};
 use crate::store::reader::{ReadSnapshot, Reader};
-use crate::store::tables::EventAddress;
+use crate::store::tables::{EventAddress, hash};
 
 impl Edge {
     /// Reads events of a stream beyond a clock: at most `events_max`, but at least one transaction. Each id is read
@@ -32,6 +32,24 @@ impl Edge {
         let mut reading = page(&self.snapshot()?, stream, selection, after, events_max)?;
         stream.upcast(&mut reading.events)?;
         Ok(reading)
+    }
+
+    /// Returns the events of a key in total order, each id once, like PostgreSQL's `gundb.history`. Their number is the
+    /// key's version.
+    pub fn history(&self, stream: &str, key: &str) -> Result<Vec<Event>> {
+        let (definitions, snapshot) = (self.shown().definitions, self.snapshot()?);
+        let stream = definitions.stream(stream)?;
+        let (mut events, mut ids) = (Vec::new(), HashSet::new());
+        snapshot.each_keyed(stream.group, Some(hash(key.as_bytes())), &mut |_, place| {
+            let event = Reader::event(&snapshot, place)?;
+            let event = event.ok_or_else(|| Error::damaged("a key refers to a missing event"))?;
+            events.extend(Some(event).filter(|event| event.key.as_deref() == Some(key)));
+            Ok(true)
+        })?;
+        events.sort_by(Event::cmp_total);
+        events.retain(|event| ids.insert(event.id));
+        stream.upcast(&mut events)?;
+        Ok(events)
     }
 
     /// Returns the last events of a stream that are selected, of one site or of all, newest first.
@@ -89,7 +107,7 @@ impl Edge {
     /// Returns the clock that this site had at a time, reconstructed from stamps: its own events up to then, and the
     /// events of others in the epoch of the last of these.
     pub fn clock_at(&self, millis: u64) -> Result<Clock> {
-        let before = Hlc::new(millis + 1, 0).unwrap_or(Hlc::MAX);
+        let before = Hlc::new(millis.saturating_add(1), 0).unwrap_or(Hlc::MAX);
         clock_before(&self.snapshot()?, before)
     }
 

@@ -198,7 +198,7 @@ fn object<'a>(entries: impl Iterator<Item = (&'a str, String)>) -> String {
     format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
 }
 
-fn row(view: &View, key: &[u8], state: &RowState) -> Result<Option<Row>> {
+pub(super) fn row(view: &View, key: &[u8], state: &RowState) -> Result<Option<Row>> {
     let values = view.parsed.values(state).map_err(Error::damaged)?;
     values.map(|values| Ok(Row { key: decode_key(key)?, values })).transpose()
 }
@@ -234,7 +234,7 @@ fn keys_from_events(
     Ok(keys)
 }
 
-fn history(snapshot: &ReadSnapshot, view: &View, key: &[u8]) -> Result<Vec<Change>> {
+pub(super) fn history(snapshot: &ReadSnapshot, view: &View, key: &[u8]) -> Result<Vec<Change>> {
     let (mut kinds, mut events) = (BTreeMap::new(), Vec::new());
     for Counted { fold, event } in events_of_key(snapshot, view, key, None)? {
         // Follow the chain of reverts: each reverts the one before it.

@@ -11,6 +11,7 @@
 //! | `maintain` | updates when events are stored |
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
+//! | `prefix` | rows by the first parts of their key |
 //! | `conflict` | writes whose authors had not seen each other's |
 //! | `revert` | events that revert others |
 //! | `self_check` | the daily comparison of rows with their events, and with other sites |
@@ -25,6 +26,7 @@ mod conflict;
 pub(crate) mod contested;
 mod folding;
 mod maintain;
+mod prefix;
 mod reading;
 mod revert;
 pub(crate) mod self_check;

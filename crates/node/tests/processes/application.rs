@@ -4,7 +4,7 @@ use crate::site::{Daemon, Site, free_port, token, token_of};
 use bytes::{Buf, BufMut};
 use gundb_transport::grpc::wire::application_client::ApplicationClient;
 use gundb_transport::grpc::wire::{
-    AppendBatchRequest, AppendRequest, NewEvent, ReadRequest, StatusRequest, ViewAtRequest, ViewRequest,
+    self, AppendBatchRequest, AppendRequest, NewEvent, ReadRequest, StatusRequest, ViewAtRequest, ViewRequest,
     view_at_request::At,
 };
 use prost::Message;
@@ -27,8 +27,9 @@ fn served(root: &Path) -> (Site, Daemon) {
     let grants = [("app", "\"readings\""), ("reader", "")].map(|(name, push)| {
         let path = token(root, name);
         format!(
-            "[[grant]]\nname = \"{name}\"\ntoken_file = \"{}\"\npush = [{push}]\npull = [\"readings\"]\npeer = false\napplication = true\n",
-            path.display()
+            "[[grant]]\nname = \"{name}\"\ntoken_file = \"{}\"\npush = [{push}]\npull = [\"readings\"]\npeer = false\napplication = true\ndefine = {}\n",
+            path.display(),
+            name == "app"
         )
     });
     site.configure(&format!("[listen]\naddress = \"127.0.0.1:{}\"\n{}", free_port(), grants.concat()));
@@ -146,6 +147,58 @@ async fn application_hears_of_left_out_events_and_names_a_row_by_an_object() {
     }
     let view = ViewRequest { key: r#"{"key": null}"#.into(), ..view_named("sums") };
     assert_eq!(app.view(view).await.unwrap().into_inner().message().await.unwrap_err().code(), Code::InvalidArgument);
+    daemon.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn application_defines_consumes_and_reverts() {
+    let root = TempDir::new().unwrap();
+    let (_site, daemon) = served(root.path());
+    let mut app = client(daemon.port.unwrap(), "app").await;
+    let (stream, consumer, view) = (|| "readings".to_owned(), || "c".to_owned(), || "by_n".to_owned());
+    let declare = wire::CreateStreamRequest { stream: stream(), closed: false };
+    assert!(!app.create_stream(declare.clone()).await.unwrap().into_inner().created);
+    let mut reader = client(daemon.port.unwrap(), "reader").await;
+    assert_eq!(reader.create_stream(declare).await.unwrap_err().code(), Code::PermissionDenied);
+    let definition = r#"{"stream": "readings", "key": "@key, n::bigint", "columns": {"times": {"fold": "count"}}}"#;
+    let create = wire::CreateViewRequest { view: view(), definition: definition.into() };
+    assert!(app.create_view(create).await.unwrap().into_inner().created);
+
+    let of_k = ViewRequest { key_prefix: r#"{"key": "k"}"#.into(), ..view_named("by_n") };
+    let mut states = app.watch_view(of_k).await.unwrap().into_inner();
+    let empty = wire::ViewResponse { rows: Vec::new(), complete: true };
+    assert_eq!(states.message().await.unwrap().unwrap(), empty);
+    let append = AppendRequest { stream: stream(), event: Some(event(1)), depends_on: String::new() };
+    let id = app.append(append).await.unwrap().into_inner().appended.unwrap().id;
+    let state = states.message().await.unwrap().unwrap();
+    assert!(state.complete && state.rows == [r#"{"key": "k", "n": 1, "times": 1}"#], "{state:?}");
+
+    let consume = wire::ConsumeRequest { stream: stream(), consumer: consumer(), ..Default::default() };
+    let page = app.consume(consume).await.unwrap().into_inner().message().await.unwrap().unwrap();
+    assert_eq!(page.events[0].id, id);
+    let advance = wire::AdvanceConsumerRequest { stream: stream(), consumer: consumer(), clock: page.clock };
+    assert!(app.advance_consumer(advance).await.unwrap().into_inner().moved);
+    app.revert(wire::RevertRequest { stream: stream(), ids: vec![id] }).await.unwrap();
+    assert_eq!(states.message().await.unwrap().unwrap(), empty);
+    assert_eq!(app.consumers(wire::ConsumersRequest {}).await.unwrap().into_inner().consumers[0].lag, 1);
+    app.drop_consumer(wire::DropConsumerRequest { stream: stream(), consumer: consumer() }).await.unwrap();
+
+    let kind = || "Measured".to_owned();
+    let define = wire::DefineEventRequest { stream: stream(), r#type: kind(), schema: None };
+    assert_eq!(app.define_event(define).await.unwrap().into_inner().version, 2);
+    let row = ViewRequest { key: "k, 1".into(), ..view_named("by_n") };
+    let changes = app.view_history(row).await.unwrap().into_inner().message().await.unwrap().unwrap().changes;
+    assert_eq!(changes.iter().map(|change| change.row.is_some()).collect::<Vec<_>>(), [true, false]);
+    assert_eq!(app.rebuild_view(wire::RebuildViewRequest { view: view() }).await.unwrap().into_inner().rows, 0);
+    app.drop_view(wire::DropViewRequest { view: view() }).await.unwrap();
+    assert_eq!(states.message().await.unwrap_err().code(), Code::NotFound);
+    let mapping = r#"[{"rename": "n", "to": "m"}]"#.into();
+    app.define_upcast(wire::DefineUpcastRequest { stream: stream(), r#type: kind(), version: 2, mapping })
+        .await
+        .unwrap();
+    let history = wire::HistoryRequest { stream: stream(), key: "k".into(), message_bytes_max: 0 };
+    let events = app.history(history).await.unwrap().into_inner().message().await.unwrap().unwrap().events;
+    assert_eq!((events.len(), events[0].data.as_str()), (2, r#"{"m": 1}"#));
     daemon.stop();
 }
 

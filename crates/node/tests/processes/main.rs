@@ -1,10 +1,14 @@
 //! Real processes over loopback and directories: `gundb run`, `gundb sync --once`, `gundb peer`, and the console.
 
 mod application;
+mod beside_daemon;
 mod browser;
 mod carried;
 mod console;
 mod daemons;
+mod http;
+mod http_client;
+mod http_guards;
 #[path = "../program/mod.rs"]
 mod program;
 mod reports;

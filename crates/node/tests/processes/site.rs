@@ -19,6 +19,8 @@ pub struct Daemon {
     /// Lines of its standard error.
     lines: mpsc::Receiver<String>,
     pub port: Option<u16>,
+    /// Address at which applications are served by HTTP.
+    pub http: Option<String>,
 }
 
 impl Site {
@@ -93,7 +95,10 @@ impl Site {
         let (tell, lines) = mpsc::channel();
         let errors = BufReader::new(child.stderr.take().unwrap());
         std::thread::spawn(move || errors.lines().map_while(Result::ok).try_for_each(|line| tell.send(line)));
-        let mut daemon = Daemon { child, lines, port: None };
+        let mut daemon = Daemon { child, lines, port: None, http: None };
+        if arguments.contains(&"--http") {
+            daemon.http = daemon.until_says("served at").split_once("://").map(|(_, address)| address.to_owned());
+        }
         let line = daemon.until_says("running");
         daemon.port = line.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
         daemon

@@ -1,0 +1,44 @@
+//! Routes about the node itself.
+
+use std::sync::Arc;
+
+use gundb_transport::grpc::{Application, wire};
+use serde_json::json;
+
+use crate::http::call::Call;
+use crate::http::documents::text;
+use crate::http::response::{Answer, invalid};
+use crate::peers::config::Config;
+
+pub async fn status(call: Call) -> Answer {
+    call.run(|counter, caller, _| {
+        let status = counter.status(caller)?;
+        let streams = status.streams.iter().map(|stream| json!({ "name": stream.name, "events": stream.events }));
+        let peer = |peer: &wire::PeerStatus| {
+            json!({
+                "name": peer.name, "url": peer.url, "state": peer.state, "synced": peer.synced,
+                "error": Some(&peer.error).filter(|error| !error.is_empty()),
+                "contact_ms": Some(peer.contact_ms).filter(|millis| *millis > 0),
+                "bytes_sent": peer.bytes_sent, "bytes_received": peer.bytes_received,
+            })
+        };
+        text(&json!({
+            "software": status.software, "site": status.site, "name": status.name, "clock": status.clock,
+            "clock_ahead_ms": status.clock_ahead_ms, "streams": streams.collect::<Vec<_>>(),
+            "peers": status.peers.iter().map(peer).collect::<Vec<_>>(),
+        }))
+    })
+    .await
+}
+
+/// Puts the grants of the configuration file into force at once, and returns their names.
+pub async fn reload_grants(call: Call) -> Answer {
+    let service = Arc::clone(&call.service);
+    call.run(move |_, caller, _| {
+        caller.check_owner()?;
+        let config = Config::read(&service.configuration).map_err(|why| invalid(why.to_string()))?;
+        service.server.renew(&config).map_err(|why| invalid(why.to_string()))?;
+        text(&json!({ "grants": config.grants.iter().map(|grant| &grant.name).collect::<Vec<_>>() }))
+    })
+    .await
+}

@@ -1,0 +1,244 @@
+//! The service for applications over the edge store.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `caller` | the rights of a caller |
+//! | `rows` | rows of views |
+//! | `consumers` | consumers |
+//! | `definitions` | streams, event types, upcasts and views |
+//! | `messages` | conversions of values and errors |
+
+mod caller;
+mod consumers;
+mod definitions;
+mod messages;
+mod rows;
+
+pub use caller::Caller;
+pub(crate) use definitions::ViewDefinition;
+
+use crate::peers::reading::{self, Wanted};
+use crate::peers::server::PeerServer;
+use crate::peers::state::States;
+use crate::store::{Appended, Edge};
+use gundb_core::Event;
+use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
+use gundb_replication::NodeStore;
+use gundb_transport::grpc::application::{Application, EventPage, RowPage};
+use gundb_transport::grpc::wire::{self, view_at_request::At};
+use gundb_transport::grpc::{Credentials, Refusal, RefusalKind};
+use messages::{appended_of, clock, event_of, id, new, refusal, store_refusal};
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+pub struct Counter {
+    edge: Arc<Edge>,
+    server: Arc<PeerServer>,
+    states: States,
+    news: watch::Receiver<u64>,
+}
+
+impl Counter {
+    pub fn new(edge: Arc<Edge>, server: Arc<PeerServer>, states: States, news: watch::Receiver<u64>) -> Counter {
+        Counter { edge, server, states, news }
+    }
+
+    /// Fails if a stream that is named without a pattern does not exist.
+    fn look_for(&self, request: &wire::ReadRequest) -> Result<(), Refusal> {
+        let definitions = self.edge.shown().definitions;
+        for name in named_streams(request) {
+            if definitions.known.values().all(|known| known != name) {
+                definitions.stream(name).map_err(refusal)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the streams that a request names without a pattern.
+pub(crate) fn named_streams(request: &wire::ReadRequest) -> impl Iterator<Item = &String> {
+    request.streams.iter().filter(|pattern| !pattern.contains('*') && !pattern.starts_with('!'))
+}
+
+impl Application for Counter {
+    type Caller = Caller;
+
+    fn admit(&self, shown: &Credentials) -> Result<Caller, Refusal> {
+        if shown.is_owner { Ok(Caller::owner()) } else { Caller::of(self.server.authenticate(shown)?) }
+    }
+
+    fn append(&self, caller: &Caller, request: wire::AppendBatchRequest) -> Result<wire::AppendBatchResponse, Refusal> {
+        let stream = request.stream;
+        caller.check_append(&stream)?;
+        let depends_on = Some(clock(&request.depends_on)?).filter(|clock| !clock.is_empty());
+        let events = request.events.into_iter().map(|event| new(&stream, event)).collect::<Result<Vec<_>, _>>()?;
+        if events.is_empty() {
+            return Ok(wire::AppendBatchResponse::default());
+        }
+        let appended = self.edge.append(events, depends_on).map_err(refusal)?;
+        // A retry gets the warnings too, since the first answer was probably lost.
+        let mut ids = HashSet::new();
+        let distinct = appended.iter().filter(|one| ids.insert(one.id));
+        let distinct: Vec<Appended> = distinct.map(|one| Appended { duplicate: false, ..one.clone() }).collect();
+        let warnings = self.edge.append_warnings(&distinct, caller.read.matches(&stream)).map_err(refusal)?;
+        Ok(wire::AppendBatchResponse { appended: appended.into_iter().map(appended_of).collect(), warnings })
+    }
+
+    fn revert(&self, caller: &Caller, request: wire::RevertRequest) -> Result<wire::RevertResponse, Refusal> {
+        caller.check_append(&request.stream)?;
+        let ids = request.ids.iter().map(|text| id(text)).collect::<Result<Vec<_>, _>>()?;
+        if ids.is_empty() {
+            return Err(Refusal::new(RefusalKind::Invalid, "the request has no id"));
+        }
+        let reverts = self.edge.revert(&request.stream, &ids).map_err(refusal)?;
+        Ok(wire::RevertResponse { reverts: reverts.into_iter().map(appended_of).collect() })
+    }
+
+    fn read(&self, caller: &Caller, request: &wire::ReadRequest) -> Result<EventPage, Refusal> {
+        let streams = match request.streams.is_empty() {
+            true => Filter::all(),
+            false => Filter::parse(&request.streams)
+                .map_err(|why| Refusal::new(RefusalKind::Invalid, format!("streams: {why}")))?,
+        };
+        self.look_for(request)?;
+        let fits = |event: &Event| {
+            let kind = request.types.is_empty() || request.types.contains(&event.kind);
+            kind && request.key.as_ref().is_none_or(|key| event.key.as_ref() == Some(key))
+        };
+        let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+        let wanted = Wanted { streams, fits, limit };
+        let read = reading::read(&self.edge, clock(&request.after)?, &caller.read, &wanted).map_err(store_refusal)?;
+        let events = read.events.into_iter().map(|(stream, event)| event_of(stream, event));
+        Ok(EventPage { events: events.collect(), clock: read.after.to_string(), more: read.more })
+    }
+
+    fn history(&self, caller: &Caller, request: wire::HistoryRequest) -> Result<Vec<wire::Event>, Refusal> {
+        caller.check_read(&request.stream)?;
+        let events = self.edge.history(&request.stream, &request.key).map_err(refusal)?;
+        Ok(events.into_iter().map(|event| event_of(request.stream.clone(), event)).collect())
+    }
+
+    fn view(
+        &self,
+        caller: &Caller,
+        request: &wire::ViewRequest,
+        at: Option<&At>,
+        _after: Option<&str>,
+    ) -> Result<RowPage, Refusal> {
+        Ok(RowPage { rows: rows::rows(&self.edge, caller, request, at)?, next: None })
+    }
+
+    fn view_history(&self, caller: &Caller, request: wire::ViewRequest) -> Result<Vec<wire::Change>, Refusal> {
+        rows::history(&self.edge, caller, &request)
+    }
+
+    fn consume(&self, caller: &Caller, request: &wire::ConsumeRequest) -> Result<EventPage, Refusal> {
+        consumers::consume(&self.edge, caller, request)
+    }
+
+    fn consumers(&self, caller: &Caller, _: wire::ConsumersRequest) -> Result<wire::ConsumersResponse, Refusal> {
+        consumers::list(&self.edge, caller)
+    }
+
+    fn advance_consumer(
+        &self,
+        caller: &Caller,
+        request: wire::AdvanceConsumerRequest,
+    ) -> Result<wire::AdvanceConsumerResponse, Refusal> {
+        consumers::advance_consumer(&self.edge, caller, &request)
+    }
+
+    fn drop_consumer(
+        &self,
+        caller: &Caller,
+        request: wire::DropConsumerRequest,
+    ) -> Result<wire::DropConsumerResponse, Refusal> {
+        consumers::drop_consumer(&self.edge, caller, &request)
+    }
+
+    fn create_stream(
+        &self,
+        caller: &Caller,
+        request: wire::CreateStreamRequest,
+    ) -> Result<wire::CreateStreamResponse, Refusal> {
+        definitions::create_stream(&self.edge, caller, &request)
+    }
+
+    fn define_event(
+        &self,
+        caller: &Caller,
+        request: wire::DefineEventRequest,
+    ) -> Result<wire::DefineEventResponse, Refusal> {
+        definitions::define_event(&self.edge, caller, &request)
+    }
+
+    fn define_upcast(
+        &self,
+        caller: &Caller,
+        request: wire::DefineUpcastRequest,
+    ) -> Result<wire::DefineUpcastResponse, Refusal> {
+        definitions::define_upcast(&self.edge, caller, &request)
+    }
+
+    fn create_view(
+        &self,
+        caller: &Caller,
+        request: wire::CreateViewRequest,
+    ) -> Result<wire::CreateViewResponse, Refusal> {
+        definitions::create_view(&self.edge, caller, &request)
+    }
+
+    fn rebuild_view(
+        &self,
+        caller: &Caller,
+        request: wire::RebuildViewRequest,
+    ) -> Result<wire::RebuildViewResponse, Refusal> {
+        definitions::rebuild_view(&self.edge, caller, &request)
+    }
+
+    fn drop_view(&self, caller: &Caller, request: wire::DropViewRequest) -> Result<wire::DropViewResponse, Refusal> {
+        definitions::drop_view(&self.edge, caller, &request)
+    }
+
+    fn status(&self, caller: &Caller) -> Result<wire::StatusResponse, Refusal> {
+        let store: &dyn NodeStore = &*self.edge;
+        let (own, held, names) =
+            (|| Ok((store.identity()?, store.clock()?, store.known_streams()?)))().map_err(store_refusal)?;
+        let mut events: BTreeMap<&str, u64> = BTreeMap::new();
+        for dot in held.iter() {
+            if let Some(name) =
+                names.get(&dot.stream).filter(|name| *name != SYSTEM_STREAM && caller.read.matches(name))
+            {
+                // Lanes have no gaps, so the last seq is the number of events.
+                *events.entry(name).or_default() += dot.seq;
+            }
+        }
+        let peers = self.states.all().into_iter().map(|(name, state)| wire::PeerStatus {
+            name,
+            url: state.url,
+            state: state.phase.name().to_owned(),
+            error: state.error.unwrap_or_default(),
+            contact_ms: state.contact_ms,
+            synced: state.synced,
+            bytes_sent: state.bytes_sent,
+            bytes_received: state.bytes_received,
+        });
+        Ok(wire::StatusResponse {
+            software: format!("gundb {}", env!("CARGO_PKG_VERSION")),
+            site: own.site.to_string(),
+            name: own.name,
+            clock: held.to_string(),
+            streams: events
+                .into_iter()
+                .map(|(name, events)| wire::StreamStatus { name: name.to_owned(), events })
+                .collect(),
+            peers: peers.collect(),
+            clock_ahead_ms: self.edge.clock_ahead().as_millis() as u64,
+        })
+    }
+
+    fn news(&self) -> watch::Receiver<u64> {
+        self.news.clone()
+    }
+}

@@ -1,0 +1,83 @@
+//! Commands that write while a daemon has the store.
+
+use crate::site::Site;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use tempfile::TempDir;
+
+const ID: &str = "1f0c8a52-7d1e-4c55-9d0b-6a1e194a3a27";
+
+/// Runs a command. Returns its exit code and all output, without the words that differ between stores.
+fn outcome(site: &Site, arguments: &[&str]) -> String {
+    let output = site.run(arguments);
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    let words = text.split_whitespace().filter(|word| word.matches('-').count() < 2);
+    format!("{:?} {}", output.status.code(), words.collect::<Vec<_>>().join(" "))
+}
+
+#[test]
+fn commands_say_the_same_with_and_without_a_daemon() {
+    let root = TempDir::new().unwrap();
+    // The path of the second socket is too long for an address.
+    let [alone, served] = ["a".to_owned(), "b".repeat(120)].map(|name| Site::new(&root.path().join(name), "van", &[]));
+    let _daemon = served.start();
+    let lines = root.path().join("lines");
+    let line = |qty: &str| format!("{{\"type\": \"Sold\", \"key\": \"B\", \"data\": {{{qty}}}}}\n");
+    fs::write(&lines, [r#""qty": 1"#, r#""qty": "x""#, r#""qty": 2"#, ""].map(line).concat()).unwrap();
+    let (stream, columns) = ("stock/ä 1", r#"{"sold": {"fold": "sum", "value": {"Sold": "qty", "Sodl": "qty"}}}"#);
+    let sale = ["append", stream, "Sold", "--key", "A", "--id", ID, "--data"];
+    let script: &[(i32, &[&str])] = &[
+        (0, &["stream", "create", stream, "--closed"]),
+        (0, &["stream", "create", stream]),
+        (0, &["event", "define", stream, "Sold", "--schema", r#"{"required": ["qty"]}"#]),
+        (0, &["view", "create", "sales", stream, columns]),
+        (5, &["view", "create", "sales", stream, columns, "--strict"]),
+        (0, &[&sale[..], &[r#"{"qty": 1.50}"#]].concat()),
+        (5, &[&sale[..], &[r#"{"qty": 2}"#]].concat()),
+        (5, &["append", stream, "Sold", "--key", "A", "--data", r#"{"qty": 1}"#, "--expected-version", "0"]),
+        (3, &["append", "stok", "Sold"]),
+        (4, &["append", stream, "--lines", lines.to_str().unwrap(), "--batch", "2"]),
+        (0, &["consume", stream, "printer", "--limit", "1"]),
+        (0, &["consume", stream, "printer", "--peek"]),
+        (0, &["consume", stream, "printer"]),
+        (0, &["consume", stream, "printer"]),
+        (0, &["revert", stream, ID]),
+        (5, &["revert", stream, ID]),
+        (0, &["event", "define", stream, "Sold"]),
+        (0, &["event", "upcast", stream, "Sold", "2", r#"[{"rename": "count", "to": "qty"}]"#]),
+        (0, &["view", "rebuild", "sales"]),
+        (0, &["view", "list"]),
+        (0, &["view", "show", "sales"]),
+        (0, &["view", "drop", "sales"]),
+        (3, &["view", "drop", "sales"]),
+    ];
+    for (code, arguments) in script {
+        let expected = outcome(&alone, arguments);
+        assert!(expected.starts_with(&format!("Some({code})")), "{arguments:?}: {expected}");
+        assert_eq!(outcome(&served, arguments), expected, "{arguments:?}");
+    }
+    let (code, said) = served.fails(&["self-check"]);
+    assert!(code == 6 && said.contains("Stop gundb run"), "{said}");
+}
+
+#[test]
+fn socket_is_private_and_one_left_by_a_crash_does_no_harm() {
+    let root = TempDir::new().unwrap();
+    let site = Site::new(root.path(), "van", &["stock"]);
+    let (socket, append) = (site.directory.join("gundb.sock"), ["append", "stock", "Sold"]);
+    fs::set_permissions(site.directory.join("gundb.redb"), fs::Permissions::from_mode(0o644)).unwrap();
+    site.start().kill();
+    assert_eq!(fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o600);
+    site.says(&append);
+    site.says(&["grant", "add", "till", "--application"]);
+    let daemon = site.start();
+    site.says(&append);
+    daemon.stop();
+    assert!(!socket.exists());
+
+    let daemon = site.start_with(&["--durability", "lazy"]);
+    let (code, said) = site.fails(&append);
+    assert!(code == 6 && said.contains("lazy"), "{said}");
+    daemon.stop();
+    assert_eq!(site.says(&["read", "stock"]).lines().count(), 2);
+}
