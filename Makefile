@@ -215,6 +215,10 @@ test-console: $(VERSIONS:%=extension-%) ## The console in Chromium, also without
 	@$(PROGRAM)
 	@tests/console.sh
 
+test-openapi: ## The HTTP service against its OpenAPI file, by schemathesis (arguments: tests/openapi.sh --seed N)
+	@$(PROGRAM)
+	@tests/openapi.sh
+
 test-demo: extension-15 ## The demo: that it is true, plain in a log, and told where it goes wrong
 	@$(PROGRAM)
 	@tests/demo.sh
@@ -389,6 +393,6 @@ lint-dependencies:
 	tests/lint/dependencies.sh
 
 .PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-schema test-upgrade test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
-    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-postgis compare-tables sim sim-tables sim-forget storm storm-fleet test-storm \
+    binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-openapi test-postgis compare-tables sim sim-tables sim-forget storm storm-fleet test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)
