@@ -8,7 +8,8 @@
 #   GUNDB_BENCH_EVENTS      of whole: events in a store (1,000,000)
 #   GUNDB_BENCH_IDLE        of whole: seconds idle (60)
 #
-# store: durable appends of one writer and of 64, batches, batches with a view. whole: the binary's size, a store's beside
+# store: durable appends of one writer and of 64, batches, batches with a view; an append by HTTP beside gRPC.
+# whole: the binary's size, a store's beside
 # SQLite's, start, idling, catching up; where target/pg/15 has gundb, catching up with a PostgreSQL site by gRPC beside SQL.
 set -euo pipefail
 cd "$(dirname "$0")/.."

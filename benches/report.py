@@ -127,6 +127,8 @@ ROWS = [
     Row("edge: appends, durable, 64 writers", "edge-64", "edge-single", "one writer", bar=10),
     Row("edge: batches of 1,000", "edge-batch", "redb-batch", "bare redb with index entries", bar=0.4),
     Row("edge: batches of 1,000, a view maintained", "edge-batch-view", "edge-batch", "no view"),
+    Row("edge: an append over HTTP, durable", "edge-append-http-full", "edge-append-grpc-full", "gRPC", " ms", bar=1.3, at_most=True),
+    Row("edge: an append over HTTP, lazy", "edge-append-http-lazy", "edge-append-grpc-lazy", "gRPC", " ms", bar=1.3, at_most=True),
     Row("edge: catching up with a PostgreSQL site by gRPC", "edge-grpc", "edge-sql", "by SQL", " s", bar=0.8),
     Row("edge: a store of many events with a view, compacted", "edge-bytes", "sqlite-bytes", "SQLite", unit=" MB", bar=1.5, at_most=True),
     Row("edge: the binary, stripped", "edge-binary", unit=" MB", most=24),

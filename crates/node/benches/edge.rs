@@ -1,7 +1,11 @@
-//! Compares the edge store with bare redb, which writes the same bytes and index entries without gundb's other work.
+//! Compares the edge store with bare redb, which writes the same bytes and index entries without gundb's other work,
+//! and the protocols for applications with each other.
 //!
 //! GUNDB_BENCH_DIRECTORY is the directory for the files. It must be on a disk, since a commit in memory costs nothing.
 //! GUNDB_BENCH_SECONDS (3) is the duration of each measurement, and GUNDB_BENCH_ROUNDS (3) their number.
+
+#[path = "edge/fronts.rs"]
+mod fronts;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -124,9 +128,13 @@ impl Results {
     }
 
     fn record(&mut self, figure: &str, round: u64, rate: f64) {
-        println!("{figure:<20} {rate:>10.0}/s");
+        self.record_in(figure, round, rate, "/s");
+    }
+
+    fn record_in(&mut self, figure: &str, round: u64, value: f64, unit: &str) {
+        println!("{figure:<22} {value:>10.*}{unit}", if value < 100.0 { 3 } else { 0 });
         if let Some(file) = &mut self.0 {
-            writeln!(file, "{figure}\t{round}\t{rate:.1}").expect("the results");
+            writeln!(file, "{figure}\t{round}\t{value:.4}").expect("the results");
         }
     }
 }
@@ -164,6 +172,9 @@ fn main() {
         results.record("redb-batch", round, rate(|n| bare_commit(&database, &rows, at(2, n), BATCH, true)));
         results.record("edge-batch", round, rate(|n| batch(&batches, n)));
         results.record("edge-batch-view", round, rate(|n| batch(&viewed, n)));
+    }
+    for durability in ["full", "lazy"] {
+        fronts::measure(directory, durability, &mut results);
     }
     assert!(is_there(&database), "what was written is there");
 }
