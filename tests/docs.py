@@ -9,6 +9,7 @@ tests/docs.sh calls it, and docs/contributing.md describes the conventions. Inva
 or says why not, and its complete output is compared.
 """
 
+import contextlib
 import difflib
 import os
 import re
@@ -21,7 +22,7 @@ import time
 from dataclasses import dataclass
 
 RUNNABLE = {"sql", "sh", "bash", "shell", "console"}
-DIRECTIVE = re.compile(r"<!--\s*(site|server|not run|setup|setup-sh|wait):\s*(.*?)\s*-->", re.S)
+DIRECTIVE = re.compile(r"<!--\s*(site|server|not run|setup|setup-sh|wait|daemon):\s*(.*?)\s*-->", re.S)
 FENCE = re.compile(r"^( *)```+(.*)$")
 BLOCK_SECONDS = 60
 MARK = "\x01"
@@ -131,8 +132,8 @@ def fits(expected, actual):
 class Sites:
     """The servers of a document, and the host names that it uses for them."""
 
-    def __init__(self, home, work, names):
-        self.home, self.now = home, names[0]
+    def __init__(self, home, work, names, daemons):
+        self.home, self.now, self.daemons = home, names[0], daemons
         self.port = {name: open(f"{home}/{name}/port").read().strip() for name in names}
         self.work = work
         os.mkdir(f"{work}/stick")
@@ -189,6 +190,17 @@ class Sites:
                 return not is_so, printed
             time.sleep(0.1)
 
+    def daemon(self, text):
+        """Starts a command that runs until the end of the document, and waits until it says "running"."""
+        environment = {name: value for name, value in os.environ.items() if name != "GUNDB_STORE"}
+        process = subprocess.Popen(text.split(), env=environment, cwd=self.work, text=True, stderr=subprocess.PIPE)
+        self.daemons.enter_context(process)
+        self.daemons.callback(process.kill)
+        printed = ""
+        while "running" not in printed and (line := process.stderr.readline()):
+            printed += line
+        return "running" not in printed, printed
+
     def sh(self, text):
         return self.run(["bash", "-e", "-o", "pipefail", "-s"], text + "\n")
 
@@ -210,17 +222,17 @@ class Sites:
 
 def run(path, home, mode):
     # On disk, because an edge node takes a store in memory for a copy each time it is opened.
-    with tempfile.TemporaryDirectory(prefix="gundb.", dir="/tmp") as work:
+    with tempfile.TemporaryDirectory(prefix="gundb.", dir="/tmp") as work, contextlib.ExitStack() as daemons:
         if os.path.relpath(path).startswith("examples/"):
             shutil.copytree(os.path.dirname(path), work, dirs_exist_ok=True)
-        return run_in(work, path, home, mode)
+        return run_in(work, path, home, mode, daemons)
 
 
-def run_in(work, path, home, mode):
+def run_in(work, path, home, mode, daemons):
     lines = open(path).read().split("\n")
     steps, wrong = steps_of(lines)[0], []
     names = [name for _, name, *_ in sites_of(steps)]
-    sites, replace, shown = Sites(home, work, names), [], 0
+    sites, replace, shown = Sites(home, work, names, daemons), [], 0
     for step in steps:
         if step.kind in ("site", "server"):
             sites.now = step.text.split()[0]
