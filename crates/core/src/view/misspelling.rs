@@ -182,7 +182,8 @@ mod tests {
                           "price": {"fold": "lww", "value": "item.unitPrice"},
                           "lat": {"fold": "lww", "value": "lat"}, "alt": {"fold": "lww", "value": "alt"}}"#;
         let (key, columns) = (key.parse().unwrap(), columns.parse().unwrap());
-        let view = View { key, filter: None, types: None, deletes: Vec::new(), begins: Vec::new(), columns };
+        let view =
+            View { query: None, key, filter: None, types: None, deletes: Vec::new(), begins: Vec::new(), columns };
         let mut found = Misspellings::default();
         for (kind, data) in events {
             let data = Json::parse(data, Limits::default()).unwrap();

@@ -136,6 +136,14 @@ impl Site for Served {
         self.write(Method::DELETE, &["views", name], &json!({}), "")
     }
 
+    fn define_view(&self, _: &str, _: i32, _: Definition) -> Result<bool> {
+        Err(needs_the_store())
+    }
+
+    fn withdraw_view(&self, _: &str) -> Result<()> {
+        Err(needs_the_store())
+    }
+
     fn self_check(&self) -> Result<Vec<Walked>> {
         Err(needs_the_store())
     }
