@@ -22,6 +22,17 @@ use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+/// The source of the events that come to a view.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    /// Own events of this transaction. A strict view refuses those that it cannot fold.
+    Own,
+    /// Events of other sites, or deferred ones. Busy keys are skipped, and their events deferred.
+    Applied,
+    /// Events that were left out, and are tried again.
+    Retried,
+}
+
 /// A view with the stream that its events are read from, and the rule for which of them count.
 #[derive(Clone, Copy)]
 pub struct Source<'a> {

@@ -14,7 +14,7 @@ use crate::view::batch::{key_text, left_out_records, shown};
 use crate::view::constraint_errors::{Groups, Refusable};
 use crate::view::contexts::contexts;
 use crate::view::fast_path;
-use crate::view::fold::{Counted, Source, encoded, held_events, held_events_of, is_noted};
+use crate::view::fold::{Counted, Origin, Source, encoded, held_events, held_events_of, is_noted};
 use crate::view::key_locks::{self, BatchContext, LockedKey};
 use crate::view::left_out;
 use crate::view::reducer_merge;
@@ -29,17 +29,6 @@ use pgrx::pg_sys;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The source of the events that come to a view.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
-    /// Own events of this transaction. A strict view refuses those that it cannot fold.
-    Own,
-    /// Events of other sites, or deferred ones. Busy keys are skipped, and their events deferred.
-    Applied,
-    /// Events that were left out, and are tried again.
-    Retried,
-}
 
 /// The events to fold into a key.
 pub struct KeyEvents {

@@ -1,8 +1,8 @@
 //! The complete definition of a view, and the effect of an event on one of its rows.
 //!
 //! Invariant: a path that leads nowhere has no effect. JSON null becomes NULL for `lww fww mv`, is listed by
-//! `list`, and has no effect elsewhere. A value that cannot be cast is an error that names the column and the path, and affects only its own
-//! event.
+//! `list`, and has no effect elsewhere. A value that cannot be cast is an error that names the column and the path, and
+//! affects only its own event.
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -51,11 +51,11 @@ pub struct SharedViews(BTreeMap<String, Vec<SharedView>>);
 /// Decision about a definition that a user gives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is new, and must be appended.
+    /// A new definition, which must be appended.
     New,
-    /// It is the current version.
+    /// The current version.
     Current,
-    /// It is outdated; the notice says why.
+    /// An outdated version; the notice says why.
     Outdated(String),
     /// Its version has another definition.
     Conflict(DefinitionError),

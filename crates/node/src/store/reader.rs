@@ -19,9 +19,9 @@ use uuid::Uuid;
 
 use crate::error::{Error, Result};
 use crate::store::corruption::catch_corruption;
-use crate::store::epochs;
 use crate::store::refusal::Refusal;
 use crate::store::tables::*;
+use crate::store::{epochs, meta_keys};
 
 /// Callback for the bytes of a key and its value. Returns false to stop.
 pub type Found<'f> = &'f mut dyn FnMut(&[u8], &[u8]) -> Result<bool>;
@@ -482,7 +482,7 @@ impl Snapshot for ReadSnapshot {
         let Some((number, _)) = Reader::lane(self, lane)? else { return Ok(Vec::new()) };
         let (mut events, mut bytes) = (Vec::new(), 0);
         self.each_event((number, lane), (from, to), &mut |_, mut event| {
-            for_sending(std::slice::from_mut(&mut event), |dots| super::forget::originals(self, dots))?;
+            for_sending(std::slice::from_mut(&mut event), |dots| originals(self, dots))?;
             bytes += bytes_of(&event);
             events.push(event);
             Ok(bytes < bytes_max)
@@ -505,4 +505,15 @@ impl Snapshot for ReadSnapshot {
         }
         Ok(records)
     }
+}
+
+/// Returns the originals that are set aside for these dots.
+pub(super) fn originals(reader: &dyn Reader, dots: &[Dot]) -> Result<Vec<Event>> {
+    let mut events = Vec::new();
+    for dot in dots {
+        if let Some(bytes) = reader.meta(&meta_keys::original(dot))? {
+            events.push(decode_event(*dot, &bytes)?);
+        }
+    }
+    Ok(events)
 }

@@ -246,7 +246,7 @@ fn take_out(writing: &mut StoreTransaction<'_, '_>, ahead: Ahead) -> Result<Vec<
     writing.state.lanes.insert(lane, (number, head));
     // Forgotten events are hidden again when they are stored.
     for_sending(&mut events, |dots| {
-        let originals = super::forget::originals(writing.tables, dots)?;
+        let originals = super::reader::originals(writing.tables, dots)?;
         writing.discard(dots).map(|()| originals)
     })?;
     Ok(events)

@@ -1,7 +1,7 @@
 //! Views that queries define, and views that travel between sites.
 //!
-//! Invariants: each shared definition is carried out once, in the transaction that stores it, so a view that was dropped
-//! here stays away until its next version. A local view with another definition is never replaced.
+//! Invariants: each shared definition is carried out once, in the transaction that stores it, so a view that was
+//! dropped here stays away until its next version. A local view with another definition is never replaced.
 
 use gundb_core::view::DefinitionError;
 use gundb_core::view::shared::{Content, SharedView, SharedViews, VIEW_DEFINED, Verdict};

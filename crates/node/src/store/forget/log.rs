@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::bundle::decode_hello;
 use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
 use gundb_core::members::{self, KnownSites, Members, Readers};
-use gundb_core::record::{decode_event, encode_event};
+use gundb_core::record::encode_event;
 use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, SiteId, StreamId};
 use gundb_trust::{Expected, Key};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::keys::{Keys, distrust};
-use crate::store::reader::{ReadSnapshot, Reader};
+use crate::store::reader::{ReadSnapshot, Reader, originals};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Definitions, Shown, append, apply, consume, meta_keys};
@@ -194,13 +194,6 @@ pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> R
         }
     }
     members.requests(log, &readers)
-}
-
-/// Returns the originals that are set aside for these dots.
-pub fn originals(reader: &dyn Reader, dots: &[Dot]) -> Result<Vec<Event>> {
-    all(dots, |dot| {
-        reader.meta(&meta_keys::original(dot))?.iter().map(|bytes| Ok(decode_event(*dot, bytes)?)).collect()
-    })
 }
 
 fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {

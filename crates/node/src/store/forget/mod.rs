@@ -26,7 +26,6 @@ use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::{Edge, meta_keys};
 
-pub(super) use log::originals;
 pub use log::{Parts, ReadLog};
 
 impl Edge {
