@@ -1,7 +1,8 @@
 -- The events of a key are found with the index that gundb creates. A user's index on the same columns with other
 -- operators or another order is not used.
 SELECT gundb.create_stream('moves');
-SELECT gundb.create_view('stock', 'moves', '{"n": {"fold": "count"}}');
+-- A revert cannot be subtracted from lww, so the events of its key are read.
+SELECT gundb.create_view('stock', 'moves', '{"n": {"fold": "count"}, "last": {"fold": "lww", "value": "@type"}}');
 INSERT INTO moves (type, key) SELECT 'Moved', k FROM unnest('{a,B,c,D,_e,f,G,é,Z,ÿ}'::text[]) AS k, generate_series(1, 3);
 CREATE TABLE moved AS SELECT key, array_agg(id ORDER BY hlc) AS ids FROM moves GROUP BY key;
 SET enable_seqscan = off;

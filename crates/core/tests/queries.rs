@@ -60,7 +60,7 @@ fn deep_and_long_queries_are_refused_without_exhausting_stack_or_time() {
     let others =
         [("(SELECT ", ")"), ("ARRAY[", "]"), ("1 IN (", ")"), ("CASE ", ""), ("INTERVAL ", ""), ("POSITION(", ")")];
     for (open, close) in nestings.into_iter().chain(others).chain([("", " + 1"), ("", "::int"), ("", " IS NULL")]) {
-        for (count, middle) in [(30, "?? ,"), (60, ""), (70, "1"), (600, "1"), (1_900, "1"), (9_000, "1")] {
+        for (count, middle) in [(30, "?? ,"), (60, ","), (70, "1"), (600, "1"), (1_900, "1"), (9_000, "1")] {
             let query = format!("SELECT {}{middle}{} AS k FROM s GROUP BY 1", open.repeat(count), close.repeat(count));
             assert!(result(&query, DATA).starts_with("refused"), "{count} times {open}{close}");
         }
