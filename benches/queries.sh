@@ -8,9 +8,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-rounds=${BENCH_ROUNDS-5} seconds=${BENCH_SECONDS-3} bulk=20000 few=10000 many=1000000
+rounds=${BENCH_ROUNDS-5} seconds=${BENCH_SECONDS-3} bulk=20000
+declare -A tickets=([few]=10000 [many]=1000000)
 if [[ ${BENCH_QUICK-} == 1 ]]; then
-    rounds=1 seconds=1 bulk=500 few=500 many=2000
+    rounds=1 seconds=1 bulk=500 tickets=([few]=500 [many]=2000)
 fi
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
@@ -46,7 +47,7 @@ done
 
 for size in few many; do
     sql -c "SELECT gundb.create_stream('$size')" \
-        -c "INSERT INTO $size (id, type, data) SELECT md5(n::text)::uuid, 'Closed', bench.ticket(n) FROM generate_series(1, ${!size}) n" \
+        -c "INSERT INTO $size (id, type, data) SELECT md5(n::text)::uuid, 'Closed', bench.ticket(n) FROM generate_series(1, ${tickets[$size]}) n" \
         -c "SELECT bench.make_sales('$size')" -c "VACUUM ANALYZE $size" -c CHECKPOINT >/dev/null
 done
 for ((round = 1; round <= rounds; round++)); do

@@ -12,7 +12,7 @@ CREATE TABLE gundb.consumer_parked (
     retry_at    timestamptz,
     behind      uuid,
     is_returned boolean     NOT NULL DEFAULT false,
-    changed_by  xid8,
+    changed_by  bigint,
     PRIMARY KEY (consumer, id, stream)
 );
 COMMENT ON TABLE gundb.consumer_parked IS 'Events that consumers have parked. To read it, query gundb.parked.';

@@ -16,7 +16,7 @@ use uuid::Uuid;
 /// The condition that a parked event is due. Without the second part, a loop that parks it at once would never end.
 macro_rules! is_due {
     () => {
-        "retry_at <= (SELECT clock_timestamp()) AND changed_by IS DISTINCT FROM pg_current_xact_id()"
+        "retry_at <= (SELECT clock_timestamp()) AND changed_by IS DISTINCT FROM pg_current_xact_id()::text::bigint"
     };
 }
 
@@ -80,7 +80,8 @@ impl<'a> ParkedKey<'a> {
     pub fn park(&self, reason: Option<&str>, retry_in: Option<Datum>) -> Result<()> {
         let statement = "
             INSERT INTO gundb.consumer_parked AS p (consumer, stream, id, reason, tries, since, retry_at, changed_by)
-            VALUES ($1, $2, $3, left($4, 1000), 1, clock_timestamp(), clock_timestamp() + $5, pg_current_xact_id())
+            VALUES ($1, $2, $3, left($4, 1000), 1, clock_timestamp(), clock_timestamp() + $5,
+                    pg_current_xact_id()::text::bigint)
                 ON CONFLICT (consumer, id, stream) DO UPDATE
                SET reason = excluded.reason, tries = least(p.tries, 2147483646) + 1, retry_at = excluded.retry_at,
                    behind = NULL, is_returned = false, changed_by = excluded.changed_by";
@@ -112,7 +113,8 @@ impl<'a> ParkedKey<'a> {
                           AND r.consumer = $1 AND r.stream = $2 AND r.id = $4 AND r.behind IS NOT NULL";
         write(release, &self.args(&[arg::uuid(self.revert().id.as_bytes())]))?;
         let mark = "UPDATE gundb.consumer_parked
-                       SET is_returned = true, reason = NULL, retry_at = NULL, changed_by = pg_current_xact_id()
+                       SET is_returned = true, reason = NULL, retry_at = NULL,
+                           changed_by = pg_current_xact_id()::text::bigint
                      WHERE consumer = $1 AND stream = $2 AND id = $3";
         write(mark, &self.args(&[])).map(drop)
     }
@@ -135,8 +137,8 @@ pub fn has_parked(consumer: &str) -> Result<bool> {
     if !parks()? || write("SELECT FROM gundb.consumer_parked WHERE consumer = $1 LIMIT 1", &args)? == 0 {
         return Ok(false);
     }
-    let statement =
-        "DELETE FROM gundb.consumer_parked WHERE consumer = $1 AND is_returned AND changed_by <> pg_current_xact_id()";
+    let statement = "DELETE FROM gundb.consumer_parked WHERE consumer = $1 AND is_returned
+                     AND changed_by <> pg_current_xact_id()::text::bigint";
     write(statement, &args).map(|_| true)
 }
 

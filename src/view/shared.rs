@@ -47,9 +47,15 @@ pub fn try_follow(name: &str) -> Result<bool> {
     if all.current(name).is_none_or(|shared| share.settled.as_ref() == Some(&shared.data)) {
         return Ok(true);
     }
-    let Err(why) = attempt(LockTimeout::Short, || follow(&all, name))? else { return Ok(true) };
-    if share.problem.as_ref() != Some(&why.reason) {
-        catalog::put_share(name, &Share { problem: Some(why.reason), ..share })?;
+    let problem = match attempt(LockTimeout::Short, || follow(&all, name)) {
+        Ok(Ok(_)) => return Ok(true),
+        Ok(Err(why)) => why.reason,
+        // An attempt rolls back after gundb's own errors too, such as for a name that is taken, but passes them on.
+        Err(Failure::Own(error)) => error.message,
+        Err(fatal) => return Err(fatal),
+    };
+    if share.problem.as_ref() != Some(&problem) {
+        catalog::put_share(name, &Share { problem: Some(problem), ..share })?;
     }
     Ok(false)
 }

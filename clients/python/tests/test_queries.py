@@ -27,7 +27,7 @@ def query(declared: Declared, factor: int) -> str:
 def program(declared: Declared, factor: int, version: int) -> tuple[Shop, Any]:
     shop = Shop(declared)
 
-    class Worth(declared.Views):
+    class Worth(declared.Views):  # type: ignore[name-defined,misc]
         __viewname__ = declared.name("Worth")
         __stream__ = shop.Moves
         __query__ = query(declared, factor)
@@ -43,7 +43,7 @@ def test_the_highest_version_of_a_query_counts(paris: Engine, declared: Declared
     shop, worth = program(declared, 2, 1)
     create_all(paris, shop.metadata)
 
-    def total() -> Decimal:
+    def total() -> Any:
         with Session(paris) as session:
             return session.scalars(select(worth)).one().total
 

@@ -246,7 +246,15 @@ fn with_beginnings(mut world: World, seed: u64) -> World {
                 let replace = |column| Replacement { column, kind: None, value: value.clone() };
                 LifeAction::Yield { of, replacements: (0..folds().len()).map(replace).collect() }
             }
-            Effect::Fold(columns) => LifeAction::Write { begins: chance.one_in(3), kind: String::new(), columns },
+            Effect::Fold(mut columns) => {
+                // Only a query lists several values of one event, and a query has no `begin`.
+                columns
+                    .iter_mut()
+                    .zip(folds())
+                    .filter(|(_, fold)| *fold == Fold::List)
+                    .for_each(|(all, _)| all.truncate(1));
+                LifeAction::Write { begins: chance.one_in(3), kind: String::new(), columns }
+            }
             _ => LifeAction::Delete,
         };
         event.effect = Effect::Life(Box::new(LifeEffect { id: event.id, seen: Clock::new(), action }));

@@ -55,6 +55,12 @@ fn stored_queries_keep_their_meaning_and_others_are_refused_with_a_remedy() {
 
 #[test]
 fn deep_and_long_queries_are_refused_without_exhausting_stack_or_time() {
+    // Unoptimised, the parser takes about 100 kB for a level.
+    let stack_bytes = if cfg!(debug_assertions) { 16 << 20 } else { 1 << 20 };
+    std::thread::Builder::new().stack_size(stack_bytes).spawn(refuse_deep_and_long_queries).unwrap().join().unwrap();
+}
+
+fn refuse_deep_and_long_queries() {
     let nestings =
         [("(", ")"), ("abs(", ")"), ("CAST(", " AS int)"), ("CASE WHEN true THEN ", " END"), ("NOT ", ""), ("- ", "")];
     let others =

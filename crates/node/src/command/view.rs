@@ -21,6 +21,7 @@ use crate::view::{Definition, Row, invalid};
 #[derive(Debug, clap::Subcommand)]
 pub enum View {
     /// Define a view by a SELECT, for all sites
+    #[command(disable_version_flag = true)]
     Define {
         /// Name of the view
         name: String,
@@ -41,6 +42,7 @@ pub enum View {
         local: bool,
     },
     /// Make all sites build a view of this site
+    #[command(disable_version_flag = true)]
     Share {
         /// Name of the view
         name: String,
