@@ -157,7 +157,7 @@ async fn random_queries_give_the_rows_that_postgresql_gives() {
         let cluster = Cluster::start(&postgres, &[("jit", "off")]);
         let server = cluster.connect("postgres").await;
         // With ICU, texts do not sort by bytes.
-        let has_icu = server.number("SELECT count(*) FROM pg_collation WHERE collprovider = 'i'").await > 0;
+        let has_icu = server.number("SELECT count(*) FROM pg_collation WHERE collname = 'de-x-icu'").await > 0;
         let locale = if has_icu { "LOCALE_PROVIDER icu ICU_LOCALE 'de'" } else { "" };
         server.run(&format!("CREATE DATABASE shop TEMPLATE template0 ENCODING 'UTF8' {locale}")).await;
         let site = cluster.connect("shop").await;
