@@ -81,7 +81,7 @@ SELECT got('mail');
 SELECT add(VARIADIC ARRAY(SELECT generate_series(101, 180)));
 SELECT count(*) FROM gundb.consume_next('mail', 40);
 SELECT count(gundb.park('mail', 'moves', id(n), retry_in => '0')) FROM generate_series(180, 101, -1) n;
-SELECT count(*), count(DISTINCT id), min(tries), (array_agg(label(id)))[1] FROM gundb.consume_next('mail', 1000);
+SELECT count(*), count(DISTINCT id), min(tries), (array_agg(label(id) ORDER BY ordinality))[1] FROM gundb.consume_next('mail', 1000) WITH ORDINALITY;
 -- An event that is discarded never comes. Dropping a consumer drops its parked events, with a warning.
 SELECT gundb.park('mail', 'moves', id(1), retry_in => '0'), gundb.unpark('mail', id(1), discard => true);
 SELECT got('mail'), gundb.park('mail', 'moves', id(2));
