@@ -295,7 +295,8 @@ impl Generator {
             5 => Term(format!("{} {not}IN ({}, {})", first.at(Level::Other), other(self).0, other(self).0), Level::In),
             6 => {
                 let (low, high) = (other(self).at(Level::Other), other(self).at(Level::Other));
-                Term(format!("{} {not}BETWEEN {low} AND {high}", first.at(Level::Other)), Level::In)
+                // PostgreSQL allows neither AT TIME ZONE nor COLLATE in a bare lower bound.
+                Term(format!("{} {not}BETWEEN ({low}) AND {high}", first.at(Level::Other)), Level::In)
             }
             _ => {
                 let operator = self.pick(&["=", "<>", "!=", "<", "<=", ">", ">="]);
