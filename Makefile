@@ -119,7 +119,7 @@ test-use:
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then \
-	    cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)' -- --skip planted_fault_is_caught; \
+	    cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)' --no-fail-fast -- --skip planted_fault_is_caught; \
 	else cargo test --all-targets -- --skip planted_fault_is_caught; fi
 	@cargo test --doc $(GUNDB_PACKAGES)
 	@fuzz/replay.sh

@@ -153,7 +153,12 @@ type Dot = (EventPosition, Reading);
 pub fn specified(edge: &Edge, view: &str) -> Vec<Row> {
     let view = edge.view(view).unwrap();
     let snapshot = edge.snapshot().unwrap();
-    let mut events = edge.read_stream(&view.definition.stream, &Clock::new(), usize::MAX).unwrap().events;
+    // Reading the stream would leave out the copies of an id, which a delete may have seen.
+    let clock = edge.clock();
+    let heads = clock.iter().filter(|head| head.stream == view.stream);
+    let dots = heads.flat_map(|head| (1..=head.seq).map(move |seq| gundb_core::Dot { seq, ..head }));
+    let mut events: Vec<Event> = dots.map(|dot| edge.event(&dot).unwrap()).collect();
+    edge.shown().definitions.stream(&view.definition.stream).unwrap().upcast(&mut events).unwrap();
     events.sort_by(Event::cmp_total);
     let mut contexts = Contexts::new(view.stream);
     let mut reverts = BTreeSet::new();

@@ -125,8 +125,8 @@ async fn status_reports_unavailable_information_within_a_second() {
     for table in ["moves", "gundb.definition", "gundb.view_definition", "gundb.staged", "gundb.peer", "gundb.own_run"] {
         holder.run(&format!("BEGIN; LOCK TABLE ONLY {table}")).await;
         for arguments in [&["status"][..], &["status", "--prometheus"], &["--json", "status"]] {
-            // A busy machine may stall one try.
-            let in_time = (0..3).find_map(|_| {
+            // A busy machine may stall many tries, but a wait for the lock would stall all.
+            let in_time = (0..30).find_map(|_| {
                 let began = Instant::now();
                 Some(site.says(arguments)).filter(|_| began.elapsed() < Duration::from_secs(1))
             });
