@@ -59,6 +59,7 @@ impl Content {
             let stamp = Hlc::new(number, 0).unwrap_or(Hlc::MIN);
             format!("{{\"lww\": {{\"at\": \"{stamp}\", \"by\": {replica}, \"value\": {number}}}}}")
         });
+        members.push(format!("\"lines\": [{}]", lines(id).join(", ")));
         let kind = if random.percent(6) { DELETED } else { "Happened" };
         Content { id, kind, key: Some(key(random)), data: canonical(&members), meta: "{}".to_owned() }
     }
@@ -78,6 +79,16 @@ impl Content {
     pub fn declaration(id: Uuid, name: &str) -> Content {
         Content { id, kind: "Declared", key: Some(name.to_owned()), data: "{}".to_owned(), meta: "{}".to_owned() }
     }
+}
+
+/// Returns up to three lines of a ticket, of which one in sixteen cannot be read.
+fn lines(id: Uuid) -> Vec<String> {
+    let [count, .., a, b, c] = *id.as_bytes();
+    let line = |bits: u8| match bits >> 4 {
+        0 => format!(r#"{{"sku": {}, "qty": "x"}}"#, bits % 3),
+        qty => format!(r#"{{"sku": {}, "qty": {}}}"#, bits % 3, qty % 4),
+    };
+    [a, b, c].into_iter().take(usize::from(count % 4)).map(line).collect()
 }
 
 fn key(random: &mut Random) -> String {

@@ -1,32 +1,44 @@
-//! A view of each stream with a column of every fold. Its rows are maintained as events come, as sites maintain theirs.
+//! The rows of the views, which are maintained as events come, as sites maintain theirs.
 //!
 //! Invariant: core merges events into a row or folds it again, and at any moment the row equals the fold of all its
 //! events. `specified` folds by the specification, from the events alone, and shares no line with the maintenance.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::sync::LazyLock;
 
 use gundb_core::fold::{
     Appended, Causality, EventPosition, FoldEvent, FoldValue, RowState, is_reverted, specification,
 };
 use gundb_core::sync::filter::system_stream;
-use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Reading, RowEffect, Update, as_one};
+use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Reading, Update, as_one};
 use gundb_core::{Clock, Epoch, StreamId, happened_before};
 use uuid::Uuid;
 
 use crate::check::Failure;
+use crate::definition::{DEFINITIONS, Definition, FOLDS};
 use crate::mutation::Mutation;
-use crate::stored::{SHAPE, Stored, VIEW};
+use crate::stored::Stored;
 use crate::view_mutation::ViewMutation;
 
 /// Clocks of the epochs that a node knows.
 pub type Epochs = BTreeMap<Epoch, Rc<Clock>>;
 
-/// A row's stream and key.
-pub type Row = (StreamId, Vec<u8>);
+/// One view of a stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ViewId {
+    stream: StreamId,
+    /// Index into [`DEFINITIONS`].
+    view: usize,
+}
 
-static EMPTY: LazyLock<RowState> = LazyLock::new(|| RowState::empty(&SHAPE));
+impl ViewId {
+    pub fn definition(self) -> &'static Definition {
+        &DEFINITIONS[self.view]
+    }
+}
+
+/// A row's view and key.
+pub type Row = (ViewId, Vec<u8>);
 
 /// One in this many changed rows is checked at once; all rows are checked at the end of a run.
 const CHECKED_ONE_IN: u64 = 4;
@@ -35,7 +47,7 @@ const CHECKED_ONE_IN: u64 = 4;
 #[derive(Clone, Default)]
 pub struct Views {
     /// Dots of each id, in total order.
-    ids: BTreeMap<(StreamId, Uuid), Vec<Rc<ReadEvent>>>,
+    ids: BTreeMap<(ViewId, Uuid), Vec<Rc<ReadEvent>>>,
     /// Ids that have a dot in each row.
     keyed: BTreeMap<Row, BTreeSet<Uuid>>,
     pub rows: BTreeMap<Row, RowState>,
@@ -63,7 +75,7 @@ impl Causality for Contexts<'_> {
 /// The events of a stream, as core looks them up, with planted faults.
 struct StreamEvents<'a> {
     views: &'a Views,
-    stream: StreamId,
+    view_id: ViewId,
     mutation: Mutation,
 }
 
@@ -71,27 +83,27 @@ impl Lookup for StreamEvents<'_> {
     type Error = Failure;
 
     fn events(&mut self, id: &Uuid) -> Result<Vec<ReadEvent>, Failure> {
-        Ok(self.views.dots(self.stream, id).iter().map(|event| ReadEvent::clone(event)).collect())
+        Ok(self.views.dots(self.view_id, id).iter().map(|event| ReadEvent::clone(event)).collect())
     }
 
     fn is_reverted(&mut self, id: &Uuid) -> Result<bool, Failure> {
-        Ok(self.mutation != Mutation::LateRevertedCounted && self.views.is_out(self.stream, id))
+        Ok(self.mutation != Mutation::LateRevertedCounted && self.views.is_out(self.view_id, id))
     }
 
     fn is_repeated(&mut self, id: &Uuid) -> Result<bool, Failure> {
-        Ok(self.mutation != Mutation::SameIdCountedTwice && self.views.dots(self.stream, id).len() > 1)
+        Ok(self.mutation != Mutation::SameIdCountedTwice && self.views.dots(self.view_id, id).len() > 1)
     }
 }
 
 impl Views {
     /// Returns true if the node holds an event with this id.
     pub fn has_id(&self, stream: StreamId, id: &Uuid) -> bool {
-        self.ids.contains_key(&(stream, *id))
+        self.ids.contains_key(&(ViewId { stream, view: FOLDS }, *id))
     }
 
     /// Returns the stored events with an id, in total order.
-    fn dots(&self, stream: StreamId, id: &Uuid) -> &[Rc<ReadEvent>] {
-        self.ids.get(&(stream, *id)).map_or(&[], Vec::as_slice)
+    fn dots(&self, view_id: ViewId, id: &Uuid) -> &[Rc<ReadEvent>] {
+        self.ids.get(&(view_id, *id)).map_or(&[], Vec::as_slice)
     }
 
     /// Brings the rows up to date with stored events, and compares some of them with the fold of all their events.
@@ -102,22 +114,23 @@ impl Views {
         mutation: Mutation,
         is_own: bool,
     ) -> Result<(), Failure> {
-        let mut batches: BTreeMap<StreamId, Batch> = BTreeMap::new();
-        for event in events.iter().filter(|event| event.dot.stream != system_stream()) {
-            let (stream, read) = (event.dot.stream, event.read());
-            let same = self.ids.entry((stream, read.id)).or_default();
+        let mut batches: BTreeMap<ViewId, Batch> = BTreeMap::new();
+        for (view_id, read) in readings(events) {
+            let same = self.ids.entry((view_id, read.id)).or_default();
             let at = same.partition_point(|other| other.mark < read.mark);
             same.insert(at, read.clone());
             for (key, _) in read.keys() {
-                self.keyed.entry((stream, key.to_vec())).or_default().insert(read.id);
+                self.keyed.entry((view_id, key.to_vec())).or_default().insert(read.id);
             }
             if mutation != Mutation::RevertNotRefolded || read.reverts().is_none() {
-                batches.entry(stream).or_default().insert(ReadEvent::clone(read));
+                batches.entry(view_id).or_default().insert(ReadEvent::clone(read));
             }
         }
-        for (stream, mut batch) in batches {
-            for (key, update) in batch.decide(&mut StreamEvents { views: self, stream, mutation })? {
-                let row = (stream, key);
+        for (view_id, mut batch) in batches {
+            // The faults are planted in columns that only this view has.
+            let mutation = if view_id.view == FOLDS { mutation } else { Mutation::Nothing };
+            for (key, update) in batch.decide(&mut StreamEvents { views: self, view_id, mutation })? {
+                let (row, stream) = ((view_id, key), view_id.stream);
                 let contexts = Contexts { stream, epochs, view_mutation: ViewMutation::new(mutation, is_own) };
                 let state = match update {
                     Update::Merge(events) => self.merge(&row, events, &contexts)?,
@@ -127,7 +140,7 @@ impl Views {
                 if self.changes.is_multiple_of(CHECKED_ONE_IN) {
                     self.check(&row, &state, epochs)?;
                 }
-                if state == *EMPTY {
+                if state == view_id.definition().empty {
                     self.rows.remove(&row);
                 } else {
                     self.rows.insert(row, state);
@@ -137,16 +150,16 @@ impl Views {
         Ok(())
     }
 
-    fn is_out(&self, stream: StreamId, id: &Uuid) -> bool {
-        is_reverted(id, |revert| Ok::<_, ()>(self.has_id(stream, revert))).unwrap_or(false)
+    fn is_out(&self, view_id: ViewId, id: &Uuid) -> bool {
+        is_reverted(id, |revert| Ok::<_, ()>(self.has_id(view_id.stream, revert))).unwrap_or(false)
     }
 
     /// Returns the row's state with the events merged.
     fn merge(&self, row: &Row, mut events: Vec<FoldEvent>, contexts: &Contexts<'_>) -> Result<RowState, Failure> {
-        let state = self.rows.get(row).unwrap_or(&EMPTY);
+        let state = self.rows.get(row).unwrap_or(&row.0.definition().empty);
         contexts.view_mutation.spoil(state, &mut events);
         let new = events.clone();
-        folder(contexts)
+        folder(row, contexts)
             .merge(state.clone(), events, |reason, _| {
                 let mut events = self.events(row, contexts);
                 contexts.view_mutation.skip_refold(reason, &new, &mut events);
@@ -156,7 +169,7 @@ impl Views {
     }
 
     fn refold(&self, row: &Row, contexts: &Contexts<'_>) -> Result<RowState, Failure> {
-        folded(folder(contexts).fold(self.events(row, contexts)))
+        folded(folder(row, contexts).fold(self.events(row, contexts)))
     }
 
     /// Returns the events of a row that count.
@@ -174,17 +187,21 @@ impl Views {
             let detail = format!("{} events are counted of {ids} ids", state.alive());
             return Err(Failure::new("one id counts once", detail));
         }
-        let folded = self.refold(row, &Contexts { stream: row.0, epochs, view_mutation: ViewMutation::default() })?;
+        let folded =
+            self.refold(row, &Contexts { stream: row.0.stream, epochs, view_mutation: ViewMutation::default() })?;
         // Compare the state as it is read back from the disk.
         if folded == RowState::decode(&state.encode()).map_err(unfolded)? {
             return Ok(());
         }
-        Err(Failure::new("a view is the fold of its events", differing(&values(state), &values(&folded))))
+        let definition = row.0.definition();
+        let detail = definition.differing(&definition.values(state), &definition.values(&folded));
+        Err(Failure::new("a view is the fold of its events", detail))
     }
 }
 
-fn folder<'a>(contexts: &'a Contexts<'_>) -> Folder<'a, Contexts<'a>> {
-    Folder { view: &VIEW, shape: &SHAPE, causality: contexts }
+fn folder<'a>(row: &Row, contexts: &'a Contexts<'_>) -> Folder<'a, Contexts<'a>> {
+    let Definition { view, shape, .. } = row.0.definition();
+    Folder { view, shape, causality: contexts }
 }
 
 /// Returns the state of a row. Everything that users say can be folded.
@@ -195,59 +212,38 @@ fn folded(folded: Folded) -> Result<RowState, Failure> {
     }
 }
 
-/// Returns the values of a state's columns.
-pub fn values(state: &RowState) -> Option<Vec<FoldValue>> {
-    VIEW.values(state).ok().flatten()
-}
-
-/// Describes the columns in which two rows differ.
-pub fn differing(maintained: &Option<Vec<FoldValue>>, folded: &Option<Vec<FoldValue>>) -> String {
-    let text = |row: &Option<Vec<FoldValue>>, at: usize| row.as_ref().map(|values| values[at].json_text());
-    let names = VIEW.columns.0.iter().map(|column| &column.name).enumerate();
-    let differs = |at: usize| text(maintained, at) != text(folded, at);
-    let columns = names.filter(|(at, _)| differs(*at)).map(|(at, name)| {
-        let [maintained, folded] = [maintained, folded].map(|row| text(row, at).unwrap_or_else(|| "no row".to_owned()));
-        format!("{name}: maintained {maintained}, folded {folded}")
-    });
-    let columns: Vec<String> = columns.collect();
-    if columns.is_empty() { "the states differ, and the rows do not".to_owned() } else { columns.join("; ") }
-}
-
-/// An event with its key.
-type Keyed = (Vec<u8>, Appended);
-
 /// Returns all rows as the specification defines them.
 pub fn specified(events: &[Rc<Stored>], epochs: &Epochs) -> Result<BTreeMap<Row, Vec<FoldValue>>, Failure> {
-    let mut reverts: BTreeMap<StreamId, BTreeSet<Uuid>> = BTreeMap::new();
-    let mut ids: BTreeMap<(StreamId, Uuid), Vec<Keyed>> = BTreeMap::new();
-    for event in events.iter().filter(|event| event.dot.stream != system_stream()) {
-        let ReadEvent { id, mark, reading } = &**event.read();
-        match reading {
-            Reading::Event { rows, .. } => {
-                let keyed = |row: &RowEffect| {
-                    (row.bytes.clone(), Appended { id: *id, mark: *mark, effect: row.effect.clone() })
-                };
-                ids.entry((event.dot.stream, *id)).or_default().extend(rows.iter().map(keyed));
-            }
-            Reading::Reverts(_) => drop(reverts.entry(event.dot.stream).or_default().insert(*id)),
-            _ => {}
+    let mut reverts: BTreeMap<ViewId, BTreeSet<Uuid>> = BTreeMap::new();
+    let mut ids: BTreeMap<(ViewId, Uuid), Vec<&ReadEvent>> = BTreeMap::new();
+    for (view_id, read) in readings(events) {
+        match read.reading {
+            Reading::Reverts(_) => drop(reverts.entry(view_id).or_default().insert(read.id)),
+            _ => ids.entry((view_id, read.id)).or_default().push(read),
         }
     }
     let mut keyed: BTreeMap<Row, Vec<Appended>> = BTreeMap::new();
-    for ((stream, _), dots) in ids {
-        if let Some((key, _)) = dots.iter().min_by_key(|(_, appended)| appended.mark) {
-            let row = (stream, key.clone());
-            keyed.entry(row).or_default().extend(dots.into_iter().map(|(_, appended)| appended));
+    for ((view_id, id), dots) in ids {
+        for row in dots.iter().min_by_key(|dot| dot.mark).map_or(&[][..], |first| first.reading.rows()) {
+            let appended = dots.iter().map(|dot| Appended { id, mark: dot.mark, effect: row.effect.clone() });
+            keyed.entry((view_id, row.bytes.clone())).or_default().extend(appended);
         }
     }
     let mut rows = BTreeMap::new();
     for (row, appended) in keyed {
-        let contexts = Contexts { stream: row.0, epochs, view_mutation: ViewMutation::default() };
-        let reverts = reverts.entry(row.0).or_default();
-        let values = specification::row(&VIEW.shape().folds, &appended, reverts, &contexts).map_err(unfolded)?;
+        let contexts = Contexts { stream: row.0.stream, epochs, view_mutation: ViewMutation::default() };
+        let (folds, reverts) = (&row.0.definition().shape.folds, reverts.entry(row.0).or_default());
+        let values = specification::row(folds, &appended, reverts, &contexts).map_err(unfolded)?;
         rows.extend(values.map(|values| (row, values)));
     }
     Ok(rows)
+}
+
+/// Returns the events of users as each view of their stream reads them.
+fn readings(events: &[Rc<Stored>]) -> impl Iterator<Item = (ViewId, &Rc<ReadEvent>)> {
+    events.iter().filter(|event| event.dot.stream != system_stream()).flat_map(|event| {
+        event.read().iter().enumerate().map(|(view, read)| (ViewId { stream: event.dot.stream, view }, read))
+    })
 }
 
 fn unfolded(error: impl std::fmt::Debug) -> Failure {

@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 use gundb_core::Datum;
 use gundb_core::fold::{Effect, EventPosition, Fold, FoldEvent, FoldValue, Operation, RefoldReason, RowState};
 
+use crate::definition::{DEFINITIONS, FOLDS};
 use crate::mutation::Mutation;
-use crate::stored::VIEW;
-use crate::view::values;
 
 /// A planted fault in the maintenance of one row.
 #[derive(Default)]
@@ -45,8 +44,9 @@ impl ViewMutation {
         match self.mutation {
             Mutation::FloatSum => columns.flatten().flatten().for_each(through_float),
             Mutation::RemovesForgotten => {
-                let at = VIEW.columns.0.iter().position(|column| column.fold == Fold::RwSet).unwrap_or_default();
-                let present = match values(state).map(|mut values| values.swap_remove(at)) {
+                let folds = &DEFINITIONS[FOLDS];
+                let at = folds.view.columns.0.iter().position(|column| column.fold == Fold::RwSet).unwrap_or_default();
+                let present = match folds.values(state).map(|mut values| values.swap_remove(at)) {
                     Some(FoldValue::Array(values)) => values,
                     _ => Vec::new(),
                 };
