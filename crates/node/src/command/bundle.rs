@@ -73,7 +73,7 @@ impl Bundle {
                 import(context, &files, |bytes| site.import(bytes)).and(site.close())
             }
             Bundle::Import { files, from: Some(sender) } => {
-                let site = keys::open(context, Context::open)?;
+                let site = keys::writable(context)?;
                 import(context, &files, |bytes| site.import_sealed(&sender, bytes))
             }
             Bundle::Unwrap { file } => {
@@ -127,7 +127,7 @@ fn export_sealed(
     streams: Option<Vec<String>>,
     since: &Clock,
 ) -> Result<()> {
-    let (site, mut rows) = (keys::open(context, Context::open)?, Vec::new());
+    let (site, mut rows) = (keys::writable(context)?, Vec::new());
     prepare(context, directory)?;
     let began = now_ms();
     site.export_sealed(receiver, streams.as_deref(), since, &mut |bytes| {

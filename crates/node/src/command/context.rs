@@ -9,10 +9,31 @@ use gundb_core::restamp::{ahead_ms, duration_text};
 use crate::command::output::Output;
 use crate::error::{Kind, Result};
 use crate::site::Site;
+use crate::site::forgetting::Forgetting;
 use crate::site::postgres::Database;
 use crate::site::served::Served;
+use crate::site::task::Task;
+use crate::site::trust::Trust;
 use crate::store::transaction::now_ms;
 use crate::store::{Edge, Options};
+
+/// An edge store that takes writes, directly or through its daemon.
+pub(super) trait Writable: Site + Forgetting + Trust {
+    /// Forgets the state and the key of a peer.
+    fn reset_peer(&self, name: &str) -> Result<()>;
+}
+
+impl Writable for Edge {
+    fn reset_peer(&self, name: &str) -> Result<()> {
+        Edge::reset_peer(self, name)
+    }
+}
+
+impl Writable for Served {
+    fn reset_peer(&self, name: &str) -> Result<()> {
+        self.run(&Task::ResetPeer { name: name.to_owned() })
+    }
+}
 
 /// Parameters that all commands share.
 pub struct Context {
@@ -62,14 +83,17 @@ impl Context {
 
     /// Opens the store for writing. If a daemon has it, writes go through the daemon.
     pub(super) fn site(&self) -> Result<Box<dyn Site>> {
-        match self.url() {
-            Some(url) => Ok(Box::new(Database::open(url)?)),
-            None => match self.open() {
-                Err(busy) if busy.kind == Kind::Busy => {
-                    Ok(Box::new(Served::open(&self.store, self.options)?.ok_or(busy)?))
-                }
-                opened => Ok(Box::new(opened?)),
-            },
+        Ok(match self.url() {
+            Some(url) => Box::new(Database::open(url)?),
+            None => self.writable()?,
+        })
+    }
+
+    /// Opens the edge store for writing, or connects to the daemon that has it.
+    pub(super) fn writable(&self) -> Result<Box<dyn Writable>> {
+        match self.open() {
+            Err(busy) if busy.kind == Kind::Busy => Ok(Box::new(Served::open(&self.store, self.options)?.ok_or(busy)?)),
+            opened => Ok(Box::new(opened?)),
         }
     }
 

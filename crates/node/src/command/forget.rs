@@ -124,7 +124,7 @@ impl Retire {
 fn open(context: &Context) -> Result<Box<dyn Forgetting>> {
     Ok(match context.url() {
         Some(url) => Box::new(Connection::dial(url, None)?),
-        None => Box::new(context.open()?),
+        None => context.writable()?,
     })
 }
 

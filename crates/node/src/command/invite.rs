@@ -88,10 +88,12 @@ impl Invite {
     }
 
     fn at_edge(&self, context: &Context) -> Result<(String, Vec<String>)> {
-        let edge = if self.replace { context.open()? } else { context.open_beside_daemon()? };
         if self.replace {
-            edge.revoke_site(&self.name, false)?;
+            let site = context.writable()?;
+            site.revoke_site(&self.name, false)?;
+            site.close()?;
         }
+        let edge = context.open_beside_daemon()?;
         let wish = InviteOptions {
             name: self.name.clone(),
             address: self.address.clone(),

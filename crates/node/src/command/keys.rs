@@ -96,7 +96,7 @@ impl Sites {
 
 impl Revoke {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let site = open(context, Context::open)?;
+        let site = writable(context)?;
         site.revoke_site(&self.site, self.undo)?;
         show(context, &REVOCATION_COLUMNS, site.revocations()?)
     }
@@ -108,7 +108,7 @@ impl Revoked {
             None => show(context, &REVOCATION_COLUMNS, read(context)?.revocations()?),
             Some(site) if !self.restore => show(context, &EVENT_COLUMNS, read(context)?.revoked_events(&site)?),
             Some(site) => {
-                let events = open(context, Context::open)?.restore_revoked(&site, self.before, self.ids.as_deref())?;
+                let events = writable(context)?.restore_revoked(&site, self.before, self.ids.as_deref())?;
                 context.out.tell(json!({ "events": events }), format!("{} brought back", quantity(events, "event")))
             }
         }
@@ -117,7 +117,7 @@ impl Revoked {
 
 impl TakeBack {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        let site = open(context, Context::open)?;
+        let site = writable(context)?;
         let (events, outcome) = match &self.site {
             Some(peer) => (site.take_back_events(peer)?, format!("will come back with the next exchange with {peer}")),
             None => (site.give_up_events()?, "given up".to_owned()),
@@ -131,8 +131,16 @@ fn show(context: &mut Context, columns: &[&str], rows: Rows) -> Result<()> {
     context.out.table(columns, &rows.collect::<Vec<_>>())
 }
 
+/// Connects to a PostgreSQL site, or opens an edge store for writing.
+pub(super) fn writable(context: &Context) -> Result<Box<dyn Trust>> {
+    Ok(match context.url() {
+        Some(url) => Box::new(Connection::dial(url, None)?),
+        None => context.writable()?,
+    })
+}
+
 /// Connects to a PostgreSQL site, or opens an edge store in the given way.
-pub(super) fn open(context: &Context, open_edge: fn(&Context) -> Result<Edge>) -> Result<Box<dyn Trust>> {
+fn open(context: &Context, open_edge: fn(&Context) -> Result<Edge>) -> Result<Box<dyn Trust>> {
     Ok(match context.url() {
         Some(url) => Box::new(Connection::dial(url, None)?),
         None => Box::new(open_edge(context)?),

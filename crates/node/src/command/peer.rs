@@ -131,8 +131,8 @@ impl Peer {
             }
             Peer::Drop { name } => {
                 peer::drop_peer(&configuration, &name)?;
-                // While a daemon has the store, the peer's first key stays pinned to its name.
-                context.open().ok().map(|edge| edge.reset_peer(&name)).transpose()?;
+                // A configuration may be edited without a store.
+                context.writable().ok().map(|edge| edge.reset_peer(&name)).transpose()?;
                 (name, "dropped")
             }
         };

@@ -8,7 +8,7 @@ use axum::http::header::HOST;
 use axum::http::{Method, Request, StatusCode};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
@@ -17,6 +17,9 @@ use tokio::runtime::Runtime;
 use crate::error::{Error, Kind, Result};
 use crate::http::response::Problem;
 use crate::http::socket;
+
+/// Characters to escape in a path. Routes are matched before decoding, and some have a hyphen.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-');
 
 /// A client of the daemon that has a store.
 pub struct Client {
@@ -45,7 +48,7 @@ impl Client {
         if segments.contains(&"") {
             return Err(Error::new(Kind::Invalid, "a name cannot be empty"));
         }
-        let segments = segments.iter().map(|segment| utf8_percent_encode(segment, NON_ALPHANUMERIC).to_string());
+        let segments = segments.iter().map(|segment| utf8_percent_encode(segment, ESCAPED).to_string());
         let path = format!("/v1/{}", segments.collect::<Vec<_>>().join("/"));
         let invalid = |why: String| Error::new(Kind::Invalid, format!("cannot make a request for the daemon: {why}"));
         let body = serde_json::to_vec(body).map_err(|why| invalid(why.to_string()))?;

@@ -1,6 +1,6 @@
 //! Routes that define streams, event types, upcasts and views.
 
-use gundb_transport::grpc::{Application, wire};
+use gundb_transport::grpc::{Application, Refusal, wire};
 use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -46,7 +46,7 @@ pub async fn define_upcast(call: Call) -> Answer {
         mapping: Box<RawValue>,
     }
     let (stream, kind) = (call.path("stream"), call.path("type"));
-    let version = call.path("version").parse().map_err(|why| invalid(format!("invalid version: {why}")))?;
+    let version = version(&call)?;
     call.run(move |counter, caller, body| {
         let mapping = object::<Upcast>(body)?.mapping.get().to_owned();
         counter.define_upcast(caller, wire::DefineUpcastRequest { stream, r#type: kind, version, mapping })?;
@@ -65,6 +65,21 @@ pub async fn create_view(call: Call) -> Answer {
     .await
 }
 
+pub async fn define_view(call: Call) -> Answer {
+    let (view, version) = (call.path("view"), version(&call)?);
+    call.run(move |counter, caller, body| {
+        let definition = object::<&RawValue>(body)?.get().to_owned();
+        let made = counter.define_view(caller, wire::DefineViewRequest { view, definition, version })?;
+        text(&json!({ "created": made.created, "warnings": made.warnings }))
+    })
+    .await
+}
+
+pub async fn withdraw_view(call: Call) -> Answer {
+    let request = wire::DropViewRequest { view: call.path("view") };
+    call.run(|counter, caller, _| counter.withdraw_view(caller, request).map(|_| "{}".to_owned())).await
+}
+
 pub async fn rebuild_view(call: Call) -> Answer {
     let request = wire::RebuildViewRequest { view: call.path("view") };
     call.run(|counter, caller, _| {
@@ -77,4 +92,8 @@ pub async fn rebuild_view(call: Call) -> Answer {
 pub async fn drop_view(call: Call) -> Answer {
     let request = wire::DropViewRequest { view: call.path("view") };
     call.run(|counter, caller, _| counter.drop_view(caller, request).map(|_| "{}".to_owned())).await
+}
+
+fn version(call: &Call) -> Result<i32, Refusal> {
+    call.path("version").parse().map_err(|why| invalid(format!("invalid version: {why}")))
 }

@@ -30,6 +30,7 @@ type Handler = fn(Call) -> BoxFuture<'static, Answer>;
 const ROUTES: &[(MethodFilter, &str, Handler)] = &[
     (GET, "/v1/status", |call| Box::pin(site::status(call))),
     (POST, "/v1/grants/reload", |call| Box::pin(site::reload_grants(call))),
+    (POST, "/v1/tasks", |call| Box::pin(site::run_task(call))),
     (GET, "/v1/events", |call| Box::pin(events::read(call))),
     (POST, "/v1/events/query", |call| Box::pin(events::query(call))),
     (POST, "/v1/streams/{stream}/events", |call| Box::pin(events::append(call))),
@@ -49,6 +50,8 @@ const ROUTES: &[(MethodFilter, &str, Handler)] = &[
     (PUT, "/v1/views/{view}", |call| Box::pin(definitions::create_view(call))),
     (POST, "/v1/views/{view}/rebuild", |call| Box::pin(definitions::rebuild_view(call))),
     (DELETE, "/v1/views/{view}", |call| Box::pin(definitions::drop_view(call))),
+    (PUT, "/v1/shared-views/{view}/versions/{version}", |call| Box::pin(definitions::define_view(call))),
+    (DELETE, "/v1/shared-views/{view}", |call| Box::pin(definitions::withdraw_view(call))),
 ];
 
 pub fn router(service: Arc<Service>) -> Router {

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use gundb_transport::grpc::{Application, wire};
 use serde_json::json;
 
-use crate::http::call::Call;
+use crate::http::call::{Call, object};
 use crate::http::documents::text;
 use crate::http::response::{Answer, invalid};
+use crate::peers::application::refusal;
 use crate::peers::config::Config;
+use crate::site::task::Task;
 
 pub async fn status(call: Call) -> Answer {
     call.run(|counter, caller, _| {
@@ -39,6 +41,15 @@ pub async fn reload_grants(call: Call) -> Answer {
         let config = Config::read(&service.configuration).map_err(|why| invalid(why.to_string()))?;
         service.server.renew(&config).map_err(|why| invalid(why.to_string()))?;
         text(&json!({ "grants": config.grants.iter().map(|grant| &grant.name).collect::<Vec<_>>() }))
+    })
+    .await
+}
+
+/// Carries out a task for the command line.
+pub async fn run_task(call: Call) -> Answer {
+    call.run(|counter, caller, body| {
+        let edge = counter.edge_of(caller)?;
+        text(&json!({ "result": object::<Task>(body)?.run(edge).map_err(refusal)? }))
     })
     .await
 }

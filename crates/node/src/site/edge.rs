@@ -13,7 +13,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use gundb_replication::courier::envelope::open_imported;
-use gundb_replication::{Counts, Export, Origin, import_bundle, open_buffered};
+use gundb_replication::{Counts, Export, Origin, Store, StoreError, import_bundle, open_buffered};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -216,15 +216,7 @@ impl Site for Edge {
         progress: &Progress,
         found: Found<'_, (Bundle, Vec<u8>)>,
     ) -> Result<()> {
-        let filter = streams.map_or_else(|| Ok(Filter::all()), Filter::parse);
-        let filter = filter.map_err(|why| Error::new(Kind::Usage, why.to_string()))?;
-        progress.expect(beyond(self, &filter, since));
-        let mut export = Export::begin(self, filter, since)?;
-        while let Some(bundle) = export.next(self)? {
-            let bytes = encode_bundle(&bundle, LEVEL);
-            found((bundle, bytes))?;
-        }
-        Ok(())
+        self.export_numbered(streams, since, progress, || Store::next_bundle_number(self), found)
     }
 
     fn import(&self, bundle: &[u8]) -> Result<Counts> {
@@ -353,6 +345,28 @@ impl Site for Edge {
 
     fn dismiss_pending(&self, force: bool) -> Result<Dismissal> {
         Edge::dismiss_pending(self, force)
+    }
+}
+
+impl Edge {
+    /// Like [`Site::export`], with another source of the bundles' numbers. It writes nothing else.
+    pub(super) fn export_numbered(
+        &self,
+        streams: Option<&[String]>,
+        since: &Clock,
+        progress: &Progress,
+        next_number: impl Fn() -> Result<u64, StoreError>,
+        found: Found<'_, (Bundle, Vec<u8>)>,
+    ) -> Result<()> {
+        let filter = streams.map_or_else(|| Ok(Filter::all()), Filter::parse);
+        let filter = filter.map_err(|why| Error::new(Kind::Usage, why.to_string()))?;
+        progress.expect(beyond(self, &filter, since));
+        let mut export = Export::begin(self, filter, since)?;
+        while let Some(bundle) = export.next_numbered(self, &next_number)? {
+            let bytes = encode_bundle(&bundle, LEVEL);
+            found((bundle, bytes))?;
+        }
+        Ok(())
     }
 }
 

@@ -18,6 +18,7 @@ pub const ORDER_COLUMNS: [&str; 7] = ["id", "stream", "key", "ordered_by", "site
 pub const RECEIPT_COLUMNS: [&str; 5] = ["site", "state", "events", "destroyed", "reason"];
 
 /// An order that was given.
+#[derive(serde::Serialize, serde::Deserialize)]
 pub struct Ordered {
     pub id: Uuid,
     /// Number of its events at this site.

@@ -12,6 +12,7 @@
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
 //! | `served` | an edge store that a daemon has, as a site |
+//! | `task` | writes of the owner, as they are sent to that daemon |
 //! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
 
 mod edge;
@@ -23,6 +24,7 @@ pub mod inspect;
 mod peer_status;
 pub mod postgres;
 pub(crate) mod served;
+pub(crate) mod task;
 pub mod trust;
 
 use std::sync::Arc;
@@ -285,7 +287,7 @@ impl From<Event> for ReadEvent {
 }
 
 /// The result of the self-check for a view or a tracked table.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Walked {
     pub name: String,
     /// Number of keys, and of those whose rows differ from their events.

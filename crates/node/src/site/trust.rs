@@ -121,16 +121,28 @@ impl Trust for Edge {
         since: &Clock,
         found: Found<'_, Vec<u8>>,
     ) -> Result<()> {
-        let receiver = self.read_keys(|keys| gundb_trust::receiver(keys, receiver))?;
-        self.export(streams, since, &Progress::default(), &mut |(_, bytes)| {
-            found(parcel::seal(&self.decide(|keys| gundb_trust::own_keys(keys))?, &receiver, &bytes)?)
-        })
+        export_sealed(self, self, receiver, streams, since, found)
     }
 
     fn import_sealed(&self, sender: &str, bundle: &[u8]) -> Result<Counts> {
         let sender = Expected::Key(self.read_keys(|keys| gundb_trust::receiver(keys, sender))?);
         self.import(&open_imported(self, bundle, Some(sender), &Edge::limits())?)
     }
+}
+
+/// Seals the bundles that a site exports with the keys of its edge store.
+pub(super) fn export_sealed(
+    site: &dyn Site,
+    edge: &Edge,
+    receiver: &str,
+    streams: Option<&[String]>,
+    since: &Clock,
+    found: Found<'_, Vec<u8>>,
+) -> Result<()> {
+    let receiver = edge.read_keys(|keys| gundb_trust::receiver(keys, receiver))?;
+    site.export(streams, since, &Progress::default(), &mut |(_, bytes)| {
+        found(parcel::seal(&edge.decide(|keys| gundb_trust::own_keys(keys))?, &receiver, &bytes)?)
+    })
 }
 
 /// Returns the rows of a query whose columns are texts. The one at `stamp`, if any, becomes a time.

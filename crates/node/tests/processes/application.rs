@@ -122,6 +122,9 @@ async fn application_appends_watches_and_reads_past_state() {
     let missing = ReadRequest { streams: vec!["nothing".into()], ..Default::default() };
     let status = reader.read(missing).await.unwrap().into_inner().message().await.unwrap_err();
     assert_eq!(status.code(), Code::NotFound);
+    let forbidden = ReadRequest { streams: vec!["secrets".into()], ..Default::default() };
+    let status = reader.read(forbidden).await.unwrap().into_inner().message().await.unwrap_err();
+    assert_eq!(status.code(), Code::PermissionDenied);
     let mut nobody = client(daemon.port.unwrap(), "nobody").await;
     assert_eq!(nobody.status(StatusRequest {}).await.unwrap_err().code(), Code::Unauthenticated);
     daemon.stop();
@@ -192,6 +195,12 @@ async fn application_defines_consumes_and_reverts() {
     assert_eq!(app.rebuild_view(wire::RebuildViewRequest { view: view() }).await.unwrap().into_inner().rows, 0);
     app.drop_view(wire::DropViewRequest { view: view() }).await.unwrap();
     assert_eq!(states.message().await.unwrap_err().code(), Code::NotFound);
+    let definition = r#"{"query": "SELECT key, count(*) AS events FROM readings GROUP BY key"}"#;
+    let shared = |version| wire::DefineViewRequest { view: view(), definition: definition.into(), version };
+    assert!(app.define_view(shared(2)).await.unwrap().into_inner().created);
+    assert!(!app.define_view(shared(1)).await.unwrap().into_inner().created);
+    app.withdraw_view(wire::DropViewRequest { view: view() }).await.unwrap();
+    assert_eq!(app.drop_view(wire::DropViewRequest { view: view() }).await.unwrap_err().code(), Code::NotFound);
     let mapping = r#"[{"rename": "n", "to": "m"}]"#.into();
     app.define_upcast(wire::DefineUpcastRequest { stream: stream(), r#type: kind(), version: 2, mapping })
         .await

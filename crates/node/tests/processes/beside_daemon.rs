@@ -26,6 +26,7 @@ fn commands_say_the_same_with_and_without_a_daemon() {
     fs::write(&lines, [r#""qty": 1"#, r#""qty": "x""#, r#""qty": 2"#, ""].map(line).concat()).unwrap();
     let (stream, columns) = ("stock/ä 1", r#"{"sold": {"fold": "sum", "value": {"Sold": "qty", "Sodl": "qty"}}}"#);
     let sale = ["append", stream, "Sold", "--key", "A", "--id", ID, "--data"];
+    let query = r#"SELECT key, count(*) AS n FROM "stock/ä 1" GROUP BY key"#;
     let script: &[(i32, &[&str])] = &[
         (0, &["stream", "create", stream, "--closed"]),
         (0, &["stream", "create", stream]),
@@ -50,14 +51,54 @@ fn commands_say_the_same_with_and_without_a_daemon() {
         (0, &["view", "show", "sales"]),
         (0, &["view", "drop", "sales"]),
         (3, &["view", "drop", "sales"]),
+        (0, &["view", "define", "sales", query, "--version", "2"]),
+        (0, &["view", "define", "sales", &query.replace("count(*)", "max(type COLLATE \"C\")")]),
+        (5, &["view", "define", "sales", &query.replace("AS n", "AS m"), "--version", "2"]),
+        (0, &["view", "define", "mine", query, "--local"]),
+        (0, &["view", "share", "mine", "--version", "3"]),
+        (0, &["view", "withdraw", "sales"]),
+        (3, &["view", "withdraw", "other"]),
+        (0, &["view", "list"]),
+        (0, &["self-check"]),
+        (0, &["forgotten", "after", "0s"]),
+        (0, &["forget", stream, "--key", "B"]),
+        (3, &["forget", "stok", "--key", "B"]),
+        (3, &["forgotten", "stop", ID]),
+        (0, &["view", "show", "mine"]),
+        (0, &["acknowledge"]),
+        (4, &["retire", "nobody"]),
+        (3, &["revoke", "nobody"]),
+        (0, &["pending", "--retry"]),
+        (0, &["pending", "--dismiss"]),
     ];
     for (code, arguments) in script {
         let expected = outcome(&alone, arguments);
         assert!(expected.starts_with(&format!("Some({code})")), "{arguments:?}: {expected}");
         assert_eq!(outcome(&served, arguments), expected, "{arguments:?}");
     }
-    let (code, said) = served.fails(&["self-check"]);
-    assert!(code == 6 && said.contains("Stop gundb run"), "{said}");
+    assert_eq!(served.fails(&["compact"]).0, 6);
+}
+
+#[test]
+fn two_running_nodes_exchange_bundles_and_one_revokes_the_other() {
+    let root = TempDir::new().unwrap();
+    let [van, shop] = ["van", "shop"].map(|name| Site::new(root.path(), name, &["stock"]));
+    let keys = [&van, &shop].map(|site| site.says(&["key"]).trim().to_owned());
+    let _daemons = [van.start(), shop.start()];
+    let carry = |stick: &str, export: &[&str], import: &[&str]| {
+        let stick = root.path().join(stick);
+        fs::create_dir(&stick).unwrap();
+        van.append("stock", 3);
+        van.says(&[&["bundle", "export", stick.to_str().unwrap()], export].concat());
+        let file = fs::read_dir(stick).unwrap().next().unwrap().unwrap().path();
+        shop.run(&[&["bundle", "import", file.to_str().unwrap()], import].concat()).status.code()
+    };
+    assert_eq!(carry("plain", &[], &[]), Some(0));
+    assert_eq!(carry("sealed", &["--to", &keys[1]], &["--from", &keys[0]]), Some(0));
+    assert_eq!(shop.says(&["read", "stock"]), van.says(&["read", "stock"]));
+    assert!(shop.says(&["revoke", "van"]).contains("van"));
+    assert_ne!(carry("late", &[], &[]), Some(0));
+    assert_eq!(shop.says(&["read", "stock"]).lines().count(), 6);
 }
 
 #[test]

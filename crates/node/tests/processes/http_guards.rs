@@ -26,6 +26,7 @@ fn every_route_but_the_description_needs_the_token_of_an_application() {
         }
     }
     till.app.fails("POST /v1/grants/reload", Value::Null, DENIED);
+    till.app.fails("POST /v1/tasks", json!({"task": "acknowledge"}), DENIED);
 }
 
 #[test]
@@ -34,6 +35,8 @@ fn grant_limits_streams_and_definitions() {
     let view = json!({"stream": "secrets", "columns": {"n": {"fold": "count"}}});
     till.app.ok("PUT /v1/views/secrets", view.clone());
     let id = till.app.ok("POST /v1/streams/secrets/events", json!({"type": "Told", "key": "k"}))["id"].clone();
+    let count = |stream: &str| json!({"query": format!("SELECT key, count(*) AS n FROM {stream} GROUP BY key")});
+    assert_eq!(till.app.ok("PUT /v1/shared-views/told/versions/1", count("secrets"))["created"], true);
     let clerk = till.client("clerk", &["--application", "--push", "stock", "--pull", "stock", "--define"]);
     for (request, body) in [
         ("POST /v1/streams/secrets/events", json!({"type": "Told"})),
@@ -47,6 +50,11 @@ fn grant_limits_streams_and_definitions() {
         ("PUT /v1/views/other", view),
         ("POST /v1/views/secrets/rebuild", Value::Null),
         ("DELETE /v1/views/secrets", Value::Null),
+        ("PUT /v1/views/other", count("secrets")),
+        ("PUT /v1/shared-views/other/versions/1", count("secrets")),
+        // It would replace the view of another stream.
+        ("PUT /v1/shared-views/told/versions/2", count("stock")),
+        ("DELETE /v1/shared-views/told", Value::Null),
         ("PUT /v1/streams/new", Value::Null),
         ("PUT /v1/streams/secrets/types/Told", Value::Null),
         ("PUT /v1/streams/secrets/types/Told/upcasts/2", json!({"mapping": []})),

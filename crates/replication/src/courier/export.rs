@@ -76,6 +76,15 @@ impl Export {
 
     /// Returns the next bundle, or None at the end.
     pub fn next<S: Store + ?Sized>(&mut self, store: &S) -> Result<Option<Bundle>, S::Error> {
+        self.next_numbered(store, || store.next_bundle_number())
+    }
+
+    /// Like [`next`](Export::next), for a store that cannot write: `next_number` gives a new bundle its number.
+    pub fn next_numbered<S: Store + ?Sized>(
+        &mut self,
+        store: &S,
+        next_number: impl FnOnce() -> Result<u64, S::Error>,
+    ) -> Result<Option<Bundle>, S::Error> {
         if let Some(large) = self.large.take() {
             return self.part(store, large);
         }
@@ -91,10 +100,10 @@ impl Export {
                     return Ok(None);
                 }
                 let bundle = self.courier.bundle(transactions, epochs);
-                Ok(Some(Bundle { number: store.next_bundle_number()?, ..bundle }))
+                Ok(Some(Bundle { number: next_number()?, ..bundle }))
             }
             Page::Large { transaction, ends, ranges, epochs, .. } => {
-                let number = store.next_bundle_number()?;
+                let number = next_number()?;
                 let large = Large { transaction, ends, ranges_left: ranges, epochs, number, next: 0 };
                 self.part(store, large)
             }

@@ -121,6 +121,16 @@ pub trait Application: Send + Sync + 'static {
         unsupported()
     }
 
+    /// Defines a version of a view for all sites.
+    fn define_view(&self, _: &Self::Caller, _: wire::DefineViewRequest) -> Result<wire::CreateViewResponse, Refusal> {
+        unsupported()
+    }
+
+    /// Drops a shared view at all sites.
+    fn withdraw_view(&self, _: &Self::Caller, _: wire::DropViewRequest) -> Result<wire::DropViewResponse, Refusal> {
+        unsupported()
+    }
+
     /// Drops a view.
     fn drop_view(&self, _: &Self::Caller, _: wire::DropViewRequest) -> Result<wire::DropViewResponse, Refusal> {
         unsupported()

@@ -263,4 +263,12 @@ impl<A: Application> Service for ApplicationService<A> {
     async fn drop_view(&self, request: Request<wire::DropViewRequest>) -> Answer<wire::DropViewResponse> {
         self.call(request, A::drop_view).await
     }
+
+    async fn define_view(&self, request: Request<wire::DefineViewRequest>) -> Answer<wire::CreateViewResponse> {
+        self.call(request, A::define_view).await
+    }
+
+    async fn withdraw_view(&self, request: Request<wire::DropViewRequest>) -> Answer<wire::DropViewResponse> {
+        self.call(request, A::withdraw_view).await
+    }
 }

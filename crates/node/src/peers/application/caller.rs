@@ -48,10 +48,14 @@ impl Caller {
 
     /// Fails unless the caller may define a stream, its event types and its views.
     pub(super) fn check_define(&self, stream: &str) -> Result<(), Refusal> {
-        if !self.may_define {
-            return Err(self.denied("change definitions").hint("That needs a grant with define = true."));
+        self.check_may_define().and(self.check_append(stream)).and(self.check_read(stream))
+    }
+
+    pub(super) fn check_may_define(&self) -> Result<(), Refusal> {
+        match self.may_define {
+            true => Ok(()),
+            false => Err(self.denied("change definitions").hint("That needs a grant with define = true.")),
         }
-        self.check_append(stream).and(self.check_read(stream))
     }
 
     pub(crate) fn check_origin(&self, origin: &str) -> Result<(), Refusal> {

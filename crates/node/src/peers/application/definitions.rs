@@ -4,18 +4,35 @@ use crate::error::{Error, Kind};
 use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::refusal;
 use crate::store::Edge;
-use crate::view::Definition;
+use crate::view::{self, Definition};
 use gundb_core::quantity;
 use gundb_core::view::undefined_types;
 use gundb_transport::grpc::{Refusal, wire};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 
-/// A view's definition as applications write it. Unlike the stored form, it has its columns as an object, and no
-/// unknown properties.
+/// A view's definition as applications write it: a query, or folds. Unlike the stored form, it has its columns as an
+/// object, and no unknown properties.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum ViewDefinition {
+    Query(WrittenQuery),
+    Folds(WrittenFolds),
+}
+
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ViewDefinition {
+pub(crate) struct WrittenQuery {
+    query: String,
+    #[serde(default)]
+    strict: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WrittenFolds {
     stream: String,
     key: Option<String>,
     columns: Box<RawValue>,
@@ -29,22 +46,34 @@ pub(crate) struct ViewDefinition {
     strict: bool,
 }
 
-impl From<ViewDefinition> for Definition {
-    fn from(written: ViewDefinition) -> Definition {
-        let ViewDefinition { stream, key, columns, types, filter, delete, begin, strict } = written;
-        let (key, columns) = (key.unwrap_or_else(|| "@key".to_owned()), columns.get().to_owned());
-        Definition { stream, key, columns, types, filter, delete, begin, strict }
-    }
-}
-
 impl TryFrom<Definition> for ViewDefinition {
     type Error = Error;
 
     fn try_from(definition: Definition) -> Result<ViewDefinition, Error> {
+        if let Some(query) = definition.query() {
+            return Ok(ViewDefinition::Query(WrittenQuery { query, strict: definition.strict }));
+        }
         let Definition { stream, key, columns, types, filter, delete, begin, strict } = definition;
-        let columns = RawValue::from_string(columns).map_err(|why| invalid("columns", &why))?;
-        Ok(ViewDefinition { stream, key: Some(key), columns, types, filter, delete, begin, strict })
+        let (key, columns) = (Some(key), RawValue::from_string(columns).map_err(|why| invalid("columns", &why))?);
+        Ok(ViewDefinition::Folds(WrittenFolds { stream, key, columns, types, filter, delete, begin, strict }))
     }
+}
+
+/// Parses a [`ViewDefinition`]. Its kind is decided first, so that an error names the property at fault.
+fn parse_definition(text: &str) -> Result<Definition, Error> {
+    let invalid = |why| invalid("definition", &why);
+    if serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).map_err(invalid)?.contains_key("query") {
+        let WrittenQuery { query, strict } = serde_json::from_str(text).map_err(invalid)?;
+        return Definition::of_query(&query, strict).map_err(view::invalid);
+    }
+    let WrittenFolds { stream, key, columns, types, filter, delete, begin, strict } =
+        serde_json::from_str(text).map_err(invalid)?;
+    if !columns.get().starts_with('{') {
+        return Err(Error::new(Kind::Invalid, "the columns of the view are not a JSON object")
+            .hint("A view in SQL is written as {\"query\": \"SELECT …\"}."));
+    }
+    let (key, columns) = (key.unwrap_or_else(|| "@key".to_owned()), columns.get().to_owned());
+    Ok(Definition { stream, key, columns, types, filter, delete, begin, strict })
 }
 
 fn invalid(what: &str, why: &serde_json::Error) -> Error {
@@ -85,11 +114,43 @@ pub(super) fn create_view(
     caller: &Caller,
     request: &wire::CreateViewRequest,
 ) -> Result<wire::CreateViewResponse, Refusal> {
-    let written = serde_json::from_str::<ViewDefinition>(&request.definition);
-    let definition = Definition::from(written.map_err(|why| refusal(invalid("definition", &why)))?);
+    let definition = parse_definition(&request.definition).map_err(refusal)?;
     caller.check_define(&definition.stream)?;
     let created = edge.create_view(&request.view, definition).map_err(refusal)?;
     Ok(wire::CreateViewResponse { created, warnings: warnings(edge, &request.view).map_err(refusal)? })
+}
+
+pub(super) fn define_view(
+    edge: &Edge,
+    caller: &Caller,
+    request: &wire::DefineViewRequest,
+) -> Result<wire::CreateViewResponse, Refusal> {
+    let definition = parse_definition(&request.definition).map_err(refusal)?;
+    caller.check_define(&definition.stream)?;
+    check_replace(edge, caller, &request.view)?;
+    let created = edge.define_view(&request.view, request.version, definition).map_err(refusal)?;
+    // A skipped definition may have no view here.
+    let warnings = if edge.view(&request.view).is_ok() { warnings(edge, &request.view) } else { Ok(Vec::new()) };
+    Ok(wire::CreateViewResponse { created, warnings: warnings.map_err(refusal)? })
+}
+
+pub(super) fn withdraw_view(
+    edge: &Edge,
+    caller: &Caller,
+    request: &wire::DropViewRequest,
+) -> Result<wire::DropViewResponse, Refusal> {
+    caller.check_may_define()?;
+    check_replace(edge, caller, &request.view)?;
+    edge.withdraw_view(&request.view).map_err(refusal)?;
+    Ok(wire::DropViewResponse {})
+}
+
+/// Fails if a view of this name, shared or built here, belongs to a stream that the caller may not define.
+fn check_replace(edge: &Edge, caller: &Caller, name: &str) -> Result<(), Refusal> {
+    let shown = edge.shown();
+    let shared = shown.definitions.views.current(name).map(|shared| &shared.stream);
+    let local = shown.views.0.get(name).map(|view| &view.definition.stream);
+    shared.into_iter().chain(local).try_for_each(|stream| caller.check_define(stream))
 }
 
 pub(super) fn rebuild_view(

@@ -62,7 +62,7 @@ pub(super) fn clock(text: &str) -> Result<Clock, Refusal> {
         .map_err(|why: gundb_core::ClockTextError| Refusal::new(RefusalKind::Invalid, format!("invalid clock: {why}")))
 }
 
-pub(super) fn refusal(error: Error) -> Refusal {
+pub(crate) fn refusal(error: Error) -> Refusal {
     let kind = match (error.reason, error.kind) {
         (Some(Reason::IdTaken), _) => RefusalKind::Exists,
         (Some(Reason::VersionChanged), _) => RefusalKind::Conflict,

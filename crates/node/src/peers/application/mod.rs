@@ -16,6 +16,7 @@ mod rows;
 
 pub use caller::Caller;
 pub(crate) use definitions::ViewDefinition;
+pub(crate) use messages::refusal;
 
 use crate::peers::reading::{self, Wanted};
 use crate::peers::server::PeerServer;
@@ -27,7 +28,7 @@ use gundb_replication::NodeStore;
 use gundb_transport::grpc::application::{Application, EventPage, RowPage};
 use gundb_transport::grpc::wire::{self, view_at_request::At};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind};
-use messages::{appended_of, clock, event_of, id, new, refusal, store_refusal};
+use messages::{appended_of, clock, event_of, id, new, store_refusal};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -44,15 +45,22 @@ impl Counter {
         Counter { edge, server, states, news }
     }
 
-    /// Fails if a stream that is named without a pattern does not exist.
-    fn look_for(&self, request: &wire::ReadRequest) -> Result<(), Refusal> {
+    /// Returns the store. Fails unless the caller owns it.
+    pub(crate) fn edge_of(&self, caller: &Caller) -> Result<&Edge, Refusal> {
+        caller.check_owner().map(|()| &*self.edge)
+    }
+
+    /// Fails if a stream that is named without a pattern does not exist, or if the caller may read none of the streams.
+    fn look_for(&self, caller: &Caller, request: &wire::ReadRequest) -> Result<(), Refusal> {
         let definitions = self.edge.shown().definitions;
         for name in named_streams(request) {
             if definitions.known.values().all(|known| known != name) {
                 definitions.stream(name).map_err(refusal)?;
             }
         }
-        Ok(())
+        let forbidden = named_streams(request).filter(|stream| !caller.read.matches(stream)).count();
+        let first = request.streams.first().filter(|_| forbidden == request.streams.len());
+        first.map_or(Ok(()), |stream| caller.check_read(stream))
     }
 }
 
@@ -101,7 +109,7 @@ impl Application for Counter {
             false => Filter::parse(&request.streams)
                 .map_err(|why| Refusal::new(RefusalKind::Invalid, format!("streams: {why}")))?,
         };
-        self.look_for(request)?;
+        self.look_for(caller, request)?;
         let fits = |event: &Event| {
             let kind = request.types.is_empty() || request.types.contains(&event.kind);
             kind && request.key.as_ref().is_none_or(|key| event.key.as_ref() == Some(key))
@@ -199,6 +207,22 @@ impl Application for Counter {
 
     fn drop_view(&self, caller: &Caller, request: wire::DropViewRequest) -> Result<wire::DropViewResponse, Refusal> {
         definitions::drop_view(&self.edge, caller, &request)
+    }
+
+    fn define_view(
+        &self,
+        caller: &Caller,
+        request: wire::DefineViewRequest,
+    ) -> Result<wire::CreateViewResponse, Refusal> {
+        definitions::define_view(&self.edge, caller, &request)
+    }
+
+    fn withdraw_view(
+        &self,
+        caller: &Caller,
+        request: wire::DropViewRequest,
+    ) -> Result<wire::DropViewResponse, Refusal> {
+        definitions::withdraw_view(&self.edge, caller, &request)
     }
 
     fn status(&self, caller: &Caller) -> Result<wire::StatusResponse, Refusal> {

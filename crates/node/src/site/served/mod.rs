@@ -1,11 +1,14 @@
 //! [`Site`] for an edge store that a daemon has: writes go through the daemon's socket, and reads to the file.
 
+mod administration;
+
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use axum::http::Method;
+use data_encoding::BASE64;
 use gundb_core::bundle::Bundle;
 use gundb_core::health::Finding;
 use gundb_core::report::SiteStatus;
@@ -22,6 +25,7 @@ use crate::http::client::Client;
 use crate::http::documents::{self, NewEvent};
 use crate::peers::application::ViewDefinition;
 use crate::progress::Progress;
+use crate::site::task::Task;
 use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
 };
@@ -49,6 +53,17 @@ impl Served {
 
     fn reader(&self) -> &dyn Site {
         &self.edge
+    }
+
+    /// Lets the daemon carry out a task, and returns its result.
+    pub fn run<T: DeserializeOwned>(&self, task: &Task) -> Result<T> {
+        self.write(Method::POST, &["tasks"], task, "result")
+    }
+
+    fn import_from(&self, sender: Option<&str>, bundle: &[u8]) -> Result<Counts> {
+        let task = Task::Import { sender: sender.map(str::to_owned), base64: BASE64.encode(bundle) };
+        let (new, known, pending, refused) = self.run(&task)?;
+        Ok(Counts { new, known, pending, refused })
     }
 
     /// Calls a route, and returns one property of its answer. Afterwards reads show what it has written.
@@ -136,36 +151,45 @@ impl Site for Served {
         self.write(Method::DELETE, &["views", name], &json!({}), "")
     }
 
-    fn define_view(&self, _: &str, _: i32, _: Definition) -> Result<bool> {
-        Err(needs_the_store())
+    fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool> {
+        let segments = ["shared-views", name, "versions", &version.to_string()];
+        self.write(Method::PUT, &segments, &ViewDefinition::try_from(definition)?, "created")
     }
 
-    fn withdraw_view(&self, _: &str) -> Result<()> {
-        Err(needs_the_store())
+    fn withdraw_view(&self, name: &str) -> Result<()> {
+        self.write(Method::DELETE, &["shared-views", name], &json!({}), "")
     }
 
     fn self_check(&self) -> Result<Vec<Walked>> {
-        Err(needs_the_store())
+        self.run(&Task::SelfCheck)
     }
 
-    fn export(&self, _: Option<&[String]>, _: &Clock, _: &Progress, _: Found<'_, (Bundle, Vec<u8>)>) -> Result<()> {
-        Err(needs_the_store())
+    fn export(
+        &self,
+        streams: Option<&[String]>,
+        since: &Clock,
+        progress: &Progress,
+        found: Found<'_, (Bundle, Vec<u8>)>,
+    ) -> Result<()> {
+        let next_number = || Ok(self.run(&Task::NextBundleNumber)?);
+        self.edge.export_numbered(streams, since, progress, next_number, found)
     }
 
-    fn import(&self, _: &[u8]) -> Result<Counts> {
-        Err(needs_the_store())
+    fn import(&self, bundle: &[u8]) -> Result<Counts> {
+        self.import_from(None, bundle)
     }
 
-    fn retry_pending(&self, _: bool) -> Result<u64> {
-        Err(needs_the_store())
+    fn retry_pending(&self, accept: bool) -> Result<u64> {
+        self.run(&Task::RetryPending { accept })
     }
 
-    fn accept_pending_until(&self, _: Hlc) -> Result<u64> {
-        Err(needs_the_store())
+    fn accept_pending_until(&self, until: Hlc) -> Result<u64> {
+        self.run(&Task::AcceptPendingUntil { until: until.to_string() })
     }
 
-    fn dismiss_pending(&self, _: bool) -> Result<Dismissal> {
-        Err(needs_the_store())
+    fn dismiss_pending(&self, force: bool) -> Result<Dismissal> {
+        let (transactions, left) = self.run(&Task::DismissPending { force })?;
+        Ok(Dismissal { transactions, left })
     }
 
     fn warnings(&self, appended: &[Appended]) -> Result<Vec<String>> {
@@ -308,9 +332,4 @@ fn raw<'a>(what: &str, text: &'a str) -> Result<&'a RawValue> {
 fn unexpected(why: impl std::fmt::Display) -> Error {
     Error::new(Kind::Storage, format!("the daemon has done the work, but its answer cannot be read: {why}"))
         .hint("Restart gundb run, which may be of another version.")
-}
-
-fn needs_the_store() -> Error {
-    Error::new(Kind::Busy, "another process has the store open")
-        .hint("This command cannot work through the daemon. Stop gundb run first.")
 }
