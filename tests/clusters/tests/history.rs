@@ -260,7 +260,11 @@ async fn stage(topology: Topology, transactions: usize) -> Arc<Stage> {
     let mut world = World::new(&Postgres::all(), SITES, SITES).await;
     for site in &world.sites {
         let session = site.session().await;
-        session.run(&format!("SELECT gundb.create_stream('{}')", STREAMS[1])).await;
+        // On a busy machine the cuts last long enough for pauses of a minute. Autovacuum should meet every history.
+        for setting in ["gundb.reconnect_max = 2", "autovacuum_naptime = 2"] {
+            session.run(&format!("ALTER SYSTEM SET {setting}")).await;
+        }
+        session.run(&format!("SELECT pg_reload_conf(), gundb.create_stream('{}')", STREAMS[1])).await;
         for stream in STREAMS {
             let last = r#"{"last": {"fold": "lww", "value": "v"}}"#;
             session.run(&format!("SELECT gundb.create_view('last_{stream}', '{stream}', '{last}')")).await;

@@ -54,10 +54,19 @@ pub async fn stop<const N: usize>(nodes: [Node; N]) {
 /// Waits until a PostgreSQL site and all nodes have the same events.
 pub async fn until_same(session: &Session, nodes: &[&Node], when: &str) {
     let begun = Instant::now();
+    let state = "SELECT gundb.site_clock(), gundb.digest('moves'), gundb.digest('gundb'), gundb.site_clock()";
     loop {
-        let clock = session.value("SELECT gundb.site_clock()").await;
-        if nodes.iter().all(|node| node.edge.clock().to_string() == clock) {
-            break;
+        // The site may have yet to create the stream's table, and more events may arrive at any time.
+        if let Some([clock, theirs @ .., after]) =
+            session.try_rows(state).await.unwrap_or_default().first().map(Vec::as_slice)
+            && clock == after
+        {
+            let have_clock = || nodes.iter().all(|node| node.edge.clock().to_string() == *clock);
+            let digests = || nodes.iter().map(|node| ["moves", "gundb"].map(|stream| node.digest(stream)));
+            if let Some(digests) = have_clock().then(|| Vec::from_iter(digests())).filter(|_| have_clock()) {
+                let theirs: Vec<String> = theirs.iter().map(|digest| digest.replace('-', "")).collect();
+                return digests.iter().for_each(|digests| assert_eq!(digests[..], theirs, "{when}"));
+            }
         }
         let states: Vec<_> = nodes.iter().map(|node| format!("{:?}", node.daemon.states().all())).collect();
         if begun.elapsed() >= PATIENCE {
@@ -65,12 +74,6 @@ pub async fn until_same(session: &Session, nodes: &[&Node], when: &str) {
             panic!("{when}: {states:#?}");
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    for stream in ["moves", "gundb"] {
-        let theirs = session.value(&format!("SELECT gundb.digest('{stream}')")).await.replace('-', "");
-        for node in nodes {
-            assert_eq!(node.digest(stream), theirs, "{when}: {stream}");
-        }
     }
 }
 
