@@ -1,10 +1,20 @@
 SELECT gundb.create_consumer('points', 'tickets', types => '{Sold, gundb.Reverted}');
-SELECT gundb.set_consumer('points', reverted => 'skip');
 
--- A shop runs this again and again. A ticket that is voided after it got its point takes the point back.
-INSERT INTO loyalty (id, type, key, data)
-SELECT gundb.derived_id(e.id, 'point'), 'Given', sale.data->>'customer', jsonb_build_object('points', CASE e.type WHEN 'Sold' THEN 1 ELSE -1 END)
-  FROM gundb.consume_next('points', max => 100) e,
-       LATERAL (SELECT data FROM tickets WHERE id = coalesce((e.meta->'reverts'->>0)::uuid, e.id) LIMIT 1) sale
- WHERE sale.data ? 'customer'
-    ON CONFLICT DO NOTHING;
+-- A shop runs this again and again. A sale gives its customer a point. A revert undoes what the reverted event gave.
+DO $$
+DECLARE
+    e record;
+BEGIN
+    LOOP
+        SELECT * INTO e FROM gundb.consume_next('points');
+        EXIT WHEN NOT FOUND;
+        INSERT INTO loyalty (id, type, key, data)
+        SELECT gundb.derived_id(e.id, 'point'), 'Given', customer, jsonb_build_object('points', points)
+          FROM (SELECT e.data->>'customer', 1 WHERE e.data ? 'customer'
+                 UNION
+                SELECT key, -(data->>'points')::int FROM loyalty
+                 WHERE id = (SELECT gundb.derived_id(reverted::uuid, 'point') FROM jsonb_array_elements_text(e.meta->'reverts') AS reverted)
+               ) AS given (customer, points)
+            ON CONFLICT DO NOTHING;
+    END LOOP;
+END $$;

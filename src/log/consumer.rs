@@ -120,14 +120,7 @@ sql_function! {
         let rows = call.rows();
         let request = Request::of(call, 100, false)?;
         let found = request.consume(|event| rows.push_all(event.values, event.nulls))?;
-        if let Some(limit) = limit::above(call).filter(|limit| found > *limit) {
-            let name = request.name;
-            let message = format!("consumer \"{name}\" has moved past {found} events, but LIMIT keeps only {limit}");
-            let warning = Error::new(state::WARNING, message)
-                .detail("Once the transaction commits, the consumer will not return the others.")
-                .hint("Use gundb.consume_next(name, max), which returns at most max events, without LIMIT.");
-            boundary::report(PgLogLevel::WARNING, warning)?;
-        }
+        warn_of_limit(call, request.name, found)?;
         Ok(rows.done())
     }
 }
@@ -136,12 +129,24 @@ sql_function! {
     /// `consume_next(name, max, wait)`
     fn gundb_consume_next(call) {
         let rows = call.rows();
-        Request::of(call, 1, true)?.consume(|event| {
+        let request = Request::of(call, 1, true)?;
+        let found = request.consume(|event| {
             let (at, tries) = (ret::timestamptz(event.hlc()), Datum::from(event.tries));
             rows.push_all(&[event.values.as_slice(), &[at, tries]].concat(), &[event.nulls.as_slice(), &[false; 2]].concat());
         })?;
+        warn_of_limit(call, request.name, found)?;
         Ok(rows.done())
     }
+}
+
+/// Warns if a `LIMIT` above the call drops some of the events that a consumer has moved past.
+fn warn_of_limit(call: Call, name: &str, found: u64) -> Result<()> {
+    let Some(limit) = limit::above(call).filter(|limit| found > *limit) else { return Ok(()) };
+    let message = format!("consumer \"{name}\" has moved past {found} events, but LIMIT keeps only {limit}");
+    let warning = Error::new(state::WARNING, message)
+        .detail("Once the transaction commits, the consumer will not return the others.")
+        .hint("Use gundb.consume_next(name, max), which returns at most max events, without LIMIT.");
+    boundary::report(PgLogLevel::WARNING, warning)
 }
 
 /// Returns the query for all unread events of a consumer, parked or not.

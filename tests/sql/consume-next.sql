@@ -76,6 +76,8 @@ SAVEPOINT start;
 SELECT type FROM gundb.consume('few') LIMIT 1;
 ROLLBACK TO start;
 \set VERBOSITY terse
+SELECT type FROM gundb.consume_next('few', 2) LIMIT 1;
+ROLLBACK TO start;
 SELECT (gundb.consume('few')).type LIMIT 1;
 ROLLBACK TO start;
 WITH events AS (SELECT * FROM gundb.consume('few')) SELECT type FROM events ORDER BY type DESC LIMIT 2;
