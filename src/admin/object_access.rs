@@ -7,7 +7,7 @@
 use crate::catalog;
 use crate::catalog::Needed;
 use crate::error::{Error, Result, state};
-use crate::pg::boundary;
+use crate::pg::{boundary, spi};
 use crate::state::change_log::{self, Change};
 use crate::state::{drop_permission, lane_heads, transaction};
 use pgrx::pg_sys::{self, Oid};
@@ -59,6 +59,10 @@ unsafe extern "C-unwind" fn object_access(
         if class == pg_sys::TriggerRelationId {
             lane_heads::trigger_changed();
             boundary::entry(|| change_log::note(&[Change::Anything]));
+            // A trigger makes a restored table a stream, which peers must send again.
+            if access == pg_sys::ObjectAccessType::OAT_POST_CREATE && !spi::is_own_ddl() {
+                transaction::with(|t| t.peers_changed = true);
+            }
         }
         if access != pg_sys::ObjectAccessType::OAT_DROP || sub != 0 {
             return;

@@ -9,7 +9,7 @@ use crate::log::{heads, run, stamp};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
-use crate::pg::spi::{self, as_owner, as_table_owner};
+use crate::pg::spi::{self, Mode, as_owner, as_table_owner};
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
@@ -135,6 +135,7 @@ sql_function! {
 
 /// Notes that the events of a locked stream are about to be removed on purpose.
 fn note_removal(name: &str) -> Result<()> {
+    shared::database()?.note_removal();
     let streams = catalog::streams()?;
     let Some(stream) = streams.iter().find(|stream| stream.name == name) else { return Ok(()) };
     catalog::note_removal(&heads::clock(Some(stream), Visibility::Latest)?)
@@ -144,8 +145,8 @@ fn note_removal(name: &str) -> Result<()> {
 fn leave(name: &str) -> Result<()> {
     catalog::delete_orphaned_spans()?;
     catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
-    let is_new = catalog::leave_stream(name)?;
-    transaction::with(|t| t.peers_changed |= is_new);
+    catalog::leave_stream(name)?;
+    transaction::with(|t| t.peers_changed = true);
     Ok(())
 }
 
@@ -278,6 +279,9 @@ sql_function! {
                 catalog::clear_view_states(view.number)?;
                 crate::view::empty(view.relation)?;
             }
+            for (table, _) in catalog::tracked_tables()? {
+                warn_of_rows(table)?;
+            }
             catalog::clear_contested(None)?;
             catalog::reset_positions()?;
             catalog::delete_waiting_and_refused()?;
@@ -287,6 +291,17 @@ sql_function! {
         })?;
         Ok(call.void())
     }
+}
+
+/// Warns if a tracked table has rows, whose events are gone.
+fn warn_of_rows(table: Oid) -> Result<()> {
+    let label = catalog::table_label(table)?;
+    let statement = format!("SELECT FROM ONLY {} LIMIT 1", catalog::qualified_name(table)?.quoted());
+    if as_table_owner(table, || spi::connect(|spi| Ok(spi.run_once(&statement, Mode::Latest)?.is_empty())))? {
+        return Ok(());
+    }
+    let message = format!("tracked table {label} keeps its rows, but has lost their events");
+    boundary::warning_with_hint(message, "Delete the rows, and call gundb.reset() again.")
 }
 
 sql_function! {

@@ -265,21 +265,24 @@ pub fn add_definers(sites: &[gundb_core::SiteId]) -> Result<()> {
     Ok(())
 }
 
-/// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites.
+/// Returns the excluded streams: those dropped or detached here, and those declared only by untrusted sites. A
+/// stream whose table has been restored is not among them.
 pub fn left_streams() -> Result<Vec<String>> {
+    let statement = "SELECT l.name FROM gundb.left_stream l
+                      WHERE NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.name = l.name) ORDER BY l.name";
     ask(|spi| {
-        let rows = spi.run("SELECT name FROM gundb.left_stream ORDER BY name", &[], Mode::Read, 0)?;
+        let rows = spi.run(statement, &[], Mode::Read, 0)?;
         Ok(rows.iter().filter_map(|row| row.text(1)).collect())
     })
 }
 
-/// Excludes a stream that was dropped or detached here. Returns whether it was not excluded before.
-pub fn leave_stream(name: &str) -> Result<bool> {
+/// Excludes a stream that was dropped or detached here.
+pub fn leave_stream(name: &str) -> Result<()> {
     if !has_peers()? {
-        return Ok(false);
+        return Ok(());
     }
     let statement = "INSERT INTO gundb.left_stream (name) VALUES ($1) ON CONFLICT DO NOTHING";
-    Ok(change(statement, &[arg::text(name)])? > 0)
+    change(statement, &[arg::text(name)]).map(drop)
 }
 
 /// Maximum excluded streams of untrusted definers, since each adds a pattern to this site's hello.

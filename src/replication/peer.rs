@@ -4,6 +4,7 @@ use crate::catalog::{self, Grant, Peer};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
 use crate::log::stamp;
+use crate::pg::boundary;
 use crate::pg::call::Call;
 use crate::replication::url;
 use crate::sql_function;
@@ -383,14 +384,19 @@ sql_function! {
     }
 }
 
+const INVITED: &str = "An invited site needs no grant. To shut it out: SELECT gundb.revoke_site('name');";
+
 sql_function! {
     /// `revoke_peer(role)`
     fn gundb_revoke_peer(call) {
         let name = call.required(call.c_string(0), "role")?;
         if !catalog::delete_grant(name)? {
             catalog::role_of(name)?;
-            return Err(Error::new(state::UNDEFINED_OBJECT, format!("role \"{name}\" is not allowed to connect as a \
-                                                                    peer")).into());
+            let error = Error::new(state::UNDEFINED_OBJECT, format!("role \"{name}\" is not allowed to connect as a peer"));
+            return Err(if catalog::has_invited()? { error.hint(INVITED) } else { error }.into());
+        }
+        if catalog::has_invited()? {
+            boundary::notice_with_hint("invited sites can still connect as this role, on the terms of their invitations", INVITED)?;
         }
         changed();
         Ok(call.void())

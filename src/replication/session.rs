@@ -50,6 +50,7 @@ struct Greeting {
     said_at: i64,
     role: Oid,
     generation: u32,
+    removals: u32,
     peer: String,
     configuration: LinkConfiguration,
     mine: Hello,
@@ -62,6 +63,8 @@ struct PeerSession {
     kind: PeerKind,
     /// Generation of the peer configuration that the link configuration was read from.
     generation: u32,
+    /// Number of streams that had been removed when the session began.
+    removals: u32,
     bound: Vec<String>,
     /// This site and its run when the session began.
     mine: (SiteId, Run),
@@ -143,7 +146,7 @@ impl PeerSession {
         let role = unsafe { pg_sys::GetSessionUserId() };
         let (role_name, grant) = (catalog::role_name(role)?, has_grant.then(granted).transpose()?.map(|found| found.2));
         copy_detection::refuse_held()?;
-        let generation = shared::database()?.peers_generation();
+        let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
         as_owner(catalog::ensure_system_table)?;
         let way = if has_grant { AuthMethod::Grant(role_name.clone()) } else { AuthMethod::Key };
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
@@ -168,7 +171,7 @@ impl PeerSession {
                 .into());
         }
         let said_at = asked_at();
-        let greeting = Greeting { said_at, role, generation, peer: name, configuration, mine, keys: None };
+        let greeting = Greeting { said_at, role, generation, removals, peer: name, configuration, mine, keys: None };
         let mut session = PeerSession::begin(greeting, PeerKind::Inbound(role_name, invited), bound, &theirs)?;
         let (answer, guard) = arrival.answer(session.server.answer_hello(&Database::default(), answer)?)?;
         session.secure(guard).map(|()| (session, answer))
@@ -211,7 +214,7 @@ impl PeerSession {
     }
 
     fn begin(greeting: Greeting, kind: PeerKind, bound: Vec<String>, theirs: &Hello) -> Result<PeerSession> {
-        let Greeting { said_at, role, generation, peer, configuration, mine, .. } = greeting;
+        let Greeting { said_at, role, generation, removals, peer, configuration, mine, .. } = greeting;
         let buffer_owner = match &kind {
             // Two sites may connect as the same role.
             PeerKind::Inbound(role, _) => format!("{role}/{}", theirs.site.0),
@@ -244,6 +247,7 @@ impl PeerSession {
             role,
             kind,
             generation,
+            removals,
             bound,
             mine: (mine.site, mine.run),
             theirs: theirs.site,
@@ -267,6 +271,10 @@ impl PeerSession {
         let generation = database.peers_generation();
         if self.generation != generation {
             let configuration = match &self.kind {
+                // A grant takes the place of the invitation's terms.
+                PeerKind::Inbound(_, Some(_)) if catalog::grant_of(self.role)?.is_some() => {
+                    return Err(anew("the settings of the session have changed").into());
+                }
                 PeerKind::Inbound(_, Some(invited)) => as_owner(|| link_configuration::of_grant(invited, self.role))?,
                 PeerKind::Inbound(_, None) => {
                     let (role, _, grant) = granted()?;
@@ -283,6 +291,9 @@ impl PeerSession {
             && self.bound != as_owner(|| link_configuration::bound_streams(self.role))?
         {
             return Err(anew("the settings of the session have changed").into());
+        }
+        if self.removals != database.removals() {
+            return Err(anew("this site has removed a stream").into());
         }
         let running = database.running();
         if (running.site.as_slice(), running.run) != (self.mine.0.0.as_bytes().as_slice(), self.mine.1.number()) {
@@ -437,7 +448,7 @@ fn greet(call: Call, is_signed: bool) -> Result<Datum> {
     discard();
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
     settings::pin();
-    let generation = shared::database()?.peers_generation();
+    let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
     let configuration = as_owner(|| {
         catalog::ensure_system_table()?;
         link_configuration::of_peer(&peer)
@@ -452,7 +463,7 @@ fn greet(call: Call, is_signed: bool) -> Result<Datum> {
     let role = unsafe { pg_sys::GetSessionUserId() };
     transaction::with(|t| t.in_session = true);
     let (said_at, keys) = (asked_at(), Some((dialled, Options::parse(&peer.options)?.key)));
-    GREETING.set(Some(Greeting { said_at, role, generation, peer: peer.name, configuration, mine, keys }));
+    GREETING.set(Some(Greeting { said_at, role, generation, removals, peer: peer.name, configuration, mine, keys }));
     Ok(bytea(&bytes))
 }
 

@@ -55,6 +55,8 @@ pub struct Database {
     keys_fresh: SpinLock<(u64, pg_sys::TimestampTz)>,
     /// Incremented when peers or their permissions change.
     peers_generation: AtomicU32,
+    /// Incremented when a stream's table is about to be removed.
+    removals: AtomicU32,
     /// Incremented when somebody requests an immediate exchange with all peers.
     syncs_asked: AtomicU32,
     /// The same, counted before a request reads the clock.
@@ -283,6 +285,7 @@ unsafe extern "C-unwind" fn startup() {
                     restoring: AtomicBool::new(false),
                     keys_fresh: SpinLock::new((0, 0)),
                     peers_generation: AtomicU32::new(0),
+                    removals: AtomicU32::new(0),
                     syncs_asked: AtomicU32::new(0),
                     syncs_begun: AtomicU32::new(0),
                     comparisons: SpinLock::new(Mailbox::EMPTY),
@@ -658,6 +661,17 @@ impl Database {
         // A database copied from a template has peers before the launcher knows of it.
         want(pg_sys::Oid::from(self.oid.load(Ordering::Acquire)));
         self.call_worker();
+    }
+
+    /// Makes all sessions begin again, since their peers believe that this site holds the events of a stream that is
+    /// about to go. The caller has locked its table, so no new session reads the clock before the transaction ends.
+    pub fn note_removal(&self) {
+        self.removals.fetch_add(1, Ordering::AcqRel);
+    }
+
+    /// Returns the number of calls of [`Database::note_removal`].
+    pub fn removals(&self) -> u32 {
+        self.removals.load(Ordering::Acquire)
     }
 
     /// Returns a number that increases when peers or their permissions change.

@@ -110,10 +110,11 @@ impl PeerConnection {
         self.peer == *peer && self.secret.as_deref() == secret
     }
 
-    /// Restarts the session if this site's identity, its run or the link configuration has changed.
-    pub fn renew_unless(&mut self, own: (SiteId, u64), configuration: LinkConfiguration) {
+    /// Restarts the session if this site's identity, its run or the link configuration has changed, or if the site
+    /// no longer holds all that it has told the peer.
+    pub fn renew_if_changed(&mut self, own: (SiteId, u64), configuration: LinkConfiguration, has_lost_events: bool) {
         let is_own = self.session.spoke_as().is_none_or(|(site, run)| (site, run.number()) == own);
-        if !is_own || *self.session.configuration() != configuration {
+        if !is_own || has_lost_events || *self.session.configuration() != configuration {
             self.session.renew(configuration);
         }
         // Its next step asks whether the peer is still let in.

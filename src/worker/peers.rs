@@ -45,6 +45,8 @@ pub struct Peers {
     asking: Option<Asking>,
     /// Generation of the peer configuration, and value of `gundb.dial_peers`, that `connections` was built from.
     generation: Option<(u32, bool)>,
+    /// Number of streams that had been removed by then.
+    removals: u32,
     syncs: u32,
     noted: Option<Instant>,
 }
@@ -117,7 +119,7 @@ impl Peers {
         }
         notices.add(notices::PEERS);
         // Changes that commit during the read cause another one.
-        let (mut is_whole, mut asking) = (true, None);
+        let (mut is_whole, mut asking, removals) = (true, None, mine.removals());
         let wanted = transaction(|| {
             if !generation.1 || !catalog::has_peers()? {
                 return Ok(Vec::new());
@@ -148,13 +150,14 @@ impl Peers {
         self.asking = asking.map(|asking| asking.renewed(self.asking.take()));
         let running = mine.running();
         let own = (SiteId(Uuid::from_bytes(running.site)), running.run);
+        let has_lost_events = core::mem::replace(&mut self.removals, removals) != removals;
         let mut before = core::mem::take(&mut self.connections);
         for ((secret, first_password), configuration, peer) in wanted {
             let name = peer.name.clone();
             let kept = before.remove(&name).filter(|connection| connection.is_of(&peer, secret.as_deref()));
             let connection = match kept {
                 Some(mut connection) => {
-                    connection.renew_unless(own, configuration);
+                    connection.renew_if_changed(own, configuration, has_lost_events);
                     connection
                 }
                 None => {

@@ -25,6 +25,7 @@ mod informed_updates;
 mod kills;
 mod large;
 mod large_clocks;
+mod live_links;
 mod loading;
 mod lost_events;
 mod mixed;

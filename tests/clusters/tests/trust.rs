@@ -12,7 +12,7 @@ use std::time::Instant;
 const MARKER: &str = "Tuberculosis";
 const KEYS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'keys'";
 
-async fn site(server: &Cluster, name: &str) -> Session {
+pub async fn site(server: &Cluster, name: &str) -> Session {
     let site = server.database(name).await;
     site.run(&format!("SELECT gundb.set_site_name('{name}'), gundb.create_stream('moves')")).await;
     site
@@ -31,7 +31,7 @@ async fn until_says(site: &Session, sql: &str, part: &str) {
 }
 
 /// Lets one site dial another, with a role of its own and accept = any.
-async fn link(from: &Session, to: &Session, server: &Cluster) {
+pub async fn link(from: &Session, to: &Session, server: &Cluster) {
     let (role, name) = (from.value("SELECT current_database()").await, to.value("SELECT current_database()").await);
     to.run(&format!("CREATE ROLE {role} LOGIN; SELECT gundb.grant_peer('{role}', accept => 'any')")).await;
     from.run(&format!("SELECT gundb.add_peer('{name}', '{}')", url(server.home(), &role, &name))).await;
@@ -49,7 +49,7 @@ fn dump(server: &Cluster, database: &str) -> String {
     String::from_utf8(server.client("pg_dump").arg(database).output().expect("pg_dump").stdout).expect("text")
 }
 
-fn restore(server: &Cluster, database: &str, dump: &str) {
+pub fn restore(server: &Cluster, database: &str, dump: &str) {
     let file = server.home().join("dump.sql");
     std::fs::write(&file, dump).expect("a file");
     let output = server.client("psql").args(["-Xq", "-v", "ON_ERROR_STOP=1", "-f"]).arg(file).arg(database).output();
