@@ -45,8 +45,9 @@ CREATE FUNCTION gundb.shared_views()
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_shared_views';
 COMMENT ON FUNCTION gundb.shared_views() IS
     'Returns the current version of each shared view, and its table here. state: current; behind or altered, with the '
-    'problem; declined, by gundb.drop_view; withdrawn; or no stream. Error 55P03, with the pid, while another session '
-    'locks the definitions.';
+    'problem; declined, by gundb.drop_view; withdrawn; or no stream. Another row, in the state ignored, shows a later '
+    'version by a site whose definitions do not count here. Error 55P03, with the pid, while another session locks the '
+    'definitions.';
 
 -- A strict transition function skips NULL, and takes the first value as its state.
 CREATE FUNCTION gundb.first_step(state anyelement, value anyelement) RETURNS anyelement

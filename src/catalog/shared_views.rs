@@ -2,7 +2,7 @@
 
 use crate::catalog::definitions::define;
 use crate::catalog::own_table;
-use crate::catalog::upcasts::trusted_definitions;
+use crate::catalog::upcasts::{all_definitions, trusted_definitions};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::view::shared::{SharedView, SharedViews, VIEW_DEFINED};
@@ -26,6 +26,12 @@ pub fn shared_views() -> Result<SharedViews> {
         return Ok(SharedViews::default());
     }
     let events = trusted_definitions(None, &[VIEW_DEFINED])?;
+    Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
+}
+
+/// Returns the views that any site has shared, trusted or not.
+pub fn anybodys_views() -> Result<SharedViews> {
+    let events = all_definitions(None, &[VIEW_DEFINED])?;
     Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
 }
 
@@ -79,14 +85,41 @@ pub fn shared_name(relation: Oid) -> Result<Option<String>> {
     })
 }
 
-/// Returns whether a table has privileges, or other than `columns` columns.
-pub fn has_grants_or_columns(relation: Oid, columns: usize) -> Result<bool> {
-    let statement = "SELECT coalesce(c.relacl <> pg_catalog.acldefault('r', c.relowner), false)
-                         OR (SELECT pg_catalog.count(*) <> $2 OR pg_catalog.count(a.attacl) > 0 FROM pg_catalog.pg_attribute a
-                              WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)
-                       FROM pg_catalog.pg_class c WHERE c.oid = $1";
+/// Returns whether a view's table has anything that would be lost with it: privileges, other than `columns` columns,
+/// comments, options, statistics objects, or a place in a publication.
+pub fn has_additions(relation: Oid, columns: usize) -> Result<bool> {
+    let statement = "
+        SELECT coalesce(c.relacl <> pg_catalog.acldefault('r', c.relowner), false)
+            OR coalesce(NOT c.reloptions <@ '{fillfactor=80}', false)
+            OR (SELECT pg_catalog.count(*) <> $2 OR pg_catalog.count(a.attacl) > 0 FROM pg_catalog.pg_attribute a
+                 WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)
+            OR EXISTS (SELECT FROM pg_catalog.pg_description d
+                        WHERE (d.classoid, d.objoid) = (c.tableoid, c.oid)
+                          AND (d.objsubid > 0 OR d.description NOT LIKE '%gundb%'))
+            OR EXISTS (SELECT FROM pg_catalog.pg_statistic_ext s WHERE s.stxrelid = c.oid)
+            OR EXISTS (SELECT FROM pg_catalog.pg_publication_rel p WHERE p.prrelid = c.oid)
+          FROM pg_catalog.pg_class c WHERE c.oid = $1";
     let args = [arg::oid(relation), arg::int8(columns as i64)];
     spi::connect(
         |spi| Ok(spi.run(statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.bool(1)) == Some(true)),
     )
+}
+
+/// Revokes what default privileges have granted on a new table, and gives the table to an owner.
+pub fn reserve_for(relation: Oid, owner: Oid) -> Result<()> {
+    let statements = "
+        SELECT pg_catalog.format('REVOKE ALL ON %s FROM %s', c.oid::regclass,
+                                 CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END), 1
+          FROM pg_catalog.pg_class c, pg_catalog.aclexplode(c.relacl) a WHERE c.oid = $1 AND a.grantee <> c.relowner
+         UNION
+        SELECT pg_catalog.format('ALTER TABLE %s OWNER TO %s', c.oid::regclass, $2::regrole), 2
+          FROM pg_catalog.pg_class c WHERE c.oid = $1 AND c.relowner <> $2
+         ORDER BY 2";
+    as_owner(|| {
+        spi::connect(|spi| {
+            let rows = spi.run(statements, &[arg::oid(relation), arg::oid(owner)], Mode::Latest, 0)?;
+            let statements: Vec<String> = rows.iter().filter_map(|row| row.text(1)).collect();
+            statements.iter().try_for_each(|statement| spi.run_once(statement, Mode::Write).map(drop))
+        })
+    })
 }

@@ -19,11 +19,18 @@ pub(super) struct DefinitionEvent {
     pub kind: String,
     pub key: String,
     pub data: String,
+    /// True if this site or a trusted one wrote it.
+    pub is_trusted: bool,
 }
 
 /// Returns the definitions of some types by this site and trusted sites, for one stream or all, in total order and as
 /// of now.
 pub(super) fn trusted_definitions(stream: Option<&str>, types: &[&str]) -> Result<Vec<DefinitionEvent>> {
+    Ok(all_definitions(stream, types)?.into_iter().filter(|event| event.is_trusted).collect())
+}
+
+/// Like [`trusted_definitions`], with those of all other sites.
+pub(super) fn all_definitions(stream: Option<&str>, types: &[&str]) -> Result<Vec<DefinitionEvent>> {
     if own_table("definition")?.is_none() || own_table("definer")?.is_none() {
         return Ok(Vec::new());
     }
@@ -35,11 +42,8 @@ pub(super) fn trusted_definitions(stream: Option<&str>, types: &[&str]) -> Resul
     let args =
         [arg::text_or_null(stream), text_array_arg(Some(&Vec::from_iter(types.iter().map(ToString::to_string))))];
     let definition = |row: Row| {
-        Some((
-            DefinitionEvent { kind: row.text(1)?, key: row.text(2)?, data: row.text(3)? },
-            row.uuid(4)?,
-            row.bool(5)?,
-        ))
+        let (kind, key, data, is_trusted) = (row.text(1)?, row.text(2)?, row.text(3)?, row.bool(5)?);
+        Some((DefinitionEvent { kind, key, data, is_trusted }, row.uuid(4)?))
     };
     spi::with_latest_snapshot(|| {
         let all: Vec<_> = as_owner(|| {
@@ -51,8 +55,11 @@ pub(super) fn trusted_definitions(stream: Option<&str>, types: &[&str]) -> Resul
         // Reads also work on a server that has not preloaded the library.
         let own = if shared::is_available() { site_if_any()? } else { last_run()?.map(|(site, _)| site) };
         let own = own.map(|site| site.0.into_bytes());
-        let trusted = all.into_iter().filter(|(_, site, is_trusted)| *is_trusted || own == Some(*site));
-        Ok(trusted.map(|(event, ..)| event).collect())
+        let judged = |(event, site): (DefinitionEvent, _)| DefinitionEvent {
+            is_trusted: event.is_trusted || own == Some(site),
+            ..event
+        };
+        Ok(all.into_iter().map(judged).collect())
     })
 }
 

@@ -470,7 +470,8 @@ pub fn without_forced_row_security<T>(f: impl FnOnce() -> Result<T>) -> Result<T
     f()
 }
 
-fn owner_of(table: Oid) -> Result<Oid> {
+/// Returns the owner of a table.
+pub fn owner_of(table: Oid) -> Result<Oid> {
     // SAFETY: a tuple of pg_class, released once it has been read.
     unsafe {
         let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, Datum::from(table));

@@ -94,6 +94,7 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
         catalog::tie_reducer(made, &reducer)?;
     }
     let view = with_current_upcasts(wanted.record)?.with_table(made, catalog::new_view_number()?);
+    warn_if_read_twice(&view)?;
     let record = view.record.clone();
     let mut online = OnlineBuild::new(table, view, true, BTreeSet::new());
     online.fill()?;
@@ -103,6 +104,13 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
     catalog::set_maintained(table, true)?;
     views_changed(table)?;
     Ok(made)
+}
+
+/// Warns if a query reads a value both where it was and where an upcast has moved it.
+pub fn warn_if_read_twice(view: &ViewTable) -> Result<()> {
+    let warnings = catalog::upcasts(&view.record.stream)?.read_twice(&view.view, &catalog::table_label(view.relation)?);
+    let hint = "If the query adds them up, define the view again with the new path alone.";
+    warnings.into_iter().try_for_each(|warning| boundary::warning_with_hint(warning, hint))
 }
 
 /// Tells the author of a query if a revert or a repeated id will read the whole stream.
@@ -163,15 +171,15 @@ fn already_there(wanted: &ViewTable, relation: Oid) -> Result<Datum> {
     };
     // A script that creates a view and then sets its begin must be able to run again.
     if !ViewTable::read(ViewRecord { begins: Vec::new(), ..record })?.is_same(wanted) {
-        return Err(Error::new(
-            state::DUPLICATE_OBJECT,
-            format!("view {label} already exists with a different definition"),
-        )
-        .hint(
-            "To change columns: SELECT gundb.alter_view('name', add => ..., change => ..., drop => ...); To change \
-             anything else: SELECT gundb.drop_view('name'); then create the view again.",
-        )
-        .into());
+        let hint = match wanted.view.query {
+            Some(_) => "Drop it with SELECT gundb.drop_view('name'); then define it again.",
+            None => {
+                "To change columns: SELECT gundb.alter_view('name', add => ..., change => ..., drop => ...); To change \
+                 anything else: SELECT gundb.drop_view('name'); then create the view again."
+            }
+        };
+        let message = format!("view {label} already exists with a different definition");
+        return Err(Error::new(state::DUPLICATE_OBJECT, message).hint(hint).into());
     }
     boundary::notice(format!("view {label} already exists, skipping"))?;
     Ok(Datum::from(relation))

@@ -130,17 +130,23 @@ sql_function! {
     fn gundb_shared_views(call) {
         monitoring::ensure_readable(&["definition", "definer", "view_share", "view_definition", "view_begin", "view_upcast"])?;
         let rows = call.rows();
-        for view in catalog::shared_views()?.iter() {
-            let share = catalog::share(&view.name)?;
-            let (state, problem) = state_of(view, &share)?;
+        let push = |view: &SharedView, relation: Option<Oid>, (state, problem): (&str, Option<String>)| {
             rows.push(&[
                 Some(ret::text(&view.name)),
                 Some(Datum::from(view.version)),
                 Some(ret::text(&view.stream)),
-                share.relation.map(Datum::from),
+                relation.map(Datum::from),
                 Some(ret::text(state)),
                 problem.as_deref().map(ret::text),
             ]);
+        };
+        let trusted = catalog::shared_views()?;
+        for view in trusted.iter() {
+            let share = catalog::share(&view.name)?;
+            push(view, share.relation, state_of(view, &share)?);
+        }
+        for (view, problem) in trusted.ignored(&catalog::anybodys_views()?) {
+            push(&view, None, ("ignored", Some(problem)));
         }
         Ok(rows.done())
     }

@@ -104,6 +104,7 @@ fn local_view(all: &SharedViews, shared: &SharedView) -> Result<Option<ViewTable
 fn bring_to(shared: &SharedView, definition: &Definition, local: Option<ViewTable>) -> Result<Oid> {
     let stream = catalog::table_of(&shared.stream)?;
     let wanted = ViewTable::read(ViewRecord::of(definition.clone()))?;
+    let (mut place, mut owner) = (place_of(shared, stream)?, spi::owner_of(stream)?);
     if let Some(local) = local {
         if local.record.definition() == *definition {
             return Ok(local.relation);
@@ -116,9 +117,12 @@ fn bring_to(shared: &SharedView, definition: &Definition, local: Option<ViewTabl
             let wanted = wanted.with_table(local.relation, local.number);
             return as_table_owner(local.relation, || alter::replace(&local, &wanted)).map(|()| local.relation);
         }
+        // The owner of the old table may have no business with another stream.
+        if local.record.stream == definition.stream {
+            (place, owner) = (catalog::qualified_name(local.relation)?, spi::owner_of(local.relation)?);
+        }
         drop_unless_extended(&local)?;
     }
-    let place = place_of(shared, stream)?;
     advisory::lock_name(&place.schema, &place.table)?;
     if let Some(taken) = spi::with_latest_snapshot(|| catalog::find_table(&place))? {
         let label = catalog::table_label(taken)?;
@@ -126,13 +130,14 @@ fn bring_to(shared: &SharedView, definition: &Definition, local: Option<ViewTabl
             .hint("Rename or drop it, or give the view another name.")
             .into());
     }
-    as_table_owner(stream, || build_new(&place, wanted))
+    let made = as_table_owner(stream, || build_new(&place, wanted))?;
+    catalog::reserve_for(made, owner).map(|()| made)
 }
 
 fn drop_unless_extended(view: &ViewTable) -> Result<()> {
     refuse_at_work(view)?;
     let columns = view.view.key.0.len() + view.view.columns.0.len();
-    if catalog::can_refuse(&view.view, view.relation)? || catalog::has_grants_or_columns(view.relation, columns)? {
+    if catalog::can_refuse(&view.view, view.relation)? || catalog::has_additions(view.relation, columns)? {
         let label = catalog::table_label(view.relation)?;
         let message =
             format!("cannot drop view {label}, because it has indexes, privileges or other additions of yours");

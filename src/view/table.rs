@@ -189,7 +189,7 @@ impl ViewTable {
         }
         let label = catalog::table_label(self.relation)?;
         Err(Error::new(state::WRONG_OBJECT, format!("cannot alter view {label}, because a query defines it"))
-            .hint("Call gundb.define_view with the new query and a higher version.")
+            .hint("Call gundb.define_view with the new query and a higher version. If the view is not shared, drop it first.")
             .into())
     }
 

@@ -11,7 +11,7 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::{self, as_owner, as_table_owner};
 use crate::state::stream;
-use crate::view::declare::{own_stream, refuse_at_work};
+use crate::view::declare::{own_stream, refuse_at_work, warn_if_read_twice};
 use crate::view::rebuild::Rebuild;
 use crate::view::reducer;
 use crate::view::table::ViewTable;
@@ -62,7 +62,11 @@ fn define(name: &str, upcast: &Upcast) -> Result<()> {
         pg_sys::CacheInvalidateRelcacheByRelid(table);
         pg_sys::CommandCounterIncrement();
     }
-    rebuild_outdated(&catalog::views_of(name)?.iter().map(|view| view.relation).collect::<Vec<_>>())
+    let views = catalog::views_of(name)?;
+    for record in &views {
+        warn_if_read_twice(&ViewTable::read(record.clone())?)?;
+    }
+    rebuild_outdated(&views.iter().map(|view| view.relation).collect::<Vec<_>>())
 }
 
 fn is_outdated(view: &ViewRecord) -> Result<bool> {

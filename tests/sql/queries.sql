@@ -99,6 +99,17 @@ SELECT count(*) FROM gundb.view_state WHERE position('qty' IN encode(state, 'esc
 SELECT * FROM wrong;
 SELECT relation, differing FROM gundb.self_check() ORDER BY relation::text;
 
+-- A query that reads a value under both of its names gets a warning. A forgotten event that lacks its order stays in sums.
+SELECT gundb.create_stream('doses');
+INSERT INTO doses (type, key, data) VALUES ('Given', 'ada', '{"ward": "A", "qty": 2, "n": 1}'), ('Given', 'bob', '{"ward": "A", "mg": 3, "n": 2}');
+SELECT gundb.define_view('wards', $$
+    SELECT data->>'ward' AS ward, sum(coalesce(data->>'mg', data->>'qty')::numeric) AS mg,
+           jsonb_agg(key ORDER BY (data->>'n')::int) AS patients FROM doses GROUP BY 1 $$, shared => false);
+SELECT gundb.define_upcast('doses', 'Given', 2, '[{"rename": "qty", "to": "mg"}]');
+SELECT count(*) FROM gundb.forget('doses', 'bob', keep => '{ward, mg}');
+SELECT *, (SELECT count(*) FROM gundb.pending WHERE view = 'wards'::regclass) AS pending FROM wards;
+SELECT gundb.drop_view('wards');
+
 -- The fold list, and the value @data.
 SELECT gundb.create_view('log', 'tickets', '{"all": {"fold": "list", "value": {"Noted": "@data"}},
                                              "by_rank": {"fold": "list", "value": "note", "by": "-rank"}}', types => '{Noted}');

@@ -84,5 +84,22 @@ RESET ROLE;
 SELECT gundb.define_view('theirs', 'SELECT type FROM notes GROUP BY type');
 SELECT relname, relowner::regrole FROM pg_class WHERE relname IN ('mine', 'theirs') ORDER BY 1;
 SELECT gundb.drop_view('mine'), gundb.drop_view('theirs'), gundb.drop_stream('notes');
+
+-- Default privileges grant nothing. A new table has the name and the owner of the old one; a publication holds that.
+ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO regress_definer, PUBLIC;
+SELECT gundb.define_view('kinds', 'SELECT key FROM moves GROUP BY key');
+SELECT has_table_privilege('regress_definer', 'shop.kinds', 'SELECT');
+ALTER TABLE shop.kinds RENAME TO sorts;
+GRANT USAGE ON SCHEMA shop TO regress_definer;
+ALTER TABLE shop.sorts OWNER TO regress_definer;
+SET client_min_messages = error;
+CREATE PUBLICATION warehouse FOR TABLE shop.sorts;
+RESET client_min_messages;
+SELECT gundb.define_view('kinds', 'SELECT type FROM moves GROUP BY type', version => 2);
+DROP PUBLICATION warehouse;
+SELECT gundb.define_view('kinds', 'SELECT type FROM moves GROUP BY type', version => 2);
+SELECT relowner::regrole FROM pg_class WHERE oid = 'shop.sorts'::regclass;
+SELECT gundb.withdraw_view('kinds');
+ALTER DEFAULT PRIVILEGES REVOKE SELECT ON TABLES FROM regress_definer, PUBLIC;
 DROP OWNED BY regress_definer;
 DROP ROLE regress_definer;

@@ -173,6 +173,23 @@ impl Upcasts {
         }
     }
 
+    /// Returns a warning for each value that a view's query reads at its old path and at its new one. Both lead to the
+    /// value, so a query that adds them up counts it twice.
+    pub fn read_twice(&self, view: &View, label: &str) -> BTreeSet<String> {
+        let paths = || view.query.iter().flat_map(|query| query.paths()).filter(|path| path.root == Root::Data);
+        let mut warnings = BTreeSet::new();
+        for rule in self.groups.values().flatten().flat_map(|group| &group.rules) {
+            for old in paths() {
+                let moved = rule.destination_of(&old.steps);
+                if let Some(new) = paths().find(|new| Some(&new.steps) == moved.as_ref()) {
+                    warnings
+                        .insert(format!("view {label} reads {old} and {new}, which an upcast makes the same value"));
+                }
+            }
+        }
+        warnings
+    }
+
     /// Returns the event types that have upcasts.
     pub fn kinds(&self) -> impl Iterator<Item = &str> {
         self.groups.keys().map(String::as_str)

@@ -90,6 +90,8 @@ impl Misspellings {
             }
             _ => None,
         };
+        // A forgotten event lacks its key and properties on purpose.
+        let slip = slip.filter(|_| !event.is_shortened());
         let found = slip.map(|slip| Misspelling { kind: event.kind.to_owned(), slip });
         if let Some(found) = found.filter(|found| self.known.len() < REPORTED_MAX && !self.known.contains(found)) {
             self.known.insert(found.clone());
@@ -175,6 +177,7 @@ fn is_near(a: &str, b: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::chain::HASH;
     use crate::{Hlc, Json, Limits, SiteId};
 
     fn warnings(key: &str, events: &[(&str, &str)]) -> Vec<String> {
@@ -188,7 +191,10 @@ mod tests {
         for (kind, data) in events {
             let data = Json::parse(data, Limits::default()).unwrap();
             let (id, site, hlc) = (Uuid::nil(), SiteId(Uuid::nil()), Hlc::MIN);
-            let event = EventView { key: Some("a"), kind, id, site, hlc, data: &data, meta: &Json::Null };
+            // Data that is null stands for an event that was forgotten.
+            let meta = if data == Json::Null { format!(r#"{{"{HASH}": ""}}"#) } else { "{}".to_owned() };
+            let meta = Json::parse(&meta, Limits::default()).unwrap();
+            let event = EventView { key: Some("a"), kind, id, site, hlc, data: &data, meta: &meta };
             found.check(&view, &event, &view.read(&event));
         }
         found.take().iter().map(|(found, _)| found.warning("v")).collect()
@@ -217,6 +223,7 @@ mod tests {
         assert_eq!(warnings("@key", &[("Sold", r#"{"quantity": 1}"#), ("Sold", "7")]), [no_value]);
         let no_key = r#"view v skips an event of type "Sold", since it lacks the view's key"#;
         assert_eq!(warnings("shop", &[("Sold", r#"{"qty": 1}"#), ("Counted", "{}")]), [no_key]);
+        assert_eq!(warnings("shop", &[("Sold", "null")]), [""; 0]);
     }
 
     #[test]

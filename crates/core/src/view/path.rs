@@ -65,6 +65,13 @@ pub struct EventView<'a> {
     pub meta: &'a dyn Document,
 }
 
+impl EventView<'_> {
+    /// Returns true if the event was forgotten, so that only a part of it is left.
+    pub(super) fn is_shortened(&self) -> bool {
+        self.meta.at(&[Step::Name(crate::chain::HASH.to_owned())]).is_some()
+    }
+}
+
 /// Start of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[allow(missing_docs, reason = "each is the event's field of that name")]

@@ -145,6 +145,27 @@ impl SharedViews {
         self.0.keys().filter_map(|name| self.current(name))
     }
 
+    /// Returns the definitions that would count if all sites were trusted, and do not count here, each with the
+    /// problem. `anybodys` has the definitions of all sites.
+    pub fn ignored(&self, anybodys: &SharedViews) -> Vec<(SharedView, String)> {
+        let is_ignored = |view: &&SharedView| match self.current(&view.name) {
+            Some(current) => match (&current.content, &view.content) {
+                (Content::Defined(current), Content::Defined(other)) => !current.is_same(other),
+                (current, other) => current != other,
+            },
+            None => view.content != Content::Withdrawn,
+        };
+        let problem = |view: &SharedView| {
+            let what = if view.content == Content::Withdrawn { "the withdrawal of version" } else { "version" };
+            format!(
+                "{what} {} is ignored here, because a site with accept = own wrote it, but it counts at that site and \
+                 at those that get it from here; define a higher version here",
+                view.version
+            )
+        };
+        anybodys.iter().filter(is_ignored).map(|view| (view.clone(), problem(view))).collect()
+    }
+
     /// Returns true if any version of a view has this definition. A local view that has one is the shared view.
     pub fn has_definition(&self, name: &str, local: &Definition) -> bool {
         let is_it = |view: &SharedView| matches!(&view.content, Content::Defined(shared) if shared.is_same(local));

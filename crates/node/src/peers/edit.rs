@@ -163,7 +163,8 @@ impl Edit {
         let names: Vec<&str> =
             peers.into_iter().flatten().filter_map(|peer| peer.get("name").and_then(Item::as_str)).collect();
         let meant = gundb_core::similar(name, names.iter().copied());
-        let meant = meant.map(|meant| format!(": did you mean \"{meant}\"?")).unwrap_or_default();
+        let dials_in = || "; for a site that dials in, use gundb revoke or gundb grant drop".to_owned();
+        let meant = meant.map_or_else(dials_in, |meant| format!(": did you mean \"{meant}\"?"));
         ConfigError::Wrong { why: format!("peer \"{name}\" does not exist{meant}") }
     }
 }

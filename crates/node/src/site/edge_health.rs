@@ -79,7 +79,8 @@ fn outdated_view(edge: &Edge) -> Option<Finding> {
 fn shared_views(edge: &Edge) -> Result<Option<Finding>> {
     let problems = Vec::from_iter(edge.shared_view_problems()?.iter().map(|(name, why)| format!("\"{name}\": {why}")));
     let message = format!("Shared views that differ from their current version: {}.", problems.join("; "));
-    let advice = "Drop a view that has the name with gundb view drop NAME. Otherwise, update gundb.";
+    let advice =
+        "Drop a view that has the name with gundb view drop NAME. For a version that cannot be read, update gundb.";
     Ok((!problems.is_empty()).then(|| Finding::new("rebuild", Status::Warning, message, advice)))
 }
 

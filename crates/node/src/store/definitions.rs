@@ -31,6 +31,8 @@ pub struct Definitions {
     pub streams: BTreeMap<String, Stream>,
     /// Names of all declared streams.
     pub known: BTreeMap<StreamId, String>,
+    /// Names of shared views with a later definition that does not count here, each with the problem.
+    pub ignored_views: Vec<(String, String)>,
     /// The latest names of sites.
     pub sites: BTreeMap<SiteId, String>,
     /// Declared streams that this store does not have yet.
@@ -102,8 +104,13 @@ impl Definitions {
             definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
             definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
         }
-        let views = events.iter().filter(|(counts, event)| *counts && event.kind == VIEW_DEFINED);
-        definitions.views = SharedViews::of(views.filter_map(|(_, event)| Some((event.key.as_deref()?, &*event.data))));
+        let views = |of_anybody: bool| {
+            let views = events.iter().filter(|(counts, event)| (*counts || of_anybody) && event.kind == VIEW_DEFINED);
+            SharedViews::of(views.filter_map(|(_, event)| Some((event.key.as_deref()?, &*event.data))))
+        };
+        definitions.views = views(false);
+        let ignored = definitions.views.ignored(&views(true));
+        definitions.ignored_views = ignored.into_iter().map(|(view, problem)| (view.name, problem)).collect();
         events.retain(|(counts, event)| *counts && DEFINITION_TYPES.contains(&event.kind.as_str()));
         for (name, stream) in &mut definitions.streams {
             let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));

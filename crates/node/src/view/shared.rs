@@ -71,6 +71,7 @@ impl Edge {
     /// Returns the shared views that this store does not have in their current version, each with the reason.
     pub(crate) fn shared_view_problems(&self) -> Result<Vec<(String, String)>> {
         let (shown, snapshot, mut problems) = (self.shown(), self.snapshot()?, Vec::new());
+        problems.clone_from(&shown.definitions.ignored_views);
         let all = &shown.definitions.views;
         for shared in all.iter().filter(|shared| shared.content != Content::Withdrawn) {
             let is_needed =

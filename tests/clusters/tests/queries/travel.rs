@@ -100,3 +100,24 @@ async fn shared_views_are_built_replaced_and_withdrawn_everywhere_and_spare_what
     assert_eq!(tokyo.value(HEALTH).await, "No view needs to be rebuilt.");
     stop([boat]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_reports_a_view_that_it_ignores_until_it_defines_a_higher_version() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let hub = cluster.database("hub").await;
+    hub.run("SELECT gundb.create_stream('tickets'), gundb.create_stream('moves')").await;
+    hub.run("CREATE ROLE boat LOGIN; SELECT gundb.grant_peer('boat')").await;
+    let directory = tempfile::tempdir().expect("a directory");
+    let peer = format!("[[peer]]\nname = \"hub\"\nurl = \"{}\"\n", url(cluster.home(), "boat", "hub"));
+    let boat = start(directory.path(), "boat", peer).await;
+    until_same(&hub, &[&boat], "the first exchange").await;
+    assert!(boat.edge.define_view("sales", 2, Definition::of_query(SALES, false).unwrap()).expect("a version"));
+    until(&hub, HEALTH, "\"sales\": version 2 is ignored here").await;
+    assert_eq!(hub.value(STATES).await, "sales 2 ignored");
+    let counted = SALES.replace("AS total", "AS total, count(*) AS lines");
+    hub.run(&format!("SELECT gundb.define_view('sales', $${counted}$$)")).await;
+    assert_eq!(hub.value(STATES).await, "sales 1 current, sales 2 ignored");
+    hub.run(&format!("SELECT gundb.define_view('sales', $${counted}$$, version => 3)")).await;
+    assert_eq!(hub.value(HEALTH).await, "No view needs to be rebuilt.");
+    stop([boat]).await;
+}

@@ -64,8 +64,12 @@ impl Aggregate {
             _ => value.into_datum(),
         };
         let Some(datum) = datum else { return Ok(()) };
-        let by = self.by.as_ref().map(|by| by.evaluate(input)?.into_datum().ok_or("ORDER BY is NULL".to_owned()));
-        let by = by.transpose()?;
+        let by = match self.by.as_ref().map(|by| by.evaluate(input)).transpose()?.map(Value::into_datum) {
+            // Nobody can correct a forgotten event, and the other columns may need what is left of it.
+            Some(None) if input.event.is_some_and(|event| event.is_shortened()) => return Ok(()),
+            Some(None) => return Err("ORDER BY is NULL".to_owned()),
+            by => by.flatten(),
+        };
         // An event writes `first` and `last` once, so that its elements have no conflict with each other.
         if let (Fold::Lww | Fold::Fww, Some(Operation::Write { by: earlier, .. })) = (self.fold, operations.first()) {
             if (by >= *earlier) != (self.fold == Fold::Lww) {

@@ -146,7 +146,10 @@ impl<'a> Compiler<'a> {
             BinaryOperator::Multiply => Binary::Multiply,
             BinaryOperator::Divide => Binary::Divide,
             other => {
-                let hint = "The operators are -> ->> + - * / || and the comparisons.";
+                let hint = match other.to_string().ends_with('-') {
+                    true => "Put a space before the minus sign.",
+                    false => "The operators are -> ->> + - * / || and the comparisons.",
+                };
                 return refuse(self.at, format!("a view cannot use the operator {other}"), hint);
             }
         };

@@ -72,7 +72,7 @@ impl Query {
     }
 
     /// Returns the paths that the query reads. The first element of the array stands for all.
-    pub(in crate::view) fn paths(&self) -> impl Iterator<Item = &Path> {
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
         self.paths.iter()
     }
 
