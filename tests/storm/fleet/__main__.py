@@ -90,6 +90,15 @@ def carry_out(life: Life, world: World) -> None:
     world.exchange_with_all()
     if not holds_within(has_settled, TIMEOUT):
         raise Finding(Verdict.STUCK, f"orders are not done at: {'; '.join(oracles.awaited_sites(world))}")
+
+    def views_agree() -> bool:
+        # A restore of the hub may have undone the last definition.
+        world.hub.define_doses(world.doses_version)
+        world.exchange_with_all()
+        return not oracles.shared_view_faults(world)
+
+    if oracles.shared_view_faults(world) and not holds_within(views_agree, TIMEOUT):
+        raise Finding(oracles.Breach.VIEW, "; ".join(oracles.shared_view_faults(world)))
     oracles.consumers_get_every_id(world)
     oracles.check_step(world)
 

@@ -9,6 +9,16 @@ from storm.server import Server, Session, wait_until
 
 VIEW = '{"name": {"fold": "lww", "value": "name"}}'
 
+# Versions of the shared view "doses": the second has another column, and the third another key. After that they repeat.
+DOSES = """SELECT {key} line->>'drug' AS drug, sum((line->>'mg')::numeric * 2) AS mg {column}
+  FROM visits, jsonb_array_elements(data->'lines') AS line GROUP BY {groups}"""
+NAMES = ", jsonb_agg(data->'name' ORDER BY hlc) AS names, gundb.last(data->>'name' ORDER BY hlc) AS last"
+DOSES_VERSIONS = (
+    DOSES.format(key="", column="", groups="1"),
+    DOSES.format(key="", column=NAMES, groups="1"),
+    DOSES.format(key="key,", column=NAMES, groups="1, 2"),
+)
+
 PREPARE_TEMPLATE = """
 CREATE EXTENSION gundb;
 CREATE TABLE patient (number text PRIMARY KEY, name text);
@@ -67,6 +77,17 @@ PARKING = "mail"
 
 
 @dataclass(frozen=True)
+class Doses:
+    """The state of the shared view at a site."""
+
+    # Digests of the stream, and of the view if it is built.
+    events: str
+    rows: str
+    # Differences between the two.
+    wrong: str
+
+
+@dataclass(frozen=True)
 class Backup:
     """A dump with the site's recovery code, or else a copy of its files in another database."""
 
@@ -102,6 +123,19 @@ class Database:
         self.session.run(
             f"SELECT FROM gundb.append('{stream}', 'Seen', '{json.dumps(data)}', '{key}', id => '{event}')"
         )
+
+    def define_doses(self, version: int) -> None:
+        query = DOSES_VERSIONS[version % len(DOSES_VERSIONS)]
+        self.session.run(f"SELECT FROM gundb.define_view('doses', $${query}$$, version => {version})")
+
+    def doses(self) -> Doses:
+        self.session.ask("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        [events] = self.session.ask("SELECT gundb.digest('visits')::text")
+        is_built = self.session.ask("SELECT state = 'current' FROM gundb.shared_views()") == [True]
+        [rows] = self.session.ask("SELECT gundb.view_digest('doses')::text") if is_built else [""]
+        wrong = self.session.ask("SELECT c::text FROM gundb.check_view('doses') c") if is_built else []
+        self.session.ask("COMMIT")
+        return Doses(events.replace("-", ""), rows.replace("-", ""), " ".join(wrong))
 
     def consume(self) -> None:
         for consumer in CONSUMERS:

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from uuid import UUID
 
-from storm.fleet.database import VIEW, Database
+from storm.fleet.database import VIEW, Database, Doses
 from storm.server import TIMEOUT, run_program, wait_until
 
 WAYS = ("sql", "grpc", "stick")
@@ -124,8 +124,20 @@ class Device:
 
     def places_with(self, marker: str) -> list[str]:
         streams = [json.loads(line)["stream"] for line in self.read("stream", "list").splitlines()]
-        readings = {stream: ["read", stream] for stream in streams} | {"chart": ["view", "show", "chart"]}
+        readings = {stream: ["read", stream] for stream in streams} | {
+            view: ["view", "show", view] for view in self.views()
+        }
         return [place for place, arguments in readings.items() if marker in self.read(*arguments)]
+
+    def views(self) -> list[str]:
+        return [json.loads(line)["view"] for line in self.read("view", "list").splitlines()]
+
+    def doses(self) -> Doses:
+        events = json.loads(self.read("digest", "visits"))["digest"].replace("-", "")
+        if "doses" not in self.views():
+            return Doses(events, "", "")
+        rows = json.loads(self.read("view", "digest", "doses"))["digest"].replace("-", "")
+        return Doses(events, rows, "" if self.attempt([*self.command, "view", "check", "doses"]) else "see above")
 
     def serials(self) -> set[int]:
         """Returns the serial numbers of all events in the store."""

@@ -24,6 +24,8 @@ OCCASIONAL = {
     "restore": 2,
     "lose_revocation": 1,
     "settle": 1,
+    "revert": 2,
+    "redefine": 1,
 }
 
 

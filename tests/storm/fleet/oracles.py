@@ -21,6 +21,7 @@ class Breach(Enum):
     LEAK = "event that a revoked device got"
     SILENT_SITE = "site that is silent for too long beside a green health"
     NOT_ONCE = "id that a consumer got twice, or never"
+    VIEW = "shared view that is missing, or differs from its events or from another site's"
 
 
 def check_step(world: World) -> None:
@@ -92,6 +93,18 @@ def consumers_get_every_id(world: World) -> None:
         site.session.ask("COMMIT")
         if missed:
             raise Finding(Breach.NOT_ONCE, f"at {site.name}, these never came: {', '.join(missed)}")
+
+
+def shared_view_faults(world: World) -> list[str]:
+    """Compares the view at the sites that have the hub's definitions and its events. A worker may still be building."""
+    hub, faults = world.hub.doses(), []
+    for member in (world.hub, world.north, *(device for device in world.admitted() if device not in world.unseen)):
+        doses = member.doses()
+        if doses.wrong:
+            faults.append(f"at {member.name} it differs from its events: {doses.wrong}")
+        elif doses.events == hub.events and (not doses.rows or doses.rows != hub.rows):
+            faults.append(f"{member.name} has {doses}, and the hub {hub}")
+    return faults
 
 
 def awaited_sites(world: World) -> list[str]:

@@ -52,6 +52,7 @@ class World:
         self.gateway = Gateway(program, self.hub, directory, free_port())
         self.devices: list[Device] = []
         self.serial = 0
+        self.doses_version = 1
         self.patients: set[int] = set()
         # The id of the order for each text that has been forgotten.
         self.orders: dict[str, str] = {}
@@ -67,6 +68,7 @@ class World:
 
     def begin(self) -> None:
         self.hub.session.run("SELECT FROM gundb.track_table('patient')")
+        self.hub.define_doses(self.doses_version)
         [code] = self.hub.session.ask("SELECT gundb.invite('north', %s, accept => 'any')", self.hub.url())
         self.north.session.ask("SELECT gundb.join(%s)", code)
         self.exchange_with_north()
@@ -102,15 +104,29 @@ class World:
     def write(self, dice: Dice, copies: int = 1) -> None:
         self.serial += 1
         person, event = dice.pick("person", PERSONS), UUID(int=dice.below("id", 2**64))
+        # The view leaves out an event with an amount that is no number.
+        amounts = [dice.pick(f"mg {line}", (1, 2.5, 10, 10, 200, "x")) for line in range(dice.below("lines", 4))]
+        lines = [{"drug": dice.pick(f"drug {line}", "ab"), "mg": mg} for line, mg in enumerate(amounts)]
         for member in dice.shuffled("writers", range(len(self.members())))[:copies]:
             writer = self.members()[member]
             if dice.chance("price", 20):
                 writer.append("prices", "tea", {"serial": self.serial}, event)
             elif self.may_write(writer, marker := f"Visitor{person}x"):
-                writer.append("visits", f"P-{person}", {"name": marker, "serial": self.serial}, event)
+                writer.append("visits", f"P-{person}", {"name": marker, "serial": self.serial, "lines": lines}, event)
 
     def write_twice(self, dice: Dice) -> None:
         self.write(dice, copies=2)
+
+    def revert(self, dice: Dice) -> None:
+        site = dice.pick("site", (self.hub, self.north))
+        reverted = "SELECT FROM visits r WHERE r.meta->'reverts' ? v.id::text"
+        ids = site.session.ask(f"SELECT id::text FROM visits v WHERE type = 'Seen' AND NOT EXISTS ({reverted})")
+        if ids:
+            site.session.run(f"SELECT FROM gundb.revert('visits', '{{{dice.pick('id', sorted(ids))}}}')")
+
+    def redefine(self, _: Dice) -> None:
+        self.doses_version += 1
+        self.hub.define_doses(self.doses_version)
 
     def admit_patient(self, dice: Dice) -> None:
         if (person := dice.pick("person", PERSONS)) not in self.patients:
