@@ -29,10 +29,13 @@ pub fn shared_views() -> Result<SharedViews> {
     Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
 }
 
-/// Returns the views that any site has shared, trusted or not.
-pub fn anybodys_views() -> Result<SharedViews> {
+/// Returns [`shared_views`], and the views that any site has shared, trusted or not. Both are of one moment.
+pub fn trusted_and_all_views() -> Result<[SharedViews; 2]> {
     let events = all_definitions(None, &[VIEW_DEFINED])?;
-    Ok(SharedViews::of(events.iter().map(|event| (event.key.as_str(), event.data.as_str()))))
+    Ok([false, true].map(|of_anybody| {
+        let events = events.iter().filter(|event| of_anybody || event.is_trusted);
+        SharedViews::of(events.map(|event| (event.key.as_str(), event.data.as_str())))
+    }))
 }
 
 /// Appends a version of a shared view, or its withdrawal.

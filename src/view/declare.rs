@@ -108,6 +108,9 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
 
 /// Warns if a query reads a value both where it was and where an upcast has moved it.
 pub fn warn_if_read_twice(view: &ViewTable) -> Result<()> {
+    if view.view.query.is_none() {
+        return Ok(());
+    }
     let warnings = catalog::upcasts(&view.record.stream)?.read_twice(&view.view, &catalog::table_label(view.relation)?);
     let hint = "If the query adds them up, define the view again with the new path alone.";
     warnings.into_iter().try_for_each(|warning| boundary::warning_with_hint(warning, hint))

@@ -140,12 +140,12 @@ sql_function! {
                 problem.as_deref().map(ret::text),
             ]);
         };
-        let trusted = catalog::shared_views()?;
+        let [trusted, all] = catalog::trusted_and_all_views()?;
         for view in trusted.iter() {
             let share = catalog::share(&view.name)?;
             push(view, share.relation, state_of(view, &share)?);
         }
-        for (view, problem) in trusted.ignored(&catalog::anybodys_views()?) {
+        for (view, problem) in trusted.ignored(&all) {
             push(&view, None, ("ignored", Some(problem)));
         }
         Ok(rows.done())

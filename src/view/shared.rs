@@ -9,7 +9,7 @@ use crate::pg::advisory;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi::{self, as_table_owner};
 use crate::view::alter;
-use crate::view::declare::{build_new, drop_view, refuse_at_work};
+use crate::view::declare::{build_new, drop_view, refuse_at_work, warn_if_read_twice};
 use crate::view::table::ViewTable;
 use gundb_core::view::shared::{Content, SharedView, SharedViews};
 use gundb_core::view::{Definition, KeyPart};
@@ -115,6 +115,7 @@ fn bring_to(shared: &SharedView, definition: &Definition, local: Option<ViewTabl
         };
         if local.record.stream == definition.stream && key(&local) == key(&wanted) {
             let wanted = wanted.with_table(local.relation, local.number);
+            warn_if_read_twice(&wanted)?;
             return as_table_owner(local.relation, || alter::replace(&local, &wanted)).map(|()| local.relation);
         }
         // The owner of the old table may have no business with another stream.
