@@ -98,7 +98,8 @@ def consumers_get_every_id(world: World) -> None:
 def shared_view_faults(world: World) -> list[str]:
     """Compares the view at the sites that have the hub's definitions and its events. A worker may still be building."""
     hub, faults = world.hub.doses(), []
-    for member in (world.hub, world.north, *(device for device in world.admitted() if device not in world.unseen)):
+    members: list[Member] = [world.hub, world.north, *(one for one in world.admitted() if one not in world.unseen)]
+    for member in members:
         doses = member.doses()
         if doses.wrong:
             faults.append(f"at {member.name} it differs from its events: {doses.wrong}")
