@@ -18,10 +18,10 @@ use crate::session::receiver::{Delivery, LocalState, Receiver, Stage};
 use crate::session::sender::{Sender, Turn};
 use crate::session::{abridgement, has_come};
 use crate::withheld;
-use gundb_core::Clock;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::Bundle;
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
+use gundb_core::{Clock, STREAM_DECLARED};
 
 /// Maximum number of pulls in flight.
 pub const PULLS_MAX: usize = 4;
@@ -117,7 +117,10 @@ enum State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Asked {
     Hello,
-    Push,
+    /// `declares` is true if the bundle declares a stream.
+    Push {
+        declares: bool,
+    },
     Pull,
 }
 
@@ -200,7 +203,12 @@ impl Client {
                     (Ok(_), None) => State::Wanted(0),
                 };
             }
-            (State::Live(session), Asked::Push, Reply::Receipt(receipt)) => session.receipt(&receipt, now_ms),
+            (State::Live(session), Asked::Push { declares }, Reply::Receipt(receipt)) => {
+                session.receipt(&receipt, now_ms);
+                // The server end may have left the stream out. It then ends the session at the next call, and its next
+                // hello says so. Until that call, not everything is known to be exchanged.
+                session.news |= declares;
+            }
             (State::Live(session), Asked::Pull, Reply::Bundle(bundle)) => session.bundle(bundle, now_ms),
             _ => self.begin_at(now_ms + FAILED_MS),
         }
@@ -263,7 +271,7 @@ impl Client {
                     return self.poll(now_ms, local);
                 }
                 if let Some(bundle) = session.take_ready(now_ms) {
-                    return Some(self.call(Asked::Push, Call::Push(bundle)));
+                    return Some(self.push(bundle));
                 }
                 if let Some(action) = session.look(now_ms, local) {
                     return Some(action);
@@ -287,7 +295,7 @@ impl Client {
                 };
                 match turn {
                     Turn::Read(query) => Some(Action::Read(query)),
-                    Turn::Send(bundle) => Some(self.call(Asked::Push, Call::Push(bundle))),
+                    Turn::Send(bundle) => Some(self.push(bundle)),
                 }
             }
         }
@@ -340,6 +348,12 @@ impl Client {
     fn begin_at(&mut self, at_ms: u64) {
         self.calls.clear();
         self.state = State::Wanted(at_ms);
+    }
+
+    fn push(&mut self, bundle: Bundle) -> Action {
+        let mut events = bundle.transactions.iter().flat_map(|transaction| &transaction.events);
+        let declares = events.any(|event| event.kind == STREAM_DECLARED);
+        self.call(Asked::Push { declares }, Call::Push(bundle))
     }
 
     fn call(&mut self, asked: Asked, call: Call) -> Action {
