@@ -168,6 +168,31 @@ fn sites_that_write_offline_converge_after_syncing() {
     assert_eq!(edges[2].view_digest("v").unwrap(), digest);
 }
 
+/// A PostgreSQL site that leaves the stream out can say so only by refusing a later call.
+#[test]
+fn caller_that_has_declared_a_stream_asks_again_before_it_rests() {
+    let directory = tempdir().unwrap();
+    let [device, hub] = ["device", "hub"].map(|name| create(&directory.path().join(name), name));
+    meet(&device, &hub);
+    device.create_stream("notes", false).unwrap();
+    let mut here = ClientSession::new("hub", configuration(), WireLimits::default());
+    let mut there = ServerSession::new("device", configuration(), WireLimits::default());
+    here.connected();
+    let mut calls = Vec::new();
+    while let Next::Call(call, request) = here.next(&device, BEGINNING_MS).unwrap() {
+        let (name, response) = match request {
+            Request::Hello(bytes) => ("hello", Response::Hello(there.hello(&hub, &bytes, BEGINNING_MS).unwrap())),
+            Request::Push(bytes) => ("push", Response::Receipt(there.push(&hub, &bytes).unwrap())),
+            Request::Pull(receipt) => {
+                ("pull", Response::Bundle(there.pull(&hub, receipt.as_deref(), BEGINNING_MS).unwrap()))
+            }
+        };
+        calls.push(name);
+        here.answered(call, response, BEGINNING_MS).unwrap();
+    }
+    assert!(calls.ends_with(&["push", "pull"]), "{calls:?}");
+}
+
 #[test]
 fn large_transaction_is_imported_in_parts_and_appears_atomically() {
     let mut random = Random(seed());

@@ -207,7 +207,9 @@ impl Client {
                 session.receipt(&receipt, now_ms);
                 // The server end may have left the stream out. It then ends the session at the next call, and its next
                 // hello says so. Until that call, not everything is known to be exchanged.
-                session.news |= declares;
+                if declares {
+                    session.pull_at_once();
+                }
             }
             (State::Live(session), Asked::Pull, Reply::Bundle(bundle)) => session.bundle(bundle, now_ms),
             _ => self.begin_at(now_ms + FAILED_MS),

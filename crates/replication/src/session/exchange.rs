@@ -121,6 +121,11 @@ impl Exchange {
         self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
     }
 
+    /// Makes a pull due now, however many have brought nothing.
+    pub(super) fn pull_at_once(&mut self) {
+        (self.news, self.idle) = (true, 0);
+    }
+
     /// Returns whether nothing is being read, applied or delayed.
     pub(super) fn is_idle(&self) -> bool {
         !self.applying && !self.delays() && !self.sender.is_reading()
