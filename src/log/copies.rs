@@ -41,7 +41,7 @@ pub fn of_id(spi: &Spi, query: &Query, table: &StreamTable, id: Uuid) -> Result<
 
 /// Returns those of these ids that have several entries in the index of a stream's table, visible or not.
 pub fn maybe_repeated(table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Uuid>> {
-    ids.sort_unstable();
+    ids.sort_unstable_by_key(Uuid::as_u128);
     ids.dedup();
     let mut repeated = Vec::new();
     // SAFETY: the relation and its index are open for as long as the scan.
@@ -78,7 +78,6 @@ unsafe fn walk<'a>(scan: pg_sys::IndexScanDesc, ids: &'a [Uuid], repeated: &mut 
             scan: pg_sys::IndexScanDesc,
             direction: pg_sys::ScanDirection::Type,
         ) -> pg_sys::ItemPointer;
-        fn nocache_index_getattr(entry: pg_sys::IndexTuple, column: i32, of: pg_sys::TupleDesc) -> Datum;
     }
     let (Some(first), Some(last)) = (ids.first(), ids.last()) else { return ids };
     let (mut rest, mut previous, mut steps) = (ids, None, 0);
@@ -95,8 +94,8 @@ unsafe fn walk<'a>(scan: pg_sys::IndexScanDesc, ids: &'a [Uuid], repeated: &mut 
         ];
         pg_sys::index_rescan(scan, range.as_mut_ptr(), 2, core::ptr::null_mut(), 0);
         while !index_getnext_tid(scan, pg_sys::ScanDirection::ForwardScanDirection).is_null() {
-            let id = Uuid::from_bytes(uuid_bytes(nocache_index_getattr((*scan).xs_itup, 1, (*scan).xs_itupdesc)));
-            rest = &rest[rest.iter().take_while(|wanted| **wanted < id).count()..];
+            let id = Uuid::from_bytes(uuid_bytes(first_column((*scan).xs_itup)));
+            rest = &rest[rest.iter().take_while(|wanted| wanted.as_u128() < id.as_u128()).count()..];
             if rest.first() == Some(&id) {
                 repeated.extend(previous.replace(id).filter(|previous| *previous == id));
                 steps = 0;
@@ -108,4 +107,15 @@ unsafe fn walk<'a>(scan: pg_sys::IndexScanDesc, ids: &'a [Uuid], repeated: &mut 
         }
     }
     &[]
+}
+
+/// Returns the first column of an index entry, which is passed by reference and not NULL, as `index_getattr` does.
+unsafe fn first_column(entry: pg_sys::IndexTuple) -> Datum {
+    // SAFETY: the caller's promise. The values follow the header, and a bitmap if any is NULL.
+    unsafe {
+        let has_nulls = u32::from((*entry).t_info) & pg_sys::INDEX_NULL_MASK != 0;
+        let bitmap = if has_nulls { size_of::<pg_sys::IndexAttributeBitMapData>() } else { 0 };
+        let header = size_of::<pg_sys::IndexTupleData>() + bitmap;
+        entry.byte_add(header.next_multiple_of(pg_sys::MAXIMUM_ALIGNOF as usize)).into()
+    }
 }

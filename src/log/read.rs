@@ -148,31 +148,34 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
     /// Emits the transactions after the position.
     fn fill(&mut self, spi: &Spi) -> Result<Stop> {
         let mut transactions = Transactions::after(self.query, self.clock.clock())?;
+        let (mut batch, mut rows) = (Vec::new(), Vec::new());
         loop {
-            let (mut batch, mut rows, mut counted_rows) = (Vec::new(), 0, self.given);
-            while counted_rows < self.query.rows_max && rows < BATCH_ROWS {
-                let Some(transaction) = transactions.next(spi)? else { break };
-                rows += transaction.rows.len();
+            let mut counted_rows = self.given;
+            rows.clear();
+            while counted_rows < self.query.rows_max && rows.len() < BATCH_ROWS {
+                let Some(transaction) = transactions.next(spi, &mut rows)? else { break };
                 counted_rows += transaction.counted_rows;
                 batch.push(transaction);
             }
             if batch.is_empty() {
                 return Ok(if self.given < self.query.rows_max { Stop::End } else { Stop::Full });
             }
-            let repeated = self.repeated(&batch)?;
-            for transaction in &batch {
-                if let Some(stop) = self.give_transaction(spi, transaction, &repeated)? {
+            let repeated = self.repeated(&rows)?;
+            for transaction in batch.drain(..) {
+                if let Some(stop) = self.give_transaction(spi, &transaction, &rows, &repeated)? {
                     return Ok(stop);
                 }
             }
         }
     }
 
-    fn repeated(&self, batch: &[Transaction]) -> Result<Repeated> {
+    fn repeated(&self, rows: &[Fetched]) -> Result<Repeated> {
         let mut by_stream: BTreeMap<usize, Vec<Uuid>> = BTreeMap::new();
-        for row in batch.iter().flat_map(|transaction| &transaction.rows).filter(|row| row.fate != Fate::LeftOut) {
-            by_stream.entry(row.stream).or_default().push(row.id());
+        for rows in rows.chunk_by(|a, b| a.stream == b.stream) {
+            let ids = rows.iter().filter(|row| row.fate != Fate::LeftOut).map(Fetched::id);
+            by_stream.entry(rows[0].stream).or_default().extend(ids);
         }
+        by_stream.retain(|_, ids| !ids.is_empty());
         let mut repeated = Repeated::new();
         for (stream, ids) in by_stream {
             let ids = copies::maybe_repeated(self.query.streams[stream].table, ids)?;
@@ -182,20 +185,22 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
     }
 
     /// Emits a transaction, or as much of it as may be. Returns a reason if nothing may follow.
-    fn give_transaction(&mut self, spi: &Spi, transaction: &Transaction, repeated: &Repeated) -> Result<Option<Stop>> {
+    fn give_transaction(
+        &mut self,
+        spi: &Spi,
+        transaction: &Transaction,
+        rows: &[Fetched],
+        repeated: &Repeated,
+    ) -> Result<Option<Stop>> {
+        let rows = &rows[transaction.rows.clone()];
         let Query { rows_max, splits, .. } = *self.query;
         if !splits {
             if self.given > 0 && self.given + transaction.counted_rows > rows_max {
                 return Ok(Some(Stop::Full));
             }
-            transaction
-                .rows
-                .iter()
-                .map(|row| &row.dot)
-                .chain(&transaction.ends)
-                .for_each(|dot| self.clock.advance(dot));
+            rows.iter().map(|row| &row.dot).chain(&transaction.ends).for_each(|dot| self.clock.advance(dot));
         }
-        for row in &transaction.rows {
+        for row in rows {
             if splits {
                 self.clock.advance(&row.dot);
             }
@@ -251,9 +256,10 @@ impl<F: FnMut(&Found) -> Result<()>> Page<'_, F> {
         parking.reach(*stream, &event)
     }
 
-    fn has_passed_copy(&self, spi: &Spi, row: &Fetched) -> Result<bool> {
+    fn has_passed_copy(&mut self, spi: &Spi, row: &Fetched) -> Result<bool> {
         let copies = copies::of_id(spi, self.query, &self.query.streams[row.stream], row.id())?;
-        Ok(copies.iter().any(|copy| *copy != row.dot && self.clock.clock().covers(copy)))
+        let position = self.clock.clock();
+        Ok(copies.iter().any(|copy| *copy != row.dot && position.covers(copy)))
     }
 
     fn give_one(

@@ -24,7 +24,7 @@ use gundb_core::page::{LaneIndex, LaneKey, Merge, Placed, Row as Coordinates, St
 use gundb_core::{Clock, Dot, Hlc, TransactionId};
 use pgrx::pg_sys::{self, Datum};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use uuid::Uuid;
 
 /// Number of unread events up to which the events of a key are found without the index on keys.
@@ -59,8 +59,8 @@ impl Fetched {
 
 /// A transaction whose turn has come.
 pub struct Transaction {
-    /// Its fetched rows, in total order.
-    pub rows: Vec<Fetched>,
+    /// The place of its fetched rows, in total order, among those of [`Transactions::next`].
+    pub rows: Range<usize>,
     /// Number of rows that the reader gets, unless they are copies of earlier ones.
     pub counted_rows: usize,
     /// Its last event in each lane, if only the rows of a key were fetched.
@@ -119,8 +119,8 @@ impl<'a> Transactions<'a> {
         Ok(Transactions { query, cursors, merge, can_scan, taken: 0, counted: 0, ends: BTreeMap::new() })
     }
 
-    /// Returns the next transaction, if there is one.
-    pub fn next(&mut self, spi: &Spi) -> Result<Option<Transaction>> {
+    /// Returns the next transaction, if there is one, and adds its rows to `rows`.
+    pub fn next(&mut self, spi: &Spi, rows: &mut Vec<Fetched>) -> Result<Option<Transaction>> {
         loop {
             match self.merge.step() {
                 Step::NeedRows(lane) => self.supply_rows(spi, lane)?,
@@ -131,19 +131,20 @@ impl<'a> Transactions<'a> {
                 Step::NeedSpan(transaction) => {
                     self.merge.span(transaction, catalog::span(spi, &transaction.site, transaction.xact)?);
                 }
-                Step::Transaction(placed) => return Ok(Some(self.take(placed))),
+                Step::Transaction(placed) => return Ok(Some(self.take(placed, rows))),
                 Step::Full | Step::End => return Ok(None),
             }
         }
     }
 
-    fn take(&mut self, placed: Placed) -> Transaction {
-        let mut rows = Vec::with_capacity(placed.segments.iter().map(|segment| segment.rows).sum());
+    fn take(&mut self, placed: Placed, rows: &mut Vec<Fetched>) -> Transaction {
+        let first = rows.len();
         for segment in &placed.segments {
             let cursor = &mut self.cursors[segment.lane.0];
-            rows.extend(cursor.rows.drain(..segment.rows));
+            rows.extend((0..segment.rows).filter_map(|_| cursor.rows.pop_front()));
             cursor.taken += segment.rows;
         }
+        let rows = first..rows.len();
         self.taken += rows.len();
         self.counted += placed.counted_rows;
         let ends = self.ends.remove(&placed.transaction).unwrap_or_default();

@@ -168,6 +168,8 @@ pub struct Merge {
     /// the top.
     heap: BinaryHeap<Entry>,
     spans: BTreeMap<TransactionId, Option<Hlc>>,
+    /// An empty buffer for the lanes of a transaction.
+    spare: Vec<usize>,
     rows_max: usize,
     rows_taken: usize,
 }
@@ -191,7 +193,7 @@ impl Merge {
         let lanes: Vec<LaneState> = lanes.into_iter().map(LaneState::new).collect();
         let heap =
             lanes.iter().enumerate().map(|(index, lane)| lane.entry(index, Hlc::MIN, Readiness::Bound)).collect();
-        Merge { lanes, heap, spans: BTreeMap::new(), rows_max, rows_taken: 0 }
+        Merge { lanes, heap, spans: BTreeMap::new(), spare: Vec::new(), rows_max, rows_taken: 0 }
     }
 
     /// Supplies the next rows of a lane, in order of seq, and whether they are the last. Seqs may be missing, for
@@ -247,13 +249,7 @@ impl Merge {
                 return Step::End;
             };
             let head = lane.head(&self.spans);
-            let entry = match head {
-                Head::Ended => None,
-                Head::Incomplete { at_least } | Head::Unplaced { at_least, .. } => {
-                    Some(lane.entry(index, at_least, Readiness::Bound))
-                }
-                Head::Whole { greatest_stamp, .. } => Some(lane.entry(index, greatest_stamp, Readiness::Whole)),
-            };
+            let entry = lane.entry_of(index, head);
             if entry != Some(Reverse((place, readiness, index))) {
                 // The entry was out of date; another lane may come before this one now.
                 self.heap.pop();
@@ -270,16 +266,18 @@ impl Merge {
 
     /// Takes a transaction, whose parts are all at the top of the heap, unless it does not fit into the page.
     fn place(&mut self, transaction: TransactionId, greatest_stamp: Hlc) -> Step {
-        let indices = self.lanes_of(transaction, greatest_stamp);
+        let mut indices = self.lanes_of(transaction, greatest_stamp);
         let lanes = indices.iter().filter_map(|index| self.lanes.get(*index));
         let counted_rows = lanes.map(LaneState::counted_head_rows).sum();
         if self.rows_taken > 0 && self.rows_taken.saturating_add(counted_rows) > self.rows_max {
-            self.push_back(&indices, greatest_stamp, Readiness::Whole);
+            self.push_back(&indices, greatest_stamp);
             return Step::Full;
         }
         let segments = self.take_segments(&indices);
-        self.push_back(&indices, greatest_stamp, Readiness::Bound);
         self.spans.remove(&transaction);
+        self.push_back(&indices, greatest_stamp);
+        indices.clear();
+        self.spare = indices;
         self.rows_taken = self.rows_taken.saturating_add(counted_rows);
         Step::Transaction(Placed { transaction, greatest_stamp, counted_rows, segments })
     }
@@ -287,7 +285,7 @@ impl Merge {
     /// Removes the lanes that begin with this transaction from the heap, and returns them.
     fn lanes_of(&mut self, transaction: TransactionId, greatest_stamp: Hlc) -> Vec<usize> {
         let place = (greatest_stamp, transaction.site, transaction.run);
-        let mut indices = Vec::with_capacity(1);
+        let mut indices = std::mem::take(&mut self.spare);
         while let Some(Reverse((found, _, index))) = self.heap.peek().copied() {
             let lane = self.lanes.get(index);
             if found != place || lane.and_then(LaneState::head_transaction) != Some(transaction) {
@@ -299,10 +297,12 @@ impl Merge {
         indices
     }
 
-    fn push_back(&mut self, indices: &[usize], at_least: Hlc, readiness: Readiness) {
-        for index in indices {
-            if let Some(lane) = self.lanes.get(*index) {
-                self.heap.push(lane.entry(*index, at_least, readiness));
+    /// Puts lanes back into the heap, each at the place of its first transaction, which ends no earlier than `at_least`.
+    fn push_back(&mut self, indices: &[usize], at_least: Hlc) {
+        for &index in indices {
+            if let Some(lane) = self.lanes.get_mut(index) {
+                let head = lane.head(&self.spans);
+                self.heap.push(lane.entry_of(index, head).unwrap_or(lane.entry(index, at_least, Readiness::Bound)));
             }
         }
     }
@@ -310,9 +310,11 @@ impl Merge {
     /// Takes the first transaction off these lanes, as segments in total order.
     fn take_segments(&mut self, indices: &[usize]) -> Vec<Segment> {
         if let [index] = indices {
-            let rows = self.lanes.get_mut(*index).into_iter().flat_map(LaneState::take_head);
-            let whole = rows.map(|row| Segment::of_row(*index, row.seq)).reduce(Segment::with);
-            return whole.into_iter().collect();
+            let whole = self
+                .lanes
+                .get_mut(*index)
+                .and_then(|lane| lane.take_head().map(|row| Segment::of_row(*index, row.seq)).reduce(Segment::with));
+            return whole.map_or_else(Vec::new, |whole| vec![whole]);
         }
         let mut rows: Vec<(Hlc, LaneKey, Seq, usize)> = Vec::new();
         for index in indices {
@@ -349,6 +351,17 @@ impl LaneState {
         Reverse(((at_least, self.key.site, self.key.lane.run()), readiness, index))
     }
 
+    /// Returns the entry for the lane's first transaction; None if the lane has ended.
+    fn entry_of(&self, index: usize, head: Head) -> Option<Entry> {
+        match head {
+            Head::Ended => None,
+            Head::Incomplete { at_least } | Head::Unplaced { at_least, .. } => {
+                Some(self.entry(index, at_least, Readiness::Bound))
+            }
+            Head::Whole { greatest_stamp, .. } => Some(self.entry(index, greatest_stamp, Readiness::Whole)),
+        }
+    }
+
     fn head_transaction(&self) -> Option<TransactionId> {
         let xact = self.rows.front()?.xact;
         Some(TransactionId { site: self.key.site, run: self.key.lane.run(), xact })
@@ -381,6 +394,6 @@ impl LaneState {
 
     fn take_head(&mut self) -> impl Iterator<Item = Row> + '_ {
         let taken = std::mem::take(&mut self.head_rows);
-        self.rows.drain(..taken)
+        (0..taken).filter_map(|_| self.rows.pop_front())
     }
 }

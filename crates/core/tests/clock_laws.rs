@@ -61,6 +61,8 @@ proptest! {
             encoded.advance(&dot);
             if is_read {
                 prop_assert_eq!(encoded.bytes(), plain.encode());
+            } else if further % 3 == 0 {
+                prop_assert_eq!(encoded.clock(), &plain);
             }
         }
         prop_assert_eq!(encoded.into_clock(), plain);
