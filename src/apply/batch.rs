@@ -36,7 +36,7 @@ impl Work<'_> {
         self.keep_rest(&all, &verdicts, waited.as_deref())?;
         let mut stored = StoredLanes::default();
         taken(&all, &verdicts).for_each(|event| stored.add(&event.dot));
-        stored.update_views(self.database, self.local)?;
+        stored.update_views(self.database, self.local, Some(&Vec::from_iter(taken(&all, &verdicts))))?;
         let held = all.iter().zip(&verdicts).filter(|(_, verdict)| **verdict == Verdict::Held);
         arrival::come_again(&held.flat_map(|(incoming, _)| &incoming.transaction.events).collect::<Vec<_>>())?;
         let outcomes = counts.into_iter().zip(verdicts).map(|(events, verdict)| Outcome { events, verdict });

@@ -130,7 +130,7 @@ impl Work<'_> {
         }
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
-        stored.update_views(self.database, self.local)?;
+        stored.update_views(self.database, self.local, None)?;
         Ok(chunked.waited.is_none().then_some(Outcome { events: summary.events, verdict }))
     }
 

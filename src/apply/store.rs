@@ -123,7 +123,8 @@ impl StoredLanes {
     }
 
     /// Updates views and tracked tables with the stored events, and records the events in the transaction's state.
-    pub fn update_views(&self, database: &Database, local: &LocalState) -> Result<()> {
+    /// `events` are all of them, if they are still in memory.
+    pub fn update_views(&self, database: &Database, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
         let streams = self.0.keys().map(|(stream, ..)| *stream).collect::<BTreeSet<_>>();
         // Definitions come first, since they say how tables take the other events.
         let (system, others): (Vec<_>, Vec<_>) = streams.into_iter().partition(|stream| *stream == system_stream());
@@ -143,7 +144,7 @@ impl StoredLanes {
             }
             // SAFETY: the table is open.
             unsafe {
-                tracking::merge::bring_in(open.relation(), &open.stream, &lanes)?;
+                tracking::merge::bring_in(open.relation(), &open.stream, &lanes, events)?;
                 view::bring_in(open.relation(), &open.stream, &lanes)?;
             }
             if local.has_forgotten.get() {

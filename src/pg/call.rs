@@ -350,9 +350,11 @@ pub mod ret {
         datum::varlena(text.as_bytes())
     }
     pub fn c_string(text: &str) -> Result<Datum> {
-        let text = std::ffi::CString::new(text).map_err(|_| internal("a text contained a NUL byte"))?;
-        // SAFETY: pstrdup copies the string into the current memory context.
-        Ok(Datum::from(unsafe { pg_sys::pstrdup(text.as_ptr()) }))
+        if text.contains('\0') {
+            return Err(internal("a text contained a NUL byte"));
+        }
+        // SAFETY: pnstrdup copies that many bytes into the current memory context, and ends them with a NUL.
+        Ok(Datum::from(unsafe { pg_sys::pnstrdup(text.as_ptr().cast(), text.len()) }))
     }
     pub fn int8(value: i64) -> Datum {
         Datum::from(value)

@@ -74,8 +74,15 @@ pub fn may_lose(column: &Column, text: &str) -> bool {
     match column.form {
         Form::Text => text.ends_with(' '),
         Form::Boolean | Form::Smallint | Form::Integer | Form::Bigint | Form::Json | Form::Jsonb => false,
+        _ if column.base.0 == pg_sys::NUMERICOID && column.scale.is_some_and(|scale| has_places(text, scale)) => false,
         _ => column.base.1 >= 0 || column.characters_max.is_some() || !column.other_types.is_empty(),
     }
+}
+
+/// Returns true if a text ends with a point and at least one digit, but at most `scale`.
+fn has_places(text: &str, scale: usize) -> bool {
+    let places = text.bytes().rev().take_while(u8::is_ascii_digit).count();
+    (1..=scale).contains(&places) && text[..text.len() - places].ends_with('.')
 }
 
 /// Returns true if a column, which shows the text of an event as `shown`, has lost some of its value. `peer` is the

@@ -18,10 +18,16 @@ use pgrx::pg_sys;
 use std::ops::ControlFlow;
 
 /// Brings a stream's tracked table, if it has one, up to date with what was stored in each lane after the given seq.
+/// `events` include all of those, if they are still in memory.
 ///
 /// # Safety
 /// `relation` is the stream's open table.
-pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(SiteId, Lane, u64)]) -> Result<()> {
+pub unsafe fn bring_in(
+    relation: pg_sys::Relation,
+    stream: &Stream,
+    lanes: &[(SiteId, Lane, u64)],
+    events: Option<&[&Event]>,
+) -> Result<()> {
     let Some(table) = table::of_stream(&stream.name)? else { return Ok(()) };
     if !catalog::shares_tables()? {
         return Ok(());
@@ -63,7 +69,7 @@ pub unsafe fn bring_in(relation: pg_sys::Relation, stream: &Stream, lanes: &[(Si
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
     with_histories(&tracked, Visibility::Latest, |histories| {
         let arrived =
-            Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes)? };
+            Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
         let mut batch = Batch::new(histories);
         each_key(&mut |key, late, event| {
             let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));

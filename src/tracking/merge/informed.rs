@@ -17,7 +17,7 @@ use crate::pg::spi;
 use crate::tracking::histories::{Histories, change};
 use gundb_core::forget::NO_SALT;
 use gundb_core::tracked::{Action, UPDATED};
-use gundb_core::{Dot, Json, Lane, SiteId};
+use gundb_core::{Dot, Event, Json, Lane, SiteId};
 use pgrx::pg_sys::{self, TransactionId};
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -36,8 +36,12 @@ pub struct Informed {
 
 impl Informed {
     /// Collects the unseen events for those stored after these seqs. None unless all are of one run of a site that
-    /// tracks the table, and are more than the others that it had not seen.
-    pub fn collect(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<Option<Informed>> {
+    /// tracks the table, and are more than the others that it had not seen. `events` save reading those again.
+    pub fn collect(
+        histories: &Histories,
+        lanes: &[(SiteId, Lane, u64)],
+        events: Option<&[&Event]>,
+    ) -> Result<Option<Informed>> {
         let Some(&(site, first, _)) = lanes.first() else { return Ok(None) };
         let (stream, run) = (histories.stream, (site, first.run()));
         let is_tracking =
@@ -51,17 +55,24 @@ impl Informed {
             let Some(unseen) = unseen_lanes(histories, lanes)? else { return Ok(None) };
             // SAFETY: a snapshot is active.
             let horizon = unsafe { (*pg_sys::GetActiveSnapshot()).xmin };
-            let mut informed = Informed { hasher: RandomState::new(), has_several: HashMap::new(), horizon };
-            for &(site, lane, after) in lanes.iter().chain(&unseen) {
+            let has_several = HashMap::with_capacity(events.map_or(0, <[_]>::len));
+            let mut informed = Informed { hasher: RandomState::new(), has_several, horizon };
+            let own = events.into_iter().flatten().filter(|event| event.dot.stream == stream.id);
+            own.for_each(|event| informed.add(event.key.as_deref()));
+            for &(site, lane, after) in lanes.iter().filter(|_| events.is_none()).chain(&unseen) {
                 histories.walk(EventScan::Lane { index: stream.primary_key, site, lane, after }, |event| {
-                    if let Some(hash) = event.key.map(|key| informed.hasher.hash_one(key)) {
-                        informed.has_several.entry(hash).and_modify(|several| *several = true).or_insert(false);
-                    }
+                    informed.add(event.key);
                     Ok(())
                 })?;
             }
             Ok(Some(informed))
         })
+    }
+
+    fn add(&mut self, key: Option<&str>) {
+        if let Some(hash) = key.map(|key| self.hasher.hash_one(key)) {
+            self.has_several.entry(hash).and_modify(|several| *several = true).or_insert(false);
+        }
     }
 
     /// Returns the values that an arriving event sets, if it is an informed update that does nothing else.

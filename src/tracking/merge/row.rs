@@ -9,7 +9,6 @@ use crate::tracking::merge::writer::{Found, Writer};
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::{Change, Patch, merge_crdts, number};
 use gundb_core::{Hlc, Json, Lane, SiteId};
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Number of events from which on a key's old updates are not read again when new ones arrive.
@@ -85,8 +84,7 @@ pub fn write(
     };
     let Wanted { row, is_long, apart, is_contested, is_made_up } = match (lack, values) {
         (Lack::Events(arrived), Some(values)) if is_informed(arrived) => {
-            let patches = values.iter().map(|(column, value)| (column.as_str(), Patch::Set(Cow::Borrowed(value))));
-            let row = patched(writer, &key_row, &patches.collect())?;
+            let row = with_values(writer, &key_row, values)?;
             if cfg!(debug_assertions) {
                 let of_history = wanted(writer, histories, key, &key_row, lack)?.row;
                 // SAFETY: rows of the table.
@@ -194,6 +192,18 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
         is_contested,
         is_made_up,
     })
+}
+
+/// Returns the row that the writer has found, with the values of these properties.
+fn with_values(writer: &mut Writer, key_row: &Row, values: &[(String, Json)]) -> Result<Row> {
+    let (tracked, mut row) = (writer.tracked, writer.old.as_ref().unwrap_or(key_row).clone());
+    for (property, json) in values {
+        let at = tracked.columns.iter().position(|column| column.property == *property);
+        if let Some(at) = at.filter(|at| !tracked.key.contains(at)) {
+            row.set(tracked.columns[at].place, writer.input.value(at, json)?);
+        }
+    }
+    Ok(row)
 }
 
 /// Returns the row that the writer has found, or a new one with its defaults, with these changes.

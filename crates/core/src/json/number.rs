@@ -37,7 +37,7 @@ impl Number {
 
     /// Reads a number token, whose grammar the scanner has checked. Its canonical text must not exceed the limit.
     pub(super) fn from_token(token: &str, limit_bytes: usize) -> Result<Number, ParseNumberError> {
-        if is_canonical_integer(token) && token.len() <= limit_bytes {
+        if is_canonical_token(token) && token.len() <= limit_bytes {
             return Ok(Number(token.into()));
         }
         let decimal = Decimal::of_token(token).map_err(ParseNumberError::Overflow)?;
@@ -60,10 +60,11 @@ impl fmt::Debug for Number {
     }
 }
 
-/// Returns true for integers that print as they were written, which most numbers are.
-fn is_canonical_integer(token: &str) -> bool {
-    let digits = token.strip_prefix('-').unwrap_or(token);
-    token != "-0" && digits.len() < 1000 && digits.bytes().all(|byte| byte.is_ascii_digit())
+/// Returns true for tokens that print as they were written, as most do: short, without an exponent, and no minus zero.
+pub(super) fn is_canonical_token(token: &str) -> bool {
+    let is_minus_zero =
+        token.strip_prefix('-').is_some_and(|rest| rest.bytes().all(|byte| matches!(byte, b'0' | b'.')));
+    token.len() < 1000 && !is_minus_zero && !token.bytes().any(|byte| matches!(byte, b'e' | b'E'))
 }
 
 /// A parsed number: the digits before and after the point as written, and the position of the point after the exponent

@@ -118,7 +118,10 @@ pub fn canonical_text(text: &str, limits: Limits) -> Result<String, JsonError> {
 
 /// Returns whether a text is its own [`canonical_text`]. Builds no tree, since every received event is checked.
 pub fn is_canonical(text: &str, limits: Limits) -> bool {
-    text.len() <= limits.bytes && reprinted(text, limits.depth).is_some_and(|printed| printed == text)
+    // Most events have no meta.
+    let is_empty_object = text == "{}" && limits.depth > 0;
+    text.len() <= limits.bytes
+        && (is_empty_object || reprinted(text, limits.depth).is_some_and(|printed| printed == text))
 }
 
 /// Prints a text token by token. None if it is invalid, gets longer, or has keys out of jsonb's order.
@@ -149,6 +152,7 @@ fn reprinted(text: &str, depth_max: usize) -> Option<String> {
             Token::Null => printer.null(),
             Token::Bool(value) => printer.bool(value),
             Token::String(value) => printer.string(&value),
+            Token::Number(token) if super::number::is_canonical_token(token) => printer.number(token),
             Token::Number(token) => printer.number(Number::from_token(token, text.len()).ok()?.as_str()),
         };
         printed.ok()?;
