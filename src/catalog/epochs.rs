@@ -8,6 +8,7 @@
 
 use crate::catalog::argument::{hlcs, int8s, uuids};
 use crate::catalog::epoch_blocks::{blocks_around, damaged, packed_epochs};
+use crate::catalog::epoch_table::{self, write_directly};
 use crate::catalog::{extension, hlc_arg, keeps_contacts, lookup};
 use crate::error::{Result, internal};
 use crate::pg::datum;
@@ -103,10 +104,7 @@ fn each_recent(
     let mut passed = BTreeSet::new();
     for near in Vec::from_iter(epochs.iter().copied()).chunk_by(is_near) {
         let (Some(first), Some(last)) = (near.first(), near.last()) else { continue };
-        let run = first.run.number() as i64;
-        let mut conditions = vec![lookup::is_site(0, &first.site)];
-        conditions.extend(lookup::is_between(1, run, run));
-        conditions.extend(lookup::is_between(2, first.number as i64, last.number as i64));
+        let conditions = epoch_table::numbers(first, last.number);
         // SAFETY: the columns of the table and its index.
         unsafe {
             lookup::each(("epoch", "epoch_number"), conditions, |[_, _, number, clock, since, base]| {
@@ -169,6 +167,15 @@ pub fn epoch_records(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
     let recent = found.iter().map(|record| record.epoch).collect();
     found.extend(packed_epochs(&(epochs - &recent))?);
     Ok(found)
+}
+
+/// Like [`epoch_records`], for the epochs of events that are sent. Successive bundles mostly name the same one.
+pub fn epochs_to_send(epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
+    if let Some(sent) = epochs.first().filter(|_| epochs.len() == 1).and_then(epoch_cache::sent) {
+        debug_assert!(epoch_records(epochs)?.iter().all(|stored| stored.clock == sent.clock), "stale epoch");
+        return Ok(vec![sent]);
+    }
+    epoch_records(epochs).inspect(|found| found.last().cloned().into_iter().for_each(epoch_cache::put_sent))
 }
 
 /// Returns those of the epochs that are known here.
@@ -244,7 +251,7 @@ fn row_before(epoch: Epoch) -> Result<Option<EpochRow>> {
 pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
     match rows {
         [] => return Ok(()),
-        [row] if has_bases()? => return insert_epoch(row),
+        [row] if write_directly(|table| table.insert(&row.epoch, &row.clock, row.since, row.base))? => return Ok(()),
         _ => {}
     }
     let args = [
@@ -263,24 +270,13 @@ pub fn insert_epochs(rows: &[EpochRow]) -> Result<()> {
     as_owner(|| spi::connect(|spi| spi.run(&statement, &args, Mode::Write, 0).map(drop)))
 }
 
-/// Stores the row of one epoch, without the cost of arrays.
-fn insert_epoch(EpochRow { epoch, base, since, clock }: &EpochRow) -> Result<()> {
-    let extension = extension()?;
-    let args = [
-        arg::uuid(epoch.site.0.as_bytes()),
-        arg::int8(epoch.run.number() as i64),
-        arg::int8(epoch.number as i64),
-        arg::of(extension.clock_type, Some(datum::varlena(&clock.encode()))),
-        arg::of(extension.hlc_type, since.map(|since| datum::to_stored(since.to_bits()).into())),
-        arg::of(pg_sys::INT8OID, base.map(|base| Datum::from(base as i64))),
-    ];
-    let statement = "INSERT INTO gundb.epoch (site, run, number, clock, since, base) VALUES ($1, $2, $3, $4, $5, $6)";
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Write, 0).map(drop)))
-}
-
-/// Deletes an epoch of the run, if it did not begin before `since`.
-pub fn delete_epoch(Epoch { site, run, number }: Epoch, since: Hlc) -> Result<()> {
-    let since = hlc_arg(since)?;
+/// Deletes one of the run's last epochs, if it did not begin before `since`. The caller has the lock on epochs, and a
+/// snapshot taken after it.
+pub fn delete_epoch(epoch: Epoch, since: Hlc) -> Result<()> {
+    if write_directly(|table| table.delete(&epoch, since))? {
+        return Ok(());
+    }
+    let (Epoch { site, run, number }, since) = (epoch, hlc_arg(since)?);
     as_owner(|| {
         spi::connect(|spi| {
             spi.run(

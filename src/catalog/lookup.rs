@@ -55,9 +55,22 @@ pub fn is_between(column: usize, least: i64, greatest: i64) -> Vec<ScanKeyData> 
 /// # Safety
 /// The conditions fit the types of the columns, and are in the order of the index's columns.
 pub unsafe fn each<const N: usize>(
+    names: (&str, &str),
+    conditions: Vec<ScanKeyData>,
+    mut found: impl FnMut([Option<Datum>; N]) -> Result<()>,
+) -> Result<()> {
+    // SAFETY: the caller's promise.
+    unsafe { each_with_tid(names, conditions, |_, columns| found(columns)) }
+}
+
+/// Like [`each`], with the TID of each row.
+///
+/// # Safety
+/// The conditions fit, as for [`each`].
+pub unsafe fn each_with_tid<const N: usize>(
     (table, index): (&str, &str),
     mut conditions: Vec<ScanKeyData>,
-    mut found: impl FnMut([Option<Datum>; N]) -> Result<()>,
+    mut found: impl FnMut(pg_sys::ItemPointerData, [Option<Datum>; N]) -> Result<()>,
 ) -> Result<()> {
     let table = own_table(table)?.ok_or_else(|| internal(format!("table gundb.{table} is gone")))?;
     // SAFETY: the caller's promise. After an error, the rollback closes the scan.
@@ -71,9 +84,12 @@ pub unsafe fn each<const N: usize>(
         while !try_pg(|| systable_getnext(scan))?.is_null() {
             let (slot, columns) = ((*scan).slot, N.min((*(*relation).rd_att).natts as usize));
             pg_sys::slot_getsomeattrs(slot, columns as i32);
-            found(core::array::from_fn(|i| {
-                (i < columns && !*(*slot).tts_isnull.add(i)).then(|| *(*slot).tts_values.add(i))
-            }))?;
+            found(
+                (*slot).tts_tid,
+                core::array::from_fn(|i| {
+                    (i < columns && !*(*slot).tts_isnull.add(i)).then(|| *(*slot).tts_values.add(i))
+                }),
+            )?;
         }
         pg_sys::systable_endscan(scan);
         pg_sys::table_close(relation, pg_sys::NoLock as pg_sys::LOCKMODE);

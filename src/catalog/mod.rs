@@ -14,6 +14,7 @@ mod definitions;
 mod documents;
 mod early;
 mod epoch_blocks;
+mod epoch_table;
 mod epochs;
 mod extension;
 mod forgotten;

@@ -32,6 +32,8 @@ struct Kept {
     open: Vec<(u64, Change)>,
     /// The tables that the clock covers.
     tables: BTreeMap<u32, Table>,
+    /// The tables of the last call. Those in `tables` are among them.
+    listed: Vec<(Oid, StreamId)>,
 }
 
 struct Table {
@@ -116,14 +118,14 @@ impl Kept {
 
     /// Removes the tables that are not among these.
     fn retain(&mut self, tables: &[StreamTable]) {
-        let is_known = |table: &&StreamTable| {
-            self.tables.get(&table.table.to_u32()).is_some_and(|known| known.stream == table.stream)
-        };
-        if tables.iter().filter(is_known).count() < self.tables.len() {
-            let present: BTreeSet<u32> = tables.iter().filter(is_known).map(|table| Oid::to_u32(table.table)).collect();
-            let gone: Vec<u32> = self.tables.keys().copied().filter(|table| !present.contains(table)).collect();
-            gone.into_iter().for_each(|table| self.remove(table));
+        let listed = tables.iter().map(|table| (table.table, table.stream));
+        if listed.clone().eq(self.listed.iter().copied()) {
+            return;
         }
+        self.listed = listed.collect();
+        let present: BTreeSet<_> = self.listed.iter().map(|(table, stream)| (table.to_u32(), *stream)).collect();
+        let gone = self.tables.iter().filter(|(oid, table)| !present.contains(&(**oid, table.stream)));
+        Vec::from_iter(gone.map(|(oid, _)| *oid)).into_iter().for_each(|table| self.remove(table));
     }
 
     fn remove(&mut self, table: u32) {
@@ -160,9 +162,20 @@ unsafe fn read_moved(
         clock.set(&Dot { site, stream, lane, seq });
     }
     let Some((site, run)) = run else { return };
-    // A lane that only this transaction had written is gone after a rollback.
-    let before = clock.lanes(site, stream).iter().filter(|(lane, _)| lane.run() == run).map(|(lane, _)| (*lane, 0));
+    let known = clock.lanes(site, stream).iter().map(|(lane, _)| *lane).filter(|lane| lane.run() == run);
+    // Known lanes are looked up one by one, which is quicker, and new ones are searched between them.
+    let (mut heads, mut next) = (Vec::new(), Some(0));
     // SAFETY: the caller's promise.
-    let heads: BTreeMap<_, _> = before.chain(unsafe { scan.heads_of_run(&site, run) }).collect();
+    unsafe {
+        for lane in known {
+            if let Some(first) = next.filter(|first| *first < lane.number()) {
+                heads.extend(scan.heads_of_run(&site, run, first..=lane.number() - 1));
+            }
+            // A lane that only this transaction had written is gone after a rollback.
+            heads.push((lane, scan.head(&site, lane).map_or(0, |head| head.seq)));
+            next = lane.number().checked_add(1);
+        }
+        heads.extend(next.into_iter().flat_map(|first| scan.heads_of_run(&site, run, first..=u16::MAX)));
+    }
     heads.into_iter().for_each(|(lane, seq)| clock.set(&Dot { site, stream, lane, seq }));
 }

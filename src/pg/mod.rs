@@ -6,6 +6,7 @@
 //! | `call`, `datum`, `jsonb`, `jsonb_builder` | arguments and results; values as bytes; documents read and built |
 //! | `spi`, `executor`, `limit` | running SQL; the statement that is running; its LIMIT |
 //! | `scan`, `index`, `relation`, `advisory` | scans of a stream's table; its indexes; the relation cache; locks |
+//! | `head_hints` | where a scan first looks for the head of a lane |
 //! | `sequence`, `planner` | setting sequences; the substitute for `setval` in plans |
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
@@ -23,6 +24,7 @@ pub mod datum;
 pub mod executor;
 pub mod generated;
 pub mod guc;
+mod head_hints;
 pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;

@@ -10,6 +10,7 @@
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
+use crate::pg::head_hints;
 use gundb_core::fold::EventPosition;
 use gundb_core::{Chain, Hlc, Lane, Run, SiteId, page};
 use pgrx::itemptr::item_pointer_get_both;
@@ -416,23 +417,27 @@ impl Scan {
     /// # Safety
     /// The relation given to `begin` is still open.
     pub unsafe fn head(&mut self, site: &SiteId, lane: Lane) -> Option<Head> {
-        let site = *site.0.as_bytes();
-        let mut keys =
-            unsafe { [equals_site(&site), compares(column::LANE, Strategy::Equal, to_stored(lane.to_bits()))] };
-        unsafe { self.first(&mut keys, false).then(|| self.row()) }
+        // A scan tests all entries of a page that meet its conditions, so it first leaves out those below the hint.
+        let (site, table) = (*site.0.as_bytes(), unsafe { (*self.relation).rd_id });
+        let head = head_hints::get(table, lane).into_iter().chain([0]).find_map(|least| unsafe {
+            let lane = compares(column::LANE, Strategy::Equal, to_stored(lane.to_bits()));
+            let mut keys = [equals_site(&site), lane, compares(column::SEQ, Strategy::AtLeast, least as i64)];
+            self.first(&mut keys[..if least > 0 { 3 } else { 2 }], false).then(|| self.row())
+        });
+        head.inspect(|head| head_hints::put(table, lane, head.seq))
     }
 
-    /// Returns the lanes of a run, each with the seq of its last event.
+    /// Returns the lanes of a run with these numbers, each with the seq of its last event.
     ///
     /// # Safety
     /// The table is open, as for `head`.
-    pub unsafe fn heads_of_run(&mut self, site: &SiteId, run: Run) -> Vec<(Lane, u64)> {
+    pub unsafe fn heads_of_run(&mut self, site: &SiteId, run: Run, numbers: RangeInclusive<u16>) -> Vec<(Lane, u64)> {
         let (site, mut heads) = (*site.0.as_bytes(), Vec::new());
         let stored = |number| to_stored(Lane::new(run, number).to_bits());
-        let mut greatest = Some(u16::MAX);
-        while let Some(number) = greatest {
+        let mut greatest = Some(*numbers.end());
+        while let Some(number) = greatest.filter(|number| numbers.contains(number)) {
             unsafe {
-                let from = compares(column::LANE, Strategy::AtLeast, stored(0));
+                let from = compares(column::LANE, Strategy::AtLeast, stored(*numbers.start()));
                 if !self.first(
                     &mut [equals_site(&site), from, compares(column::LANE, Strategy::AtMost, stored(number))],
                     false,

@@ -189,6 +189,6 @@ impl Snapshot for ReadSnapshot {
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
-        catalog::epoch_records(epochs)
+        catalog::epochs_to_send(epochs)
     }
 }

@@ -1,11 +1,11 @@
 //! Per-backend cache of what epochs cover of a stream, which an append to a key that another site wrote last needs; and
-//! of the whole clock of each run's last base, to which the rows of its later epochs add.
+//! of the whole clock of each run's last base, to which the rows of its later epochs add; and of the last epoch sent.
 //!
 //! Must hold: the clock of a committed epoch never changes. One that is rolled back may come again with another clock,
 //! so each rollback empties the cache. Debug builds compare each entry that is used with the table
 //! ([`crate::view::contexts`], [`crate::catalog`]).
 
-use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
+use gundb_core::{Clock, Epoch, EpochRecord, Run, SiteId, StreamId};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -26,9 +26,10 @@ struct Cache {
     size: usize,
     bases: BTreeMap<(SiteId, Run), Base>,
     bases_bytes: usize,
+    sent: Option<EpochRecord>,
 }
 
-const EMPTY: Cache = Cache { clocks: BTreeMap::new(), size: 0, bases: BTreeMap::new(), bases_bytes: 0 };
+const EMPTY: Cache = Cache { clocks: BTreeMap::new(), size: 0, bases: BTreeMap::new(), bases_bytes: 0, sent: None };
 
 thread_local! {
     static CACHE: RefCell<Cache> = const { RefCell::new(EMPTY) };
@@ -70,6 +71,15 @@ pub fn put_base(epoch: Epoch, clock: Clock) {
         cache.bases_bytes += bytes;
         cache.bases.insert((epoch.site, epoch.run), Base { number: epoch.number, clock, bytes });
     });
+}
+
+/// Returns an epoch if it is the one that was last sent.
+pub fn sent(epoch: &Epoch) -> Option<EpochRecord> {
+    CACHE.with_borrow(|cache| cache.sent.clone().filter(|record| record.epoch == *epoch))
+}
+
+pub fn put_sent(record: EpochRecord) {
+    CACHE.with_borrow_mut(|cache| cache.sent = Some(record));
 }
 
 /// Empties the cache. Never raises an error.

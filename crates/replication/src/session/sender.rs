@@ -113,7 +113,9 @@ pub enum Turn {
 impl Sender {
     /// Returns a sender of what the site with the hello `mine` holds to the one with the hello `theirs`.
     pub fn new(mine: &Hello, theirs: &Hello) -> Sender {
-        let (told, runs_with_base) = (theirs.clock.clone(), is_abridged(mine, theirs).then(BTreeSet::new));
+        // This is their clock, made of the nodes of this site's where both agree. Comparing the two then skips those.
+        let told = mine.clock.meet(&theirs.clock).join(&theirs.clock);
+        let runs_with_base = is_abridged(mine, theirs).then(BTreeSet::new);
         Sender {
             scope: ReplicationSet { runs_with_base, ..ReplicationSet::new(mine, theirs) },
             mine: Hello { clock: Clock::new(), ..mine.clone() },
