@@ -160,15 +160,15 @@ impl Members {
 
     /// Adds the orders that others have acknowledged, and that have not come here.
     fn add_lacked_orders(&self, statement: &mut Statement) {
-        let held: BTreeSet<StreamId> = self.clock.iter().map(|head| head.stream).collect();
+        let held: BTreeSet<StreamId> = self.clock.origins().map(|(_, stream)| stream).collect();
         let heard = self.sites.values().filter_map(|last| last.first()).flat_map(|last| last.statement.heard.iter());
         for order in heard.filter(|order| order.stream != system_stream() && !self.clock.covers(order)) {
             if held.contains(&order.stream) { &mut statement.missed } else { &mut statement.absent }.advance(&order);
         }
         let streams: BTreeSet<StreamId> = statement.missed.iter().map(|order| order.stream).collect();
         let last = self.sites.get(&self.own).and_then(|last| last.first()).filter(|_| !self.was_restored);
-        let own = self.clock.iter().filter(|head| head.site == self.own && streams.contains(&head.stream));
-        statement.holds = own.filter(|head| last.is_none_or(|last| !last.context.covers(head))).collect();
+        let own = self.clock.of_site(self.own).restrict_to_streams(|stream| streams.contains(&stream));
+        statement.holds = own.iter().filter(|head| last.is_none_or(|last| !last.context.covers(head))).collect();
     }
 
     /// Returns when this site should acknowledge. `run` is its present run, if it has one.
@@ -193,12 +193,16 @@ impl Members {
         }
         let is_wanted =
             self.sites.len() > 1 && self.has_event_since(log, situation.now_ms.saturating_sub(SILENCE_MAX_MS))?;
-        let oldest = if is_wanted { self.first_unacknowledged(log, self.own)? } else { None };
+        // An event that is older still would not make the acknowledgement due any sooner.
+        let old_enough_ms = last_ms.max(situation.now_ms.saturating_sub(DAY_MS));
+        let oldest = if is_wanted { self.first_unacknowledged(log, self.own, old_enough_ms)? } else { None };
         Ok(Due { orders_ms, events_ms: oldest.map(|oldest| oldest.millis().max(last_ms) + DAY_MS) })
     }
 
     fn has_event_since<L: Log>(&self, log: &L, since_ms: u64) -> Result<bool, L::Error> {
-        for head in self.clock.iter() {
+        // A large fleet has many lanes that ended long ago. This site's own are few, and most likely have such an event.
+        let own = self.clock.of_site(self.own);
+        for head in own.iter().chain(self.clock.difference(&own).iter()) {
             if log.event(&head)?.is_some_and(|event| event.hlc.millis() >= since_ms) {
                 return Ok(true);
             }

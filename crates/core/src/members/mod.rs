@@ -20,6 +20,8 @@ mod receipt;
 mod retirement;
 mod stability;
 mod standing;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,14 +67,13 @@ impl Members {
     /// Reads the acknowledgements that count.
     pub fn read<L: Log>(log: &L, roll: KnownSites) -> Result<Members, L::Error> {
         let (own, clock) = (log.site(), log.clock()?);
-        let mut heads: BTreeMap<SiteId, Vec<Dot>> =
-            roll.peers.keys().chain(&roll.met).chain([&own]).map(|site| (*site, Vec::new())).collect();
-        clock.iter().for_each(|head| heads.entry(head.site).or_default().push(head));
+        let authors = clock.origins().map(|(site, _)| site);
+        let all: BTreeSet<SiteId> = roll.peers.keys().chain(&roll.met).copied().chain([own]).chain(authors).collect();
         let (mut sites, mut restored) = (BTreeMap::new(), false);
-        for (site, heads) in heads {
+        for site in all {
             let mut last = Acknowledgement::last_of(log, site)?;
             if let Some(newest) = last.first()
-                && was_restored(log, newest, &heads)?
+                && was_restored(log, newest, &clock.of_site(site))?
             {
                 restored |= site == own;
                 last.truncate(usize::from(site == own));
@@ -95,10 +96,11 @@ impl Members {
 }
 
 /// Returns true if a site has written something later than an acknowledgement without knowing of it.
-fn was_restored<L: Log>(log: &L, last: &Acknowledgement, heads: &[Dot]) -> Result<bool, L::Error> {
-    let heads = heads.iter().filter(|head| !last.context.covers(head) && head.lane.run() != last.event.dot.lane.run());
+fn was_restored<L: Log>(log: &L, last: &Acknowledgement, written: &Clock) -> Result<bool, L::Error> {
+    let unseen = written.difference(&last.context);
+    let heads = unseen.iter().filter(|head| head.lane.run() != last.event.dot.lane.run());
     // By the end of a lane, the site may have got the acknowledgement back.
-    for dot in heads.flat_map(|head| [Dot { seq: 1, ..*head }, *head]) {
+    for dot in heads.flat_map(|head| [Dot { seq: 1, ..head }, head]) {
         let Some(event) = log.event(&dot)?.filter(|event| event.hlc > last.event.hlc) else { continue };
         let context = log.epoch_clock(&event.epoch_id())?.unwrap_or_default();
         if !has_seen(&event, &context, &last.event.dot, last.event.hlc) {

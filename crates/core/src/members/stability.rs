@@ -25,7 +25,7 @@ impl Members {
         let (mut ends, mut behind) = (Vec::new(), Vec::new());
         for (site, last) in self.sites.iter().filter(|(site, _)| !self.roll.retired.contains(site)) {
             let counted = last.get(1).map(|counted| counted.event.hlc);
-            let first = if counted.is_some() { self.first_unacknowledged(log, *site)? } else { None };
+            let first = if counted.is_some() { self.first_unacknowledged(log, *site, 0)? } else { None };
             let end = counted.map(|counted| first.map_or(counted, |first| first.min(counted)));
             ends.push(end);
             behind.extend((first.is_some() || end.is_none()).then_some((end, last.len(), *site == self.own, *site)));
@@ -36,23 +36,36 @@ impl Members {
 
     /// Returns a stamp before which a site has acknowledged all events; None if it has acknowledged all. Definitions do
     /// not count, or acknowledgements would cause each other. Nor do streams of which the site has nothing.
-    pub(super) fn first_unacknowledged<L: Log>(&self, log: &L, site: SiteId) -> Result<Option<Hlc>, L::Error> {
+    ///
+    /// Each lane costs a lookup, so the search ends at a stamp up to `old_enough_ms`, even if there are earlier ones.
+    pub(super) fn first_unacknowledged<L: Log>(
+        &self,
+        log: &L,
+        site: SiteId,
+        old_enough_ms: u64,
+    ) -> Result<Option<Hlc>, L::Error> {
         let counted = self.sites.get(&site).and_then(|last| last.get(1));
-        let written = self.clock.iter().filter(|head| site == self.own || head.site == site);
-        let seen = self.sites.get(&site).into_iter().flatten().flat_map(|one| one.context.iter());
-        let streams: BTreeSet<StreamId> = seen.chain(written).map(|head| head.stream).collect();
-        let mut stamps = Vec::new();
-        for head in self.clock.iter().filter(|head| head.stream != system_stream() && streams.contains(&head.stream)) {
-            let seq = 1 + counted.map_or(0, |counted| counted.context.get(head.site, head.stream, head.lane));
-            match counted.map(|counted| &counted.event) {
+        let written = if site == self.own { self.clock.clone() } else { self.clock.of_site(site) };
+        let seen = self.sites.get(&site).into_iter().flatten().flat_map(|one| one.context.origins());
+        let streams: BTreeSet<StreamId> = seen.chain(written.origins()).map(|(_, stream)| stream).collect();
+        let context = counted.map(|counted| counted.context.clone()).unwrap_or_default();
+        let lanes = self.clock.difference(&context).join(&self.clock.of_site(site));
+        let mut first = None;
+        for head in lanes.restrict_to_streams(|stream| stream != system_stream() && streams.contains(&stream)).iter() {
+            let seq = 1 + context.get(head.site, head.stream, head.lane);
+            let stamp = match counted.map(|counted| &counted.event) {
                 Some(own) if (head.site, head.lane.run()) == (site, own.dot.lane.run()) => {
-                    stamps.extend(log.event(&head)?.filter(|event| event.hlc > own.hlc).map(|_| own.hlc));
+                    log.event(&head)?.filter(|event| event.hlc > own.hlc).map(|_| own.hlc)
                 }
-                _ if seq <= head.seq => stamps.extend(log.event(&Dot { seq, ..head })?.map(|event| event.hlc)),
-                _ => {}
+                _ if seq <= head.seq => log.event(&Dot { seq, ..head })?.map(|event| event.hlc),
+                _ => None,
+            };
+            first = first.into_iter().chain(stamp).min();
+            if first.is_some_and(|first: Hlc| first.millis() <= old_enough_ms) {
+                break;
             }
         }
-        Ok(stamps.into_iter().min())
+        Ok(first)
     }
 }
 
