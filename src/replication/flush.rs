@@ -10,15 +10,19 @@
 use crate::catalog::{self, Flushed, Peer};
 use crate::error::{Error, Result, state};
 use crate::log::consumer::interval_ms;
-use crate::log::run;
+use crate::log::{heads, run};
 use crate::pg::call::ret;
+use crate::pg::scan::Visibility;
+use crate::pg::spi::{as_owner, with_latest_snapshot};
 use crate::pg::{boundary, wal};
 use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
 use crate::replication::{compare, copy_detection, peer, url};
 use crate::sql_function;
 use crate::state::shared;
-use gundb_core::Clock;
+use gundb_core::sync::filter::Filter;
+use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys;
+use uuid::Uuid;
 
 /// Questions to a peer that this site dials.
 struct Inquiry<'a> {
@@ -130,6 +134,9 @@ sql_function! {
 fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
     let Some(confirmed) = known.map(|known| known.holds) else { return Ok(None) };
+    if let why @ Some(_) = why_own_events_lack(peer, &confirmed)? {
+        return Ok(why);
+    }
     let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));
     let mut obstacle = None;
     wait_until(timeout_ms, || {
@@ -146,4 +153,23 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
         Ok(false)
     })?;
     Ok(obstacle)
+}
+
+/// Returns a reason if only the peer may hold events of this site's present run, in a stream that this site takes from
+/// it. No peer sends those.
+fn why_own_events_lack(peer: &Peer, theirs: &Clock) -> Result<Option<String>> {
+    let (running, floor) = (shared::database()?.running(), shared::database()?.lane_floor());
+    // Only dropping or detaching a stream raises the floor.
+    if !peer.accepts_any || floor == 0 {
+        return Ok(None);
+    }
+    let Some(held) = as_owner(|| with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot)))? else {
+        return Ok(Some("a stream is locked, so it is unknown whether this site has all its own events".to_owned()));
+    };
+    let lacking = theirs.of_site(SiteId(Uuid::from_bytes(running.site))).difference(&held);
+    let (streams, pull) = (as_owner(catalog::current_streams)?, Filter::parse(&peer.pull).unwrap_or(Filter::all()));
+    let of_run = lacking.iter().filter(|last| last.lane.run().number() == running.run);
+    let table = of_run.filter_map(|last| streams.by_id(last.stream)).find(|table| pull.matches(&table.name));
+    let why = "which this site wrote and has dropped; they come back after the server's next start";
+    Ok(table.map(|table| format!("it has events of stream \"{}\", {why}", table.name)))
 }

@@ -49,3 +49,18 @@ async fn grant_narrows_the_open_session_of_an_invited_site() {
     until(&shop, "SELECT count(*) = 1 FROM prices").await;
     assert_eq!(shop.number("SELECT count(*) FROM moves").await, 5);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_that_lacks_its_own_dropped_events_is_not_in_sync() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
+    let (shop, hub) = (site(&server, "shop").await, site(&server, "hub").await);
+    link(&shop, &hub, &server).await;
+    shop.run(WRITE).await;
+    assert_synced(&shop, "hub", &hub, 5).await;
+    shop.run("SELECT gundb.drop_stream('moves')").await;
+    assert_synced(&shop, "hub", &hub, 5).await;
+    shop.run("SELECT gundb.create_stream('moves')").await;
+    assert_eq!(shop.value("SELECT gundb.sync_now('hub', '60 s')").await, "f");
+    shop.run("SELECT gundb.drop_stream('moves')").await;
+    assert_synced(&shop, "hub", &hub, 5).await;
+}
