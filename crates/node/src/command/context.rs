@@ -3,11 +3,14 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use axum::http::Method;
 use gundb_core::Hlc;
 use gundb_core::restamp::{ahead_ms, duration_text};
+use serde::de::IgnoredAny;
 
 use crate::command::output::Output;
 use crate::error::{Kind, Result};
+use crate::http::client::Client;
 use crate::site::Site;
 use crate::site::forgetting::Forgetting;
 use crate::site::postgres::Database;
@@ -18,22 +21,9 @@ use crate::store::transaction::now_ms;
 use crate::store::{Edge, Options};
 
 /// An edge store that takes writes, directly or through its daemon.
-pub(super) trait Writable: Site + Forgetting + Trust {
-    /// Forgets the state and the key of a peer.
-    fn reset_peer(&self, name: &str) -> Result<()>;
-}
+pub(super) trait Writable: Site + Forgetting + Trust {}
 
-impl Writable for Edge {
-    fn reset_peer(&self, name: &str) -> Result<()> {
-        Edge::reset_peer(self, name)
-    }
-}
-
-impl Writable for Served {
-    fn reset_peer(&self, name: &str) -> Result<()> {
-        self.run(&Task::ResetPeer { name: name.to_owned() })
-    }
-}
+impl<T: Site + Forgetting + Trust> Writable for T {}
 
 /// Parameters that all commands share.
 pub struct Context {
@@ -94,6 +84,19 @@ impl Context {
         match self.open() {
             Err(busy) if busy.kind == Kind::Busy => Ok(Box::new(Served::open(&self.store, self.options)?.ok_or(busy)?)),
             opened => Ok(Box::new(opened?)),
+        }
+    }
+
+    /// Clears the state and the key of a peer. That reads nothing, so it also works beside a lazy daemon.
+    pub(super) fn reset_peer(&self, name: &str) -> Result<()> {
+        match self.open() {
+            // A configuration may be edited without a store.
+            Err(error) if error.kind == Kind::NotFound => Ok(()),
+            Err(busy) if busy.kind == Kind::Busy => {
+                let task = Task::ResetPeer { name: name.to_owned() };
+                Client::of(&self.store)?.ok_or(busy)?.call(Method::POST, &["tasks"], &task).map(|_: IgnoredAny| ())
+            }
+            opened => opened?.reset_peer(name),
         }
     }
 

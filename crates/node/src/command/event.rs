@@ -64,6 +64,9 @@ impl Event {
             Event::Upcast { stream, kind, to_version, mapping } => {
                 let site = context.site()?;
                 site.define_upcast(&stream, &kind, to_version, &mapping)?;
+                for (name, _) in site.views().unwrap_or_default().iter().filter(|(_, view)| view.stream == stream) {
+                    site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
+                }
                 site.close()?;
                 let line = format!("{kind}, upcast to version {to_version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": to_version }), line)

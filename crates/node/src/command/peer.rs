@@ -131,8 +131,9 @@ impl Peer {
             }
             Peer::Drop { name } => {
                 peer::drop_peer(&configuration, &name)?;
-                // A configuration may be edited without a store.
-                context.writable().ok().map(|edge| edge.reset_peer(&name)).transpose()?;
+                if let Err(why) = context.reset_peer(&name) {
+                    context.warn(&format!("the store still expects the old key of a peer named {name}: {why}"));
+                }
                 (name, "dropped")
             }
         };

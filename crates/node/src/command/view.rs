@@ -320,6 +320,7 @@ fn define(
     if is_new {
         warn_of_undefined_types(context, site.as_ref(), name)?;
         warn_of_left_out(context, site.as_ref(), name)?;
+        site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
     }
     site.close()?;
     let outcome = match (is_new, version) {

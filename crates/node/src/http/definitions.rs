@@ -49,8 +49,8 @@ pub async fn define_upcast(call: Call) -> Answer {
     let version = version(&call)?;
     call.run(move |counter, caller, body| {
         let mapping = object::<Upcast>(body)?.mapping.get().to_owned();
-        counter.define_upcast(caller, wire::DefineUpcastRequest { stream, r#type: kind, version, mapping })?;
-        Ok("{}".to_owned())
+        let request = wire::DefineUpcastRequest { stream, r#type: kind, version, mapping };
+        text(&json!({ "warnings": counter.define_upcast(caller, request)?.warnings }))
     })
     .await
 }

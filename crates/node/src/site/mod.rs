@@ -120,6 +120,10 @@ pub trait Site {
     fn view_digest(&self, name: &str) -> Result<[u8; 16]>;
     /// Returns the events that a view cannot fold, with the reasons.
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>>;
+    /// Returns warnings of values that a view reads twice, right after the view or an upcast was defined.
+    fn reads_twice(&self, name: &str) -> Vec<String> {
+        self.view(name).map(|view| view.reads_twice()).unwrap_or_default()
+    }
 
     /// Exports the events beyond a clock, of some streams or of all, as encoded bundles.
     fn export(

@@ -94,6 +94,12 @@ impl View {
         Ok(View { parsed: gundb_core::view::View { columns, ..view.parsed }, ..view })
     }
 
+    /// Returns a warning for each value that the query reads both where it was and where an upcast has moved it.
+    pub(crate) fn reads_twice(&self) -> Vec<String> {
+        let warnings = self.upcasts.read_twice(&self.parsed, &format!("\"{}\"", self.name)).into_iter();
+        warnings.map(|warning| format!("{warning}; if it adds them up, define it with the new path alone")).collect()
+    }
+
     /// Returns true if a function computes the rows.
     pub fn is_reduced(&self) -> bool {
         self.definition.columns == REDUCED_COLUMNS && self.parsed.columns == gundb_core::view::Columns::reduced()

@@ -122,3 +122,17 @@ fn socket_is_private_and_one_left_by_a_crash_does_no_harm() {
     daemon.stop();
     assert_eq!(site.says(&["read", "stock"]).lines().count(), 2);
 }
+
+#[test]
+fn query_that_reads_a_renamed_property_twice_gets_a_warning() {
+    let root = TempDir::new().unwrap();
+    let site = Site::new(root.path(), "van", &["stock"]);
+    let query = "SELECT key, sum((data->>'count')::int + (data->>'qty')::int) AS sold FROM stock GROUP BY key";
+    let warns = |arguments: &[&str]| outcome(&site, arguments).contains("which an upcast makes the same value");
+    site.says(&["event", "define", "stock", "Sold"]);
+    site.says(&["event", "define", "stock", "Sold", "--schema", r#"{"required": ["qty"]}"#]);
+    assert!(!warns(&["view", "define", "before", query]));
+    let _daemon = site.start();
+    assert!(warns(&["event", "upcast", "stock", "Sold", "2", r#"[{"rename": "count", "to": "qty"}]"#]));
+    assert!(warns(&["view", "define", "after", query]));
+}

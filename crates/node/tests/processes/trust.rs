@@ -277,3 +277,33 @@ fn devices_join_a_running_hub_and_a_revoked_one_is_refused() {
     till.says(&["sync", "--once"]);
     assert_eq!(events(&hub), 2);
 }
+
+#[test]
+fn peer_that_is_dropped_beside_a_lazy_daemon_may_come_back_with_another_key() {
+    let root = TempDir::new().unwrap();
+    let van = Site::new(root.path(), "van", &["moves"]);
+    for (count, name) in [(1, "old"), (2, "new")] {
+        let (hub, (_, stick)) =
+            (Site::new(&root.path().join(name), "hub", &["moves"]), medium(root.path(), &count.to_string()));
+        hub.says(&["peer", "add", "van", &stick]);
+        van.says(&["peer", "add", "hub", &stick]);
+        write(&hub);
+        let said = sync(&[&van, &hub, &van, &hub, &van]);
+        assert_eq!(events(&van), count, "{said}");
+        let daemon = van.start_with(&["--durability", "lazy"]);
+        assert_eq!(van.fails(&["peer", "drop", "hub"]), (0, String::new()));
+        daemon.stop();
+    }
+}
+
+#[test]
+fn hub_reports_the_view_of_a_device_that_it_ignores() {
+    let root = TempDir::new().unwrap();
+    let (hub, (_, stick)) = (Site::new(root.path(), "hub", &["moves"]), medium(root.path(), "stick"));
+    let van = enrol(&hub, root.path().join("van"), "van", &stick);
+    sync(&[&van, &hub, &van]);
+    van.says(&["view", "define", "counts", "SELECT key, count(*) AS n FROM moves GROUP BY key"]);
+    sync(&[&van, &hub]);
+    let health = String::from_utf8(hub.run(&["--json", "health"]).stdout).unwrap();
+    assert!(health.contains("version 1 is ignored here"), "{health}");
+}

@@ -5,8 +5,8 @@ use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::refusal;
 use crate::store::Edge;
 use crate::view::{self, Definition};
-use gundb_core::quantity;
 use gundb_core::view::undefined_types;
+use gundb_core::{StreamId, quantity};
 use gundb_transport::grpc::{Refusal, wire};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -106,7 +106,9 @@ pub(super) fn define_upcast(
 ) -> Result<wire::DefineUpcastResponse, Refusal> {
     caller.check_define(&request.stream)?;
     edge.define_upcast(&request.stream, &request.r#type, request.version, &request.mapping).map_err(refusal)?;
-    Ok(wire::DefineUpcastResponse {})
+    let views = edge.shown().views;
+    let warnings = views.of_stream(StreamId::of_name(&request.stream)).flat_map(|view| view.reads_twice()).collect();
+    Ok(wire::DefineUpcastResponse { warnings })
 }
 
 pub(super) fn create_view(
@@ -173,9 +175,10 @@ pub(super) fn drop_view(
     Ok(wire::DropViewResponse {})
 }
 
-/// Returns warnings about the types that a view names and its closed stream lacks, and about events that it leaves out.
+/// Returns warnings about values that a view reads twice, types that its closed stream lacks, and events left out.
 fn warnings(edge: &Edge, name: &str) -> Result<Vec<String>, Error> {
-    let (view, definitions, mut warnings) = (edge.view(name)?, edge.shown().definitions, Vec::new());
+    let (view, definitions) = (edge.view(name)?, edge.shown().definitions);
+    let mut warnings = view.reads_twice();
     let stream = definitions.stream(&view.definition.stream)?;
     if stream.closed {
         let defined = stream.types.keys().map(String::as_str).collect();

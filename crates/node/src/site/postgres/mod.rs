@@ -255,6 +255,11 @@ impl Site for Database {
         views::Known::find(&self.connection, name)?.digest(&self.connection)
     }
 
+    /// The server has warned with the definition, of all views at once.
+    fn reads_twice(&self, _: &str) -> Vec<String> {
+        self.connection.warnings().into_iter().filter(|warning| warning.contains("an upcast")).collect()
+    }
+
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>> {
         views::Known::find(&self.connection, name)?.left_out(&self.connection)
     }
