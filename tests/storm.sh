@@ -15,6 +15,7 @@ if [[ ${1-} == fleet ]]; then
 fi
 
 tests/python-environment.sh
+cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 jobs=${JOBS:-$(($(nproc) + 1))}

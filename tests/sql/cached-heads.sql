@@ -105,3 +105,11 @@ SELECT gundb.create_stream('moves');
 SELECT next_seq();
 SELECT next_seq();
 SELECT count(*) AS damaged FROM gundb.verify('moves');
+
+-- A reset warns of the rows that it leaves in a tracked table.
+CREATE TABLE note (id integer PRIMARY KEY);
+SELECT gundb.track_table('note');
+INSERT INTO note VALUES (1);
+SELECT gundb.reset();
+DELETE FROM note;
+SELECT gundb.reset();

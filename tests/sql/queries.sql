@@ -109,6 +109,10 @@ SELECT gundb.define_upcast('doses', 'Given', 2, '[{"rename": "qty", "to": "mg"}]
 SELECT count(*) FROM gundb.forget('doses', 'bob', keep => '{ward, mg}');
 SELECT *, (SELECT count(*) FROM gundb.pending WHERE view = 'wards'::regclass) AS pending FROM wards;
 SELECT gundb.drop_view('wards');
+-- So does a version that alters the table in place.
+SELECT gundb.define_view('given', $$ SELECT key, sum((data->>'mg')::int) AS mg FROM doses GROUP BY key $$);
+SELECT gundb.define_view('given', $$ SELECT key, sum((data->>'mg')::int + (data->>'qty')::int) AS mg FROM doses GROUP BY key $$, version => 2);
+SELECT gundb.withdraw_view('given');
 
 -- The fold list, and the value @data.
 SELECT gundb.create_view('log', 'tickets', '{"all": {"fold": "list", "value": {"Noted": "@data"}},
