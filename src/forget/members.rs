@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
-use crate::forget::referring;
+use crate::forget::{moved_values, referring};
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -197,5 +197,12 @@ fn forgotten(log: &Database) -> Result<Finding> {
     let requests = requests(log, &members)?;
     let names =
         members.sites().map(|site| Ok((site, catalog::name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
-    Ok(members.finding(&requests, run::now_ms(), &Commands::SQL, |site| names.get(&site).cloned().unwrap_or_default()))
+    let name = |site| names.get(&site).cloned().unwrap_or_default();
+    let finding = members.finding(&requests, run::now_ms(), &Commands::SQL, name);
+    if finding.status == Status::Critical {
+        return Ok(finding);
+    }
+    // This warning comes before others, since it is of no use once the originals are destroyed.
+    let _limited = short_lock_timeout();
+    Ok(moved_values::finding(log, &requests)?.unwrap_or(finding))
 }

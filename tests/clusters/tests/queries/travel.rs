@@ -1,6 +1,7 @@
 //! Shared views at two PostgreSQL sites and an edge node.
 
 use crate::nodes::{PATIENCE, start, stop, until_same};
+use crate::trust;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
 use gundb_node::view::Definition;
@@ -120,4 +121,28 @@ async fn hub_reports_a_view_that_it_ignores_until_it_defines_a_higher_version() 
     hub.run(&format!("SELECT gundb.define_view('sales', $${counted}$$, version => 3)")).await;
     assert_eq!(hub.value(HEALTH).await, "No view needs to be rebuilt.");
     stop([boat]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_of_a_site_that_lacks_an_upcast_is_reported_until_it_is_given_again() {
+    const CHECK: &str = "SELECT message FROM gundb.health WHERE \"check\" = 'forgotten'";
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
+    let (paris, tokyo) = (trust::site(&server, "paris").await, trust::site(&server, "tokyo").await);
+    let query = "SELECT type, sum((data->>'qty')::int) AS qty FROM moves GROUP BY 1";
+    paris.run(&format!("SELECT gundb.define_view('sold', $${query}$$)")).await;
+    paris.run(r#"SELECT gundb.define_upcast('moves', 'Sold', 2, '[{"rename": "qty", "to": "n"}]')"#).await;
+    paris.run(r#"INSERT INTO moves (type, key, data) VALUES ('Sold', 'c7', '{"n": 77}')"#).await;
+    tokyo.run(r#"INSERT INTO moves (type, key, data) VALUES ('Sold', 'c7', '{"qty": 1}')"#).await;
+    let forget = "SELECT id FROM gundb.forget('moves', 'c7', keep => '{qty}')";
+    let order = tokyo.value(forget).await;
+    trust::link(&paris, &tokyo, &server).await;
+    for site in [&paris, &tokyo] {
+        until(site, CHECK, "drops values that it was meant to keep").await;
+    }
+    paris.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
+    paris.run(forget).await;
+    for site in [&paris, &tokyo] {
+        until(site, "SELECT sum(qty) FROM sold", "78").await;
+        assert!(!site.value(CHECK).await.contains("drops values"));
+    }
 }
