@@ -90,9 +90,9 @@ SQL
 
 # --- counting ---------------------------------------------------------------------------------------------------------
 
-# Work that is due by the clock, about once a second, is not counted: reports, the peer's status, blocks of keys,
+# Work that is due by the clock, about once a second, is not counted: reports, the peer's status, the worker's chores,
 # sealed bundles and old epochs. callgrind slows the server down so much that it would outweigh the events.
-readonly uncounted=('*::reports::if_possible' '*::update_peer_status' '*::KeyBlocks::run_due' '*::courier::open_kept'
+readonly uncounted=('*::reports::if_possible' '*::update_peer_status' '*::chore::chore' '*::courier::open_kept'
     '*::Packing::run_due')
 
 # Restarts the server under callgrind.
