@@ -55,8 +55,8 @@ fn stored_queries_keep_their_meaning_and_others_are_refused_with_a_remedy() {
 
 #[test]
 fn deep_and_long_queries_are_refused_without_exhausting_stack_or_time() {
-    // Unoptimised, the parser takes about 100 kB for a level.
-    let stack_bytes = if cfg!(debug_assertions) { 16 << 20 } else { 1 << 20 };
+    // Unoptimised, the parser takes about 100 kB for a level. The threads of an edge node have 2 MB.
+    let stack_bytes = if cfg!(debug_assertions) { 16 << 20 } else { 2 << 20 };
     std::thread::Builder::new().stack_size(stack_bytes).spawn(refuse_deep_and_long_queries).unwrap().join().unwrap();
 }
 
@@ -71,6 +71,10 @@ fn refuse_deep_and_long_queries() {
             assert!(result(&query, DATA).starts_with("refused"), "{count} times {open}{close}");
         }
     }
+    let joins = format!("SELECT key FROM s{}", " JOIN s".repeat(990));
+    assert!(result(&joins, DATA).starts_with("refused: a view cannot use joins"));
+    let columns = format!("SELECT 1::{}", "TABLE(a ".repeat(660));
+    assert!(result(&columns, DATA).starts_with("refused: the query has more than 64 levels"));
     let deepest = format!("SELECT {}1{} AS k FROM s GROUP BY 1", "abs(".repeat(63), ")".repeat(63));
     assert_eq!(result(&deepest, DATA), "k=1");
 }

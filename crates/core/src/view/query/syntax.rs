@@ -4,6 +4,7 @@
 
 use sqlparser::ast::{Expr, Ident, ObjectName, Query};
 use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Tokenizer};
 
@@ -13,6 +14,10 @@ const TEXT_BYTES_MAX: usize = 16 << 10;
 pub(super) const DEPTH_MAX: usize = 64;
 /// Maximum tokens other than literals and commas. The parser's own limit does not count a chain such as `1 + 1 + …`.
 const TOKENS_MAX: usize = 2_000;
+/// Maximum occurrences of SELECT and JOIN. A view needs two; with a few more, the parser still names the construct.
+const CLAUSES_MAX: usize = 8;
+/// Maximum levels of the parser. The query and its clauses take a few too.
+const LEVELS_MAX: usize = DEPTH_MAX + 4;
 const MESSAGE_CHARACTERS_MAX: usize = 160;
 /// Position of errors that concern the whole query.
 pub(super) const START: Location = Location { line: 1, column: 1 };
@@ -78,9 +83,9 @@ impl Syntax {
                 split,
             );
         }
-        // The query and its clauses take a few levels too.
+        check_nesting(&tokens)?;
         let mut parser =
-            Parser::new(&dialect).with_recursion_limit(DEPTH_MAX + 4).with_tokens_with_locations(tokens.clone());
+            Parser::new(&dialect).with_recursion_limit(LEVELS_MAX).with_tokens_with_locations(tokens.clone());
         let query = match parser.parse_query() {
             Ok(query) => query,
             Err(ParserError::RecursionLimitExceeded) => return too_deep(START),
@@ -102,6 +107,27 @@ impl Syntax {
         let is_it = |token: &&TokenWithSpan| matches!(&token.token, Token::Word(word) if word.value.eq_ignore_ascii_case(keyword));
         self.tokens.iter().rfind(is_it).map_or(START, |token| token.span.start)
     }
+}
+
+/// Refuses what would exhaust the stack of a thread. The parser's limit counts neither a chain of JOINs nor nested
+/// lists of columns, and it recurses for both.
+fn check_nesting(tokens: &[TokenWithSpan]) -> Result<()> {
+    let (mut depth, mut clauses) = (0_usize, 0);
+    for TokenWithSpan { token, span } in tokens {
+        match token {
+            Token::LParen => depth += 1,
+            Token::RParen => depth = depth.saturating_sub(1),
+            Token::Word(word) if matches!(word.keyword, Keyword::SELECT | Keyword::JOIN) => clauses += 1,
+            _ => {}
+        }
+        if depth > LEVELS_MAX {
+            return too_deep(START);
+        }
+        if clauses > CLAUSES_MAX {
+            return refuse(span.start, "a view cannot use joins or subqueries", "Join views in an ordinary query.");
+        }
+    }
+    Ok(())
 }
 
 fn syntax_error<T>(at: Location, message: &str) -> Result<T> {
