@@ -43,7 +43,7 @@ pub fn bytes<const N: usize>() -> Result<[u8; N]> {
 /// index.
 pub fn uuid_v7(stamp: Hlc) -> Result<[u8; 16]> {
     let mut id = [0; 16];
-    // The counter grows beyond 12 bits while the clock is ahead of the time, as after a start. The rest is carried over.
+    // The counter grows beyond 12 bits while the clock is ahead of the time, as after a start. The rest carries over.
     id[..6].copy_from_slice(&(stamp.millis() + u64::from(stamp.counter() >> 12)).to_be_bytes()[2..]);
     id[6..8].copy_from_slice(&(0x7000 | (stamp.counter() & 0x0FFF)).to_be_bytes());
     id[8..].copy_from_slice(&bytes::<8>()?);

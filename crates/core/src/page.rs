@@ -297,7 +297,7 @@ impl Merge {
         indices
     }
 
-    /// Puts lanes back into the heap, each at the place of its first transaction, which ends no earlier than `at_least`.
+    /// Returns lanes to the heap, each at the place of its first transaction, which ends no earlier than `at_least`.
     fn push_back(&mut self, indices: &[usize], at_least: Hlc) {
         for &index in indices {
             if let Some(lane) = self.lanes.get_mut(index) {

@@ -200,7 +200,7 @@ impl Members {
     }
 
     fn has_event_since<L: Log>(&self, log: &L, since_ms: u64) -> Result<bool, L::Error> {
-        // A large fleet has many lanes that ended long ago. This site's own are few, and most likely have such an event.
+        // A large fleet has many lanes that ended long ago. This site's own are few, and probably have such an event.
         let own = self.clock.of_site(self.own);
         for head in own.iter().chain(self.clock.difference(&own).iter()) {
             if log.event(&head)?.is_some_and(|event| event.hlc.millis() >= since_ms) {
