@@ -1,5 +1,3 @@
-SELECT gundb.create_consumer('points', 'tickets', types => '{Sold, gundb.Reverted}');
-
 -- A shop runs this again and again. A sale gives its customer a point. A revert undoes what the reverted event gave.
 DO $$
 DECLARE
