@@ -7,16 +7,17 @@ use crate::catalog;
 use crate::error::Result;
 use crate::forget::log::Database;
 use gundb_core::fold::revert_id;
-use gundb_core::forget::{Keep, Log, Order, Progress, Request, is_order};
+use gundb_core::forget::{Decision, Keep, Log, Order, Progress, Request, is_order};
 use gundb_core::health::{Finding, Status};
 use gundb_core::upcast::Upcasts;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// Returns a warning about the first request that drops such a value, and on which nobody has decided.
+/// Returns a warning about the first request that drops such a value, and that nobody has approved.
 pub fn finding(log: &Database, requests: &[Request]) -> Result<Option<Finding>> {
     let mut upcasts = BTreeMap::new();
-    for request @ Request { first, .. } in requests.iter().filter(|request| request.first.decision.is_none()) {
+    let unapproved = requests.iter().filter(|request| request.first.decision != Some(Decision::Approve));
+    for request @ Request { first, .. } in unapproved {
         let Some(table) = log.table(first.dot.stream).filter(|_| !first.keep.is_empty()) else { continue };
         let upcasts = match upcasts.entry(table.stream) {
             Entry::Occupied(known) => known.into_mut(),

@@ -10,7 +10,7 @@ $$;
 -- Of the earlier epochs, only the last of a minute stays.
 CREATE VIEW own AS
 SELECT (SELECT number FROM gundb.epoch WHERE since IS NOT NULL ORDER BY since DESC, number DESC LIMIT 1) AS by_since,
-       max(number) AS by_number, count(*) <= 4 AS is_thinned
+       max(number) AS by_number, count(DISTINCT number) <= 5 AS is_thinned
   FROM gundb.epoch WHERE site = gundb.site_id();
 
 DO $$ BEGIN FOR site IN 2 .. 7 LOOP PERFORM deliver(site); COMMIT; END LOOP; END $$;

@@ -139,6 +139,8 @@ async fn order_of_a_site_that_lacks_an_upcast_is_reported_until_it_is_given_agai
     for site in [&paris, &tokyo] {
         until(site, CHECK, "drops values that it was meant to keep").await;
     }
+    paris.run(&format!("SELECT gundb.stop_forgetting('{order}')")).await;
+    until(&paris, CHECK, "drops values that it was meant to keep").await;
     paris.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
     paris.run(forget).await;
     for site in [&paris, &tokyo] {
