@@ -93,7 +93,7 @@ SQL
 # Work that is due by the clock, about once a second, is not counted: reports, the peer's status, the worker's chores,
 # sealed bundles and old epochs. callgrind slows the server down so much that it would outweigh the events.
 readonly uncounted=('*::reports::if_possible' '*::update_peer_status' '*::chore::chore' '*::courier::open_kept'
-    '*::Packing::run_due')
+    '*::log::epoch::pack')
 
 # Restarts the server under callgrind.
 restart_counted() {

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
-use crate::forget::{moved_values, referring};
+use crate::forget::referring;
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -16,6 +16,7 @@ use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
 use gundb_core::health::{Commands, Finding, Status};
 use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement};
 use gundb_core::sync::filter::Filter;
+use gundb_core::upcast::Upcasts;
 use gundb_transport::url::PeerUrl;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -199,10 +200,8 @@ fn forgotten(log: &Database) -> Result<Finding> {
         members.sites().map(|site| Ok((site, catalog::name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
     let name = |site| names.get(&site).cloned().unwrap_or_default();
     let finding = members.finding(&requests, run::now_ms(), &Commands::SQL, name);
-    if finding.status == Status::Critical {
-        return Ok(finding);
-    }
-    // This warning comes before others, since it is of no use once the originals are destroyed.
+    let upcasts =
+        |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
-    Ok(moved_values::finding(log, &requests)?.unwrap_or(finding))
+    gundb_core::forget::with_moved_values(finding, log, &requests, &Commands::SQL, upcasts)
 }

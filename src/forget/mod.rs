@@ -12,7 +12,6 @@
 //! | `lives`, `claims` | the rows that a key has had; the rows that have had a value to which others refer |
 //! | `all` | SQL functions that list and forget all that a key reaches |
 //! | `referring` | the tables that keep an order open |
-//! | `moved_values` | values that an order drops because its site lacked an upcast |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
@@ -21,7 +20,6 @@ mod claims;
 mod lives;
 pub mod log;
 pub mod members;
-mod moved_values;
 mod reach;
 pub mod referring;
 mod request;

@@ -161,6 +161,12 @@ impl Commands {
             .replace("ID", &id.to_string())
     }
 
+    /// Returns the advice for an order to forget that drops values which an upcast has moved.
+    pub(crate) fn for_moved_values(&self, id: uuid::Uuid) -> String {
+        format!("Run {} Then forget the same again. To give the values up, run {}", self.restore, self.approve)
+            .replace("ID", &id.to_string())
+    }
+
     /// Returns the advice for rows that differ from their events.
     pub(crate) fn for_differences(&self, name: &str, is_view: bool) -> String {
         if is_view {

@@ -63,6 +63,23 @@ impl Keep {
         Ok(self)
     }
 
+    /// Adds every place to which upcasts move a part of the values at the paths, and the old forms of those places.
+    pub(super) fn with_moves(mut self, upcasts: &Upcasts) -> Keep {
+        for kind in upcasts.kinds() {
+            self = self.with(Some(kind), |path| {
+                let mut places = upcasts.stored_paths(Some(kind), path);
+                for (from, to) in upcasts.removals(kind).filter(|_| path.root == Root::Data) {
+                    let is_part = |place: &Path| from.len() > place.steps.len() && from.starts_with(&place.steps);
+                    if let Some(to) = to.filter(|_| places.iter().any(is_part)) {
+                        places.extend(upcasts.stored_paths(Some(kind), &Path { steps: to.to_vec(), ..*path }));
+                    }
+                }
+                places
+            });
+        }
+        self
+    }
+
     fn with(mut self, kind: Option<&str>, others: impl Fn(&Path) -> Vec<Path>) -> Keep {
         for (number, given) in self.given.iter().enumerate() {
             let implied = |path| Implied { path, given: Some(number), kind: kind.map(str::to_owned) };

@@ -180,7 +180,7 @@ impl Link {
     }
 
     /// Returns the time within which a sign of life is expected.
-    pub(super) fn interval_ms(&self) -> u64 {
+    pub fn interval_ms(&self) -> u64 {
         self.expected_ms.unwrap_or(match self.is_courier {
             true => COURIER_MS,
             false if self.is_database() && !self.has_session() && self.to_send != Some(0) => DATABASE_MS,

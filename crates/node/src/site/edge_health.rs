@@ -1,5 +1,6 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
+use gundb_core::forget::with_moved_values;
 use gundb_core::health::{Commands, Facts, Finding, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::Stability;
@@ -22,7 +23,13 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     ];
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
     let (members, name) = (log.members()?, |site| definitions.site_name(site));
-    let forgotten = members.finding(&log.requests(&members)?, now_ms, &Commands::SHELL, name);
+    let requests = log.requests(&members)?;
+    let upcasts = |id| {
+        let stream = definitions.name(id).and_then(|name| definitions.streams.get(name));
+        Ok(stream.map(|stream| stream.upcasts.clone()).unwrap_or_default())
+    };
+    let forgotten = members.finding(&requests, now_ms, &Commands::SHELL, name);
+    let forgotten = with_moved_values(forgotten, &log, &requests, &Commands::SHELL, upcasts)?;
     let history = Stability::finding(members.stability(&log)?, name);
     let interval_ms = edge.self_check_interval.as_millis() as u64;
     let walks = self_check::finding(&edge.checked()?, now_ms, interval_ms, &Commands::SHELL);
