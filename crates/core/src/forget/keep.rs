@@ -64,7 +64,7 @@ impl Keep {
     }
 
     /// Adds every place to which upcasts move a part of the values at the paths, and the old forms of those places.
-    pub(super) fn with_moves(mut self, upcasts: &Upcasts) -> Keep {
+    pub(crate) fn with_moves(mut self, upcasts: &Upcasts) -> Keep {
         for kind in upcasts.kinds() {
             self = self.with(Some(kind), |path| {
                 let mut places = upcasts.stored_paths(Some(kind), path);

@@ -18,7 +18,6 @@
 //! | `other_keys` | the other keys that a row of a tracked table has had |
 //! | `recall` | the way of an order to sites that do not get its stream |
 //! | `late` | events whose authors had not seen the order |
-//! | `moved_values` | values that an order drops because its site lacked an upcast |
 //! | `upkeep` | the way to destruction |
 //! | `destroy` | removal of originals, and of keys from orders |
 
@@ -27,7 +26,6 @@ mod destroy;
 mod hide;
 mod keep;
 mod late;
-mod moved_values;
 mod order;
 mod other_keys;
 mod recall;
@@ -49,7 +47,6 @@ pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
 pub use keep::Keep;
 pub(crate) use late::late_dots;
-pub use moved_values::with_moved_values;
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use recall::{RECALLED, Recall, Unanswered};

@@ -8,12 +8,14 @@
 //! | `acknowledgement` | the event, and when one is due |
 //! | `recalls` | members that do not get the stream of an order |
 //! | `obstacles` | requests as they stand now, with the readers that may have their content |
+//! | `moved_values` | values that an order drops because its site lacked an upcast |
 //! | `receipt` | events and time of destruction at each site |
 //! | `retirement` | the end of a membership |
 //! | `standing` | state of a request at each site |
 //! | `stability` | the time up to which all members hold all events |
 
 mod acknowledgement;
+mod moved_values;
 mod obstacles;
 mod recalls;
 mod receipt;
@@ -29,6 +31,7 @@ use crate::forget::{Log, has_seen};
 use crate::{Clock, Dot, SiteId};
 
 pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
+pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
 pub use retirement::retired;

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use super::{Decision, Keep, Log, Order, Progress, Request, is_order};
 use crate::StreamId;
 use crate::fold::revert_id;
+use crate::forget::{Decision, Keep, Log, Order, Progress, Request, is_order};
 use crate::health::{Commands, Finding, Status};
 use crate::upcast::Upcasts;
 
