@@ -23,8 +23,9 @@ use std::ffi::CStr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering, fence};
 use uuid::Uuid;
 
-/// Maximum streams in the list for the worker; beyond that it checks all streams.
-pub const NEWS_MAX: usize = 64;
+/// Maximum streams in the list for the worker; beyond that it checks all streams. A busy worker looks every 20 ms, so
+/// this suffices for 25,000 commits a second.
+pub const NEWS_MAX: usize = 512;
 
 /// Maximum comparisons queued for the worker; further ones displace the oldest.
 const COMPARISONS_MAX: usize = 8;
@@ -792,16 +793,12 @@ impl Database {
     /// and the backend to which all events were pushed.
     pub fn take_news(&self, out: &mut Vec<pg_sys::Oid>) -> (bool, Option<i32>) {
         self.worker_called.store(false, Ordering::Release);
-        let mut copy = [0; NEWS_MAX];
-        let (len, all, pushed_to) = {
-            let mut news = self.news.lock();
-            copy = core::mem::replace(&mut news.streams, copy);
-            let taken = (news.len, news.all, news.pushed_to);
-            (news.len, news.all) = (0, false);
-            taken
-        };
-        out.extend(copy[..len].iter().map(|&oid| pg_sys::Oid::from(oid)));
-        (all, pushed_to)
+        // Nothing may be allocated under the lock.
+        out.reserve(NEWS_MAX);
+        let mut news = self.news.lock();
+        out.extend(news.streams[..news.len].iter().map(|&oid| pg_sys::Oid::from(oid)));
+        news.len = 0;
+        (core::mem::take(&mut news.all), news.pushed_to)
     }
 
     /// Registers a process as the database's worker. Returns false if another one is running.

@@ -264,7 +264,7 @@ fn is_at_home() -> Result<bool> {
 struct News {
     /// Streams that have new events.
     streams: Vec<String>,
-    /// True if `streams` lists all streams, because too many had news to name them or the extension was created again.
+    /// True if the worker has just started or the extension was created again. Then `streams` lists all streams.
     is_anew: bool,
     /// The backend to which a peer has pushed all these events, if it is only one.
     pushed_to: Option<i32>,
@@ -282,10 +282,10 @@ fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
     }
     let mut tables = Vec::new();
     let (is_any, pushed_to) = mine.take_news(&mut tables);
-    is_anew |= is_any;
+    let is_all = is_any || is_anew;
     let mut streams = Vec::new();
-    if is_anew {
-        streams.extend(catalog::streams()?.into_iter().map(|stream| stream.name));
+    if is_all {
+        streams.extend(catalog::current_streams()?.iter().map(|stream| stream.name.clone()));
     } else {
         for table in tables {
             streams.extend(stream::name_of_table(table)?);
@@ -298,5 +298,5 @@ fn collect_news(mine: &Database, is_first: bool) -> Result<Option<News>> {
             run::move_mark(mine, hlc)?;
         }
     }
-    Ok(Some(News { streams, is_anew, pushed_to: pushed_to.filter(|_| !is_anew) }))
+    Ok(Some(News { streams, is_anew, pushed_to: pushed_to.filter(|_| !is_all) }))
 }
