@@ -18,15 +18,15 @@ sql_function! {
 }
 
 fn id_of(dot: &Dot) -> Result<Option<[u8; 16]>> {
-    let Some(stream) = catalog::streams()?.into_iter().find(|table| table.stream == dot.stream) else {
-        return Ok(None);
-    };
+    // Views call this for each row, so the list of streams must not be read each time.
+    let streams = catalog::current_streams()?;
+    let Some(stream) = streams.by_id(dot.stream) else { return Ok(None) };
     if !reads_all_of(stream.table)? && !sees_all()? {
         return Ok(None);
     }
     let Ok(_readable) = for_reading(stream.table, Parts::Heads, Deadline::of_statement())? else { return Ok(None) };
     // SAFETY: within `with_scan`.
-    with_scan(&stream, |scan| unsafe { scan.id(&dot.site, dot.lane, dot.seq) })
+    with_scan(stream, |scan| unsafe { scan.id(&dot.site, dot.lane, dot.seq) })
 }
 
 sql_function! {
