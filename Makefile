@@ -115,7 +115,7 @@ test: setup ## Every tier of tests, with the minutes of each
 
 # These often wait for servers, so two run on each core, the longest first.
 test-use:
-	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-lifecycle test-docs test-python test-storm test-demo
+	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-lifecycle test-docs test-python test-storm test-demo test-console-short
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then \
@@ -214,6 +214,15 @@ test-upgrade: extension-15 ## A Django shop from PyPI, upgraded at two sites at 
 test-console: $(VERSIONS:%=extension-%) ## The console in Chromium, also without script and mouse (arguments: tests/console.sh -k NAME)
 	@$(PROGRAM)
 	@tests/console.sh
+
+.PHONY: test-console-short screenshots
+test-console-short: $(VERSIONS:%=extension-%) ## Three of those tests
+	@$(PROGRAM)
+	@tests/console.sh -k '(mouse-edge and conflicts) or (mouse-15 and forgotten) or (plain-18 and parked)'
+
+screenshots: $(VERSIONS:%=extension-%) ## Pictures of every page of the console, in target/screenshots (SCENES='usual or demo' for some)
+	@$(PROGRAM)
+	@GUNDB_SCREENSHOTS=$(CURDIR)/target/screenshots tests/console.sh -k '$(SCENES)'
 
 test-openapi: ## The HTTP service against its OpenAPI file, by schemathesis (arguments: tests/openapi.sh --seed N)
 	@$(PROGRAM)

@@ -1,6 +1,8 @@
 """Measures the console over the server that console.sh has started: console.py PROGRAM SERVER."""
 
+import gzip
 import os
+import re
 import statistics
 import subprocess
 import sys
@@ -30,12 +32,27 @@ class Console:
         connection.request("GET", self.link.path)
         self.cookie = connection.getresponse().headers["Set-Cookie"].split(";")[0]
 
-    def first_page(self) -> bytes:
+    def get(self, path: str) -> tuple[bytes, int]:
+        """Returns a page or a file, and the bytes that were sent for it, headers included."""
         connection = HTTPConnection(self.link.netloc)
-        connection.request("GET", "/", headers={"Cookie": self.cookie})
-        page = connection.getresponse().read()
+        connection.request("GET", path, headers={"Cookie": self.cookie, "Accept-Encoding": "gzip"})
+        response = connection.getresponse()
+        sent = response.read()
+        return gzip.decompress(sent), len(sent) + len(response.headers.as_bytes())
+
+    def first_page(self, query: str = "") -> tuple[bytes, int]:
+        page, size = self.get(f"/{query}")
         assert b"of 300" in page, page
-        return page
+        return page, size
+
+    def milliseconds(self, query: str, times: int) -> float:
+        """Returns the median time of the first page."""
+        taken = []
+        for _ in range(times):
+            begun = time.monotonic()
+            self.first_page(query)
+            taken.append(time.monotonic() - begun)
+        return statistics.median(taken) * 1000
 
     @contextmanager
     def watched(self) -> Iterator[None]:
@@ -64,21 +81,21 @@ def share_of_core(pids: list[int], seconds: int) -> float:
     return (used() - before) / os.sysconf("SC_CLK_TCK") / seconds * 100
 
 
-def row(title: str, figure: float, unit: str, bar: float) -> None:
-    print(f"{title:<52} {figure:7.2f} {unit:<3} ≤ {bar:<5} {'met' if figure <= bar else 'NOT MET'}", flush=True)
+def row(title: str, figure: float, unit: str, bar: float | None = None) -> None:
+    verdict = "" if bar is None else f"≤ {bar:<5} {'met' if figure <= bar else 'NOT MET'}"
+    print(f"{title:<52} {figure:7.2f} {unit:<3} {verdict}", flush=True)
 
 
 def main(program: str, server: str) -> None:
     console = Console(program)
     pids = [console.process.pid, int(Path(server, "data/postmaster.pid").read_text().split()[0])]
     try:
-        row("the first page", len(console.first_page()) / 1000, "kB", 30)
-        times = []
-        for _ in range(101):
-            begun = time.monotonic()
-            console.first_page()
-            times.append(time.monotonic() - begun)
-        row("… made from the last reading", statistics.median(times) * 1000, "ms", 50)
+        page, size = console.first_page()
+        files = re.findall(r'"(/[a-z]+\.[a-z]+\?\d+)"', page.decode())
+        row("the first page, as sent", size / 1000, "kB", 20)
+        row("… with style, script and icon", (size + sum(console.get(file)[1] for file in files)) / 1000, "kB", 20)
+        row("… made from the last reading", console.milliseconds("", 101), "ms", 50)
+        row("… with a new reading of the site", console.milliseconds("?refresh=1", 11), "ms")
         with console.watched():
             row("50 viewers, console and database, of a core", share_of_core(pids, 3 * SECONDS), "%", 2)
         time.sleep(EVERY)

@@ -39,3 +39,9 @@ COMMENT ON FUNCTION gundb.forget_receipt(uuid) IS
     'state of the one that is furthest behind, and once all are destroyed, the number of their events at that site '
     'and the time of destruction by its clock. A site before 0.4.0 tells no number, and the time is that of its '
     'acknowledgement. For owners of the streams, and members of pg_monitor.';
+
+CREATE FUNCTION gundb.forget_parts() RETURNS TABLE (id uuid, part_of uuid)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_forget_parts';
+COMMENT ON FUNCTION gundb.forget_parts() IS
+    'Returns the orders of gundb.forgotten that one call has given besides its first, each with the id of the first. '
+    'Only that id stands for all of them.';

@@ -211,9 +211,11 @@ BEGIN
                string_agg(DISTINCT p.what_to_do, ' ')
           INTO status, message, what_to_do
           FROM gundb.consumer_backlogs() b, LATERAL (VALUES
-                   (b.overdue, format('Events that have waited for consumer "%s" longer than %s: %s.', b.name, b.overdue_after, b.overdue),
+                   (b.overdue, format('Consumer "%s" has left %s %s unread for longer than %s.', b.name, b.overdue,
+                                      CASE b.overdue WHEN 1 THEN 'event' ELSE 'events' END, b.overdue_after),
                     'Start the consumer''s program, or drop a consumer that nobody uses. gundb.watch_consumer allows it more time.'),
-                   (b.stuck, format('Events that consumer "%s" has parked without a retry, or at least ten times: %s.', b.name, b.stuck),
+                   (b.stuck, format('Consumer "%s" has %s parked %s a person.', b.name, b.stuck,
+                                    CASE b.stuck WHEN 1 THEN 'event that needs' ELSE 'events that need' END),
                     'gundb.parked has the reasons. Correct the cause, then run SELECT gundb.unpark(''consumer'');')
                ) p (events, message, what_to_do)
          WHERE p.events > 0;

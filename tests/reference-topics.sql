@@ -64,7 +64,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
      '{hlc, timestamptz, int8, jsonb, text_array}'),
     (2, 'Sources of views', 'Query the views of the first page instead, such as `gundb.pending` and `gundb.conflict`.',
      '{adoptions, consumer_backlogs, consumer_options, consumers, declared_streams, definitions, delete_conflicts, differences,
-       forgotten_rows, id_conflicts, is_view_locked, known_peers, known_sites, lag_figures, name_if_known, peer_lag,
+       forget_parts, forgotten_rows, id_conflicts, is_view_locked, known_peers, known_sites, lag_figures, name_if_known, peer_lag,
        parked_events, peer_states, pending_events, pending_rows, revocations, runs, site_states, stream_figures, stream_rows,
        stream_rows_since, suspect_views, ignored_events, tracked_tables, view_begins, view_counts, view_definitions, view_microseconds,
        view_reducer, view_rows}'),

@@ -8,7 +8,7 @@
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
-#   setup.sh browser installs Chromium and its driver
+#   setup.sh browser installs Chromium, its driver, and the console's preferred font
 #   setup.sh arm64   installs the cross compiler and qemu
 #
 # Invariants: existing software is left alone, so a second run takes no time. Every step is reported. Only Debian
@@ -57,6 +57,7 @@ list_missing() {
     if [[ ${1-} == browser ]]; then
         need chromium have chromium
         need chromium-driver have chromedriver
+        need fonts-inter test -d /usr/share/doc/fonts-inter
         return
     fi
     if [[ ${1-} == deploy ]]; then

@@ -138,6 +138,24 @@ sql_function! {
 }
 
 sql_function! {
+    /// `forget_parts()`
+    fn gundb_forget_parts(call) {
+        ensure_readable(&["forget_order", "own_run"])?;
+        let (rows, log, sees_all) = (call.rows(), Database::for_reading()?, sees_all()?);
+        for Request { first, .. } in gundb_core::forget::requests(log.records()?) {
+            // Any site can claim that its order came with another one.
+            let with = first.with.filter(|_| first.is_trusted);
+            if let Some((with, table)) = with.zip(log.table(first.dot.stream))
+                && (sees_all || catalog::may_own(table.table)?)
+            {
+                rows.push(&[first.request, with].map(|id| Some(ret::uuid(id.as_bytes()))));
+            }
+        }
+        Ok(rows.done())
+    }
+}
+
+sql_function! {
     /// `forget_receipt(id)`
     fn gundb_forget_receipt(call) {
         let (id, log) = (Uuid::from_bytes(call.required(call.uuid(0), "id")?), Database::for_reading()?);
@@ -203,5 +221,5 @@ fn forgotten(log: &Database) -> Result<Finding> {
     let upcasts =
         |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
-    gundb_core::forget::with_moved_values(finding, log, &requests, &Commands::SQL, upcasts)
+    members::with_moved_values(finding, log, &requests, &Commands::SQL, upcasts)
 }

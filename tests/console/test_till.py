@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 from browser import Browser
 from selenium.webdriver.common.by import By
-
-from conftest import PROGRAM, run
+from sites import PROGRAM, run
 
 PAGE = Path(__file__).parents[2] / "examples" / "till"
 COLUMNS = '{"on_hand": {"fold": "sum", "value": {"Received": "qty", "Sold": "-qty"}}}'

@@ -280,10 +280,15 @@ pub(crate) fn incomplete(problem: &str) -> String {
 fn judge_pending(entries: u64, forks: u64, malformed: u64, problem: Option<&str>, commands: &Commands) -> Finding {
     let refused = forks.saturating_add(malformed);
     let status = Status::Critical.when(refused > 0).max(Status::Warning.when(entries > 0));
+    let items = |count, one, many| format!("{} {}", quantity(count, "item"), if count == 1 { one } else { many });
     let message = match (problem, entries) {
         (Some(problem), _) => incomplete(problem),
         (None, 0) => "Nothing is pending.".to_owned(),
-        (None, _) => format!("Pending: {entries}, of which refused: {refused}."),
+        (None, _) if refused == 0 => format!("{} pending.", items(entries, "is", "are")),
+        (None, _) if refused >= entries => format!("{} refused.", items(refused, "was", "were")),
+        (None, _) => {
+            format!("{} refused, and {} pending.", items(refused, "was", "were"), items(entries - refused, "is", "are"))
+        }
     };
     let remedy = match forks {
         0 => format!("To try again at once after removing them, run {}", commands.retry_pending),

@@ -80,6 +80,11 @@ impl Error {
         Error { hint: Some(hint.into()), ..self }
     }
 
+    /// Returns true for a missing right, a lock or a timeout, after which other parts of the site can still be read.
+    pub fn concerns_a_part(&self) -> bool {
+        self.kind == Kind::Busy || matches!(self.sqlstate.as_deref(), Some("42501" | "55P03" | "57014"))
+    }
+
     /// Adds the exact reason.
     pub fn reason(self, reason: Reason) -> Error {
         Error { reason: Some(reason), ..self }

@@ -7,8 +7,8 @@ use gundb_core::report::EXPECTED_MS;
 use crate::command::Context;
 use crate::command::forget::parse_duration;
 use crate::command::peers::file;
-use crate::error::{Error, Kind, Result};
-use crate::peers::{peer, report};
+use crate::error::Result;
+use crate::peers::invite;
 use crate::site::Site;
 use crate::site::postgres::Database;
 use crate::store::Edge;
@@ -26,13 +26,6 @@ pub(super) fn expect(context: &Context, name: &str, within: Option<Duration>) ->
         let done = database.expect_contact(name, within);
         return Box::new(database).close().and(done);
     }
-    let configuration = file(context, None);
-    if !peer::list(&configuration, &context.store.join(report::FILE_NAME))?.iter().any(|peer| peer["name"] == name) {
-        let invitations = Edge::open_to_read(&context.store, context.options)?.invitations()?;
-        if !invitations.iter().any(|invitation| invitation.terms.name == name) {
-            let hint = "Add it with gundb peer add, or invite it with gundb invite.";
-            return Err(Error::new(Kind::NotFound, format!("peer \"{name}\" does not exist")).hint(hint));
-        }
-    }
-    Ok(peer::expect(&configuration, name, within)?)
+    let invitations = || Edge::open_to_read(&context.store, context.options)?.invitations();
+    invite::expect(&context.store, &file(context, None), invitations, name, within)
 }

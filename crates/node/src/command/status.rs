@@ -12,7 +12,7 @@ use crate::command::read::clock_json;
 use crate::command::time::parse_time;
 use crate::command::{Context, output, peer};
 use crate::error::{Error, Kind, Result};
-use crate::site::inspect::{Consumer, Inspect};
+use crate::site::admin::{Admin, Consumer};
 use crate::site::postgres::Database;
 use crate::site::postgres::consumers::Backlog;
 use crate::site::{Figures, PeerStatus};
@@ -118,7 +118,7 @@ fn backlogs(context: &Context) -> Result<Vec<Backlog>> {
     if let Some(url) = context.url() {
         return Database::open(url)?.backlogs();
     }
-    let consumers = Inspect::consumers(&Edge::open_to_read(&context.store, context.options)?)?;
+    let consumers = Admin::consumers(&Edge::open_to_read(&context.store, context.options)?)?;
     let backlog = |Consumer { name, lag, .. }| Backlog { consumer: name, lag, overdue: None, parked: None };
     Ok(consumers.into_iter().map(backlog).collect())
 }

@@ -1,4 +1,4 @@
-//! Invites a device to an edge node.
+//! Invites a device to an edge node, and sets how soon it is expected.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use crate::error::{Error, Kind, Result};
 use crate::peers::config::{Accepts, Config, ConfigError, Peer};
 use crate::peers::error::CommandError;
 use crate::peers::peer::{self, Existing, NewPeer};
+use crate::peers::report;
 use crate::store::Edge;
 
 /// The arguments of `gundb invite`. None means the default.
@@ -54,6 +55,23 @@ pub fn invite(edge: &Edge, configuration: &Path, options: &InviteOptions) -> Res
         peer::put(configuration, &peer, Existing::Replace)?;
     }
     Ok(Code::Invite(invite).reveal())
+}
+
+/// Sets the time within which a sign of life is expected of a peer or an invited device, or restores the default.
+pub fn expect(
+    directory: &Path,
+    configuration: &Path,
+    invitations: impl FnOnce() -> Result<Vec<Invitation>>,
+    name: &str,
+    within: Option<Duration>,
+) -> Result<()> {
+    let is_peer =
+        peer::list(configuration, &directory.join(report::FILE_NAME))?.iter().any(|peer| peer["name"] == name);
+    if !is_peer && !invitations()?.iter().any(|invitation| invitation.terms.name == name) {
+        let hint = "Add it with gundb peer add, or invite it with gundb invite.";
+        return Err(Error::new(Kind::NotFound, format!("peer \"{name}\" does not exist")).hint(hint));
+    }
+    Ok(peer::expect(configuration, name, within)?)
 }
 
 // Name up to version 0.3.4.

@@ -1,9 +1,8 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
-use gundb_core::forget::with_moved_values;
 use gundb_core::health::{Commands, Facts, Finding, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
-use gundb_core::members::Stability;
+use gundb_core::members::{Stability, with_moved_values};
 use gundb_core::restamp::ahead_ms;
 use gundb_core::self_check;
 use gundb_trust::Tool;

@@ -9,14 +9,11 @@ use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::inspect::{
-    Cells, Conflict, Consumer, Inspect, OpenCode, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX,
-    too_long,
+    Cells, Conflict, Inspect, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX, too_long,
 };
-use crate::site::trust::Trust;
 use crate::site::{ReadEvent, Site};
 use crate::store::Edge;
 use crate::store::reader::Reader;
-use crate::store::transaction::now_ms;
 use crate::view::{Change, Row, View, shown};
 
 /// Maximum events that are read by the index of keys. A more frequent key is searched from the stream's end.
@@ -42,17 +39,6 @@ fn in_time() -> impl Fn() -> Result<()> {
 }
 
 impl Inspect for Edge {
-    fn trust(&self) -> &dyn Trust {
-        self
-    }
-
-    fn codes(&self) -> Result<Vec<OpenCode>> {
-        let open = self.invitations()?.into_iter().filter(|one| one.expires_ms > now_ms());
-        let mut codes: Vec<_> = open.map(|one| OpenCode { name: one.terms.name, expires_ms: one.expires_ms }).collect();
-        codes.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(codes)
-    }
-
     fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
         let (shown, mut events) = (self.shown(), BTreeMap::new());
         shown.clock.iter().for_each(|dot| *events.entry(dot.stream).or_default() += dot.seq);
@@ -69,23 +55,13 @@ impl Inspect for Edge {
         Ok(definitions.known.values().filter(|name| !definitions.streams.contains_key(*name)).cloned().collect())
     }
 
-    fn consumers(&self) -> Result<Vec<Consumer>> {
-        let clock = Edge::clock(self);
-        let consumers = self.positions()?.into_iter().map(|(name, stream, position)| {
-            let id = StreamId::of_name(&stream);
-            let heads = clock.iter().filter(|dot| dot.stream == id);
-            let lag = heads.map(|dot| dot.seq.saturating_sub(position.get(dot.site, id, dot.lane))).sum();
-            Consumer { name, stream: Some(stream), lag: Some(lag) }
-        });
-        Ok(consumers.collect())
-    }
-
     fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
         let (id, in_time) = (self.shown().definitions.stream(stream)?.id, in_time());
         let is_selected = |event: &Event| {
             selection.kind.as_ref().is_none_or(|kind| event.kind == *kind)
                 && (selection.key.is_none() || event.key == selection.key)
                 && selection.site.is_none_or(|site| event.dot.site == site)
+                && selection.before.is_none_or(|before| event.total_order_key() < before)
         };
         let of_key = selection.key.as_deref().map(|key| self.log()?.events_of_key(id, key, KEY_EVENTS_MAX));
         let mut events = match of_key.transpose()? {

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gundb_core::fold::revert_id;
-use gundb_core::{Hlc, SiteId};
+use gundb_core::{Dot, Hlc, SiteId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::trust::Trust;
+use crate::site::admin::Admin;
 use crate::site::{ReadEvent, Site};
 
 /// Maximum characters of a value, or of an event's data, in a list.
@@ -23,16 +23,11 @@ pub const SEARCH_MAX: Duration = Duration::from_secs(5);
 pub type Cells = Vec<(String, Option<String>)>;
 
 /// A site that can be looked at. Events come in the form that upcasts give them.
-pub trait Inspect: Site {
-    fn trust(&self) -> &dyn Trust;
-    /// Returns the codes that have not expired, by name.
-    fn codes(&self) -> Result<Vec<OpenCode>>;
-
+pub trait Inspect: Site + Admin {
     /// Returns the streams by name.
     fn stream_sizes(&self) -> Result<Vec<StreamSize>>;
     /// Returns the names of the streams that any site has declared, and that do not exist here.
     fn missing_streams(&self) -> Result<Vec<String>>;
-    fn consumers(&self) -> Result<Vec<Consumer>>;
     /// Returns the newest of the selected events, newest first, with their data cut.
     fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>>;
     /// Returns the first event of each id that is held, with at most this many characters of its data.
@@ -69,13 +64,6 @@ pub trait Inspect: Site {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OpenCode {
-    /// Name of the invited device.
-    pub name: String,
-    pub expires_ms: u64,
-}
-
 /// Size of a stream. Figures that are not known are None.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StreamSize {
@@ -88,21 +76,14 @@ pub struct StreamSize {
     pub problem: Option<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Consumer {
-    pub name: String,
-    /// None if it reads all streams.
-    pub stream: Option<String>,
-    /// Number of events after its position, if that is known.
-    pub lag: Option<u64>,
-}
-
 /// Conditions on events. None is no condition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Selection {
     pub kind: Option<String>,
     pub key: Option<String>,
     pub site: Option<SiteId>,
+    /// Place in the total order that the events must precede.
+    pub before: Option<(Hlc, Dot)>,
 }
 
 /// A view or a tracked table.

@@ -5,6 +5,7 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | [`admin`], `edge_admin` | reads for whoever looks after a site |
 //! | `edge` | an edge store as a site |
 //! | `edge_health` | the facts for its health checks |
 //! | [`forgetting`] | orders to forget, at either kind of site |
@@ -15,7 +16,9 @@
 //! | `task` | writes of the owner, as they are sent to that daemon |
 //! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
 
+pub mod admin;
 mod edge;
+mod edge_admin;
 mod edge_health;
 mod edge_inspect;
 mod edge_reports;

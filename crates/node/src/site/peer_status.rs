@@ -14,6 +14,10 @@ pub struct PeerStatus {
     pub site: Option<SiteId>,
     /// True if this site connects to the peer, and false if the peer connects to this site.
     pub is_dialled: bool,
+    /// The address at which this site dials it. It has no secret.
+    pub url: Option<String>,
+    /// True if the events of other sites are taken from it too.
+    pub accepts_any: Option<bool>,
     pub is_paused: bool,
     pub is_courier: bool,
     /// True if its parcels lie in a directory.
@@ -95,6 +99,8 @@ impl PeerStatus {
             name: text(&listed["name"]).or_else(|| text(&now["site_name"])).unwrap_or_else(|| "unknown".to_owned()),
             site: now["site"].as_str().and_then(|site| site.parse().ok()),
             is_dialled: listed["url"].is_string(),
+            url: text(&listed["url"]),
+            accepts_any: listed["accept"].as_str().map(|accept| accept == "any"),
             is_paused: listed["paused"] == true || now["state"] == "paused",
             is_courier: listed["url"]
                 .as_str()

@@ -29,8 +29,8 @@ impl Age {
         html! {
             @if self.is_old() {
                 h1 {
-                    "Old reading, from " (duration_text(self.elapsed.as_millis() as u64)) " ago"
-                    @if !is_good_news { ". " (text) }
+                    "Old reading "
+                    small { "From " (duration_text(self.elapsed.as_millis() as u64)) " ago" @if !is_good_news { ": " (text) } }
                 }
             } @else {
                 h1 data-fresh=(FRESH_MAX.saturating_sub(self.elapsed).as_millis()) { (text) }

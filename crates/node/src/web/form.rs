@@ -4,6 +4,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 
 use crate::error::{Error, Kind, Result};
 
+/// The field that makes a page read the site again.
+pub const REFRESH: &str = "refresh";
+
 /// Returns all fields with their values. Invalid UTF-8 becomes replacement characters.
 pub fn fields(encoded: &str) -> impl Iterator<Item = (String, String)> {
     let fields = encoded.split('&').map(|field| field.split_once('=').unwrap_or((field, "")));
@@ -27,8 +30,16 @@ pub fn required(encoded: &str, name: &str) -> Result<String> {
 
 /// Returns the address of a page with these fields.
 pub fn address(path: &str, fields: &[(&str, &str)]) -> String {
-    let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    let fields: Vec<String> =
+        fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
     format!("{path}?{}", fields.join("&"))
+}
+
+/// Returns a query with another value for one field, or without the field. It begins with a question mark.
+pub fn with_field(query: &str, name: &str, value: Option<&str>) -> String {
+    let others: Vec<_> = fields(query).filter(|(key, _)| !["", REFRESH, name].contains(&key.as_str())).collect();
+    let others = others.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+    address("", &others.chain(value.map(|value| (name, value))).collect::<Vec<_>>())
 }
 
 fn decoded(text: &str) -> String {
@@ -36,7 +47,7 @@ fn decoded(text: &str) -> String {
 }
 
 /// Encodes a value for a query.
-pub fn encoded(value: &str) -> String {
+fn encoded(value: &str) -> String {
     const SPECIAL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
     utf8_percent_encode(value, SPECIAL).to_string()
 }

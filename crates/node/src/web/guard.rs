@@ -12,15 +12,15 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use crate::web::layout;
+use crate::web::public;
 use crate::web::server::App;
 
 /// Headers of all responses.
 const HEADERS: [(&str, &str); 6] = [
     (
         "content-security-policy",
-        "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; \
-         frame-ancestors 'none'",
+        "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; \
+         base-uri 'none'; frame-ancestors 'none'",
     ),
     ("cross-origin-opener-policy", "same-origin"),
     ("cross-origin-resource-policy", "same-origin"),
@@ -47,22 +47,23 @@ pub async fn guard(State(app): State<Arc<App>>, mut request: Request, next: Next
 /// Returns the response to a request that is not allowed. Otherwise adds the person who is logged in to the request.
 fn refusal(app: &App, request: &mut Request) -> Option<Response> {
     if !has_known_host(request, &app.hosts) {
-        return Some(layout::unknown_host());
+        return Some(public::unknown_host());
     }
     let is_change = !matches!(*request.method(), Method::GET | Method::HEAD);
     if is_change && !is_same_origin(request.headers()) {
-        return Some(layout::refused("This request did not come from these pages."));
+        return Some(public::refused("This request did not come from these pages."));
     }
     let person = cookie(request.headers(), &app.cookie).and_then(|secret| app.person(secret));
     let path = request.uri().path();
-    let is_open = path == "/login" || path.starts_with("/login/") || path == layout::STYLE_PATH;
+    let is_open =
+        path == "/login" || path.starts_with("/login/") || [public::STYLE.path, public::ICON.path].contains(&path);
     match person {
         Some(person) => {
             request.extensions_mut().insert(person);
             None
         }
         None if is_open => None,
-        None if is_change => Some(layout::refused("You are not logged in.")),
+        None if is_change => Some(public::refused("You are not logged in.")),
         None => Some((StatusCode::SEE_OTHER, [(LOCATION, "/login")]).into_response()),
     }
 }

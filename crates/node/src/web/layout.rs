@@ -1,145 +1,102 @@
-//! The frame of all pages, and the pages that need no login.
-//!
-//! Invariant: pages without a login contain no name or number of the site.
-
-use std::sync::Arc;
+//! The frame of all pages behind the login: navigation with counts, and the time of the reading.
 
 use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
 
 use crate::error::{Error, Kind, Result};
-use crate::peers::config::ConsoleRights;
-use crate::web::action::Action;
-use crate::web::age::Age;
+use crate::web::form::{REFRESH, field, with_field};
 use crate::web::login::Person;
-use crate::web::overview::{Access, Overview};
-use crate::web::text::{name, number, plain, sentence, time_of_day};
-
-pub const STYLE_PATH: &str = "/style.css";
-pub const STYLE: &str = include_str!("style.css");
-pub const SCRIPT_PATH: &str = "/live.js";
-pub const SCRIPT: &str = include_str!("live.js");
-
-/// Returns a number that changes with a file, so that browsers load it only once.
-const fn version(file: &str) -> u32 {
-    let (bytes, mut hash, mut at) = (file.as_bytes(), 0x811c_9dc5_u32, 0);
-    while at < bytes.len() {
-        hash = (hash ^ bytes[at] as u32).wrapping_mul(0x0100_0193);
-        at += 1;
-    }
-    hash
-}
-
-/// A person, and the state of the site in which the person sees a page.
-#[derive(Clone)]
-pub struct Viewer {
-    pub person: Person,
-    pub overview: Arc<Overview>,
-    /// Age of the overview.
-    pub age: Age,
-}
-
-impl Viewer {
-    /// Returns the reason why an action cannot be run now.
-    pub fn hindrance(&self, action: &Action) -> Option<&'static str> {
-        match self.overview.access {
-            _ if self.person.rights < action.rights() => Some(TOO_FEW_RIGHTS),
-            _ if self.age.is_superseded => Some(NO_ANSWER),
-            Access::BesideDaemon if !action.writes_to_store() => None,
-            Access::WithoutDaemon if !matches!(action, Action::Try { .. }) => None,
-            access => limit(access),
-        }
-    }
-
-    /// Shows a button, which leads to the statement that it would run.
-    pub fn button(&self, action: &Action) -> Markup {
-        self.labelled_button(action, action.label())
-    }
-
-    pub fn labelled_button(&self, action: &Action, label: &str) -> Markup {
-        html! {
-            @if self.hindrance(action).is_some() { button disabled { (label) } }
-            @else { a.button href=(action.address()) { (label) } }
-        }
-    }
-
-    /// Returns the reasons why some buttons are off.
-    fn limits(&self) -> impl Iterator<Item = &'static str> {
-        let rights = (self.person.rights < ConsoleRights::Administer).then_some(TOO_FEW_RIGHTS);
-        [rights, self.age.is_superseded.then_some(NO_ANSWER), limit(self.overview.access)].into_iter().flatten()
-    }
-}
-
-/// The part of a query that makes a page read the site again.
-const REFRESH: &str = "refresh=1";
-
-const TOO_FEW_RIGHTS: &str = "Your rights do not include every action.";
-const NO_ANSWER: &str = "The site does not answer.";
-
-fn limit(access: Access) -> Option<&'static str> {
-    match access {
-        Access::Full => None,
-        Access::Standby => Some("This server is a standby, which takes no changes."),
-        Access::BesideDaemon => Some("Only the daemon can write events while it runs: use gundb run --web."),
-        Access::WithoutDaemon => Some("No daemon is running that could try a peer."),
-    }
-}
+use crate::web::overview::Overview;
+use crate::web::parts::{Tone, error_text, link_button, notice};
+use crate::web::problem::Problem;
+use crate::web::public::{SCRIPT, document};
+use crate::web::reader::is_only_slow;
+use crate::web::section::Section;
+use crate::web::text::{name, number, plain, time_of_day};
+use crate::web::viewer::Viewer;
 
 /// Returns a page for a person who is logged in. If the site has never answered, the page says why.
 pub async fn page<F: Future<Output = Result<Markup>>>(
     person: Person,
-    title: &str,
+    section: Section,
     query: &str,
     content: impl FnOnce(Viewer) -> F,
 ) -> Response {
-    let (refresh, mut fields): (Vec<_>, Vec<_>) = query.split_terminator('&').partition(|field| *field == REFRESH);
-    if !refresh.is_empty() {
+    if field(query, REFRESH).is_some() {
         person.site.outdate();
     }
-    fields.push(REFRESH);
-    let reading = person.site.overview.look().await;
-    let viewer = reading.last().map(|(overview, age)| Viewer { person: person.clone(), overview, age });
-    let (overview, error) = (viewer.as_ref().map(|viewer| Arc::clone(&viewer.overview)), reading.error);
-    let limits: Vec<&str> = viewer.iter().flat_map(Viewer::limits).collect();
-    let (status, content) = match viewer {
-        Some(viewer) => content(viewer).await.map_or_else(|error| problem(&error), |page| (StatusCode::OK, page)),
-        None => (StatusCode::OK, html! { h1 { (title) } div #live {} }),
+    let reading = person.site.summary.look().await;
+    let viewer = reading.last().map(|(summary, age)| Viewer { person: person.clone(), summary, age });
+    let (status, content) = match viewer.clone() {
+        Some(viewer) => {
+            content(viewer).await.map_or_else(|error| failure(&error, section), |page| (StatusCode::OK, page))
+        }
+        None => (StatusCode::OK, html! { div #live data-placeholder { h1 { (section.title()) } } }),
     };
-    let site = overview.as_ref().map(|overview| overview.name.as_str()).unwrap_or_default();
-    let waiting = overview.as_ref().map_or(0, |overview| overview.waiting.len() as u64);
+    let overview = viewer.as_ref().map(Viewer::overview);
+    let site = overview.map_or("gundb", |overview| &overview.name);
+    let limits: Vec<&str> = viewer.iter().flat_map(Viewer::limits).collect();
+    let count_of = |section| viewer.as_ref().and_then(|viewer| count(viewer, section));
     let body = html! {
         header {
-            p.site { b { (name(site)) } " · gundb " (env!("CARGO_PKG_VERSION")) }
-            nav #pages aria-label="Pages" {
-                (link("/", "Sites", None, title))
-                (link("/waiting", "Waiting", Some(waiting).filter(|count| *count > 0), title))
-                (link("/streams", "Streams", None, title))
-                (link("/conflicts", "Conflicts", None, title))
-                (link("/devices", "Devices", None, title))
-            }
-            form action="/logout" method="post" {
-                @if let Some(person) = &person.name { (name(person)) " " }
-                button { "Log out" }
+            a.brand href="/site" { b { (name(site)) } small { "gundb " (env!("CARGO_PKG_VERSION")) } }
+            span #total aria-hidden="true" { (badge(count_of(Section::Sites))) }
+            button popovertarget="menu" { "Menu" }
+            div #menu popover {
+                nav #pages aria-label="Pages" {
+                    @for entry in Section::ALL {
+                        a href=(entry.path()) aria-current=[(entry == section).then_some("page")] {
+                            svg viewBox="0 0 16 16" aria-hidden="true" { path d=(entry.icon()) {} }
+                            span { (entry.title()) } " " (badge(count_of(entry)))
+                        }
+                    }
+                }
+                form action="/logout" method="post" {
+                    @if let Some(person) = &person.name { (name(person)) }
+                    button.link { "Log out" }
+                }
             }
         }
         main {
-            div #answer { @if let Some(error) = &error { (no_answer(error, overview.as_deref())) } }
-            (content)
-        }
-        footer {
-            div #state {
-                @if !limits.is_empty() { p { "Some buttons are off. " (limits.join(" ")) } }
-                p { @if let Some(overview) = &overview { "As of " (time_of_day(overview.now_ms)) ". " } a href={ "?" (fields.join("&")) } { "Refresh" } }
+            div #answer { @if let Some(error) = &reading.error { (no_answer(error, overview)) } }
+            div.page {
+                (content)
+                p.stamp {
+                    span #state {
+                        @if let Some(overview) = overview { span { "As of " (time_of_day(overview.now_ms)) } }
+                        a href=(with_field(query, REFRESH, Some("1"))) { "Refresh" }
+                    }
+                }
             }
+            p #limits.soft { @if !limits.is_empty() { "Some buttons are off. " (limits.join(" ")) } }
         }
     };
-    let script = html! { script src={ (SCRIPT_PATH) "?" (const { version(SCRIPT) }) } defer {} };
-    (status, document(&format!("{title} · {}", plain(site)), &script, &body)).into_response()
+    let problems = count_of(Section::Sites).map(|(_, problems)| format!("({problems}) "));
+    let problems = if reading.error.is_some() { "(?) ".to_owned() } else { problems.unwrap_or_default() };
+    let title = format!("{problems}{} · {} · gundb", section.title(), plain(site));
+    (status, document(&title, &html! { script src=(SCRIPT.address()) defer {} }, &body)).into_response()
+}
+
+/// Returns the count beside an entry of the navigation, unless that is 0 or not known.
+fn count(viewer: &Viewer, section: Section) -> Option<(Tone, usize)> {
+    let is_counted = |problem: &&Problem| section == Section::Sites || problem.section == section;
+    let problems = viewer.summary.problems.iter().filter(is_counted);
+    let tone = problems.clone().map(|problem| problem.tone).min().unwrap_or(Tone::Neutral);
+    let count = match section {
+        Section::Conflicts => viewer.person.site.conflicts.glance()?.count(),
+        Section::Pending => viewer.overview().entries().count().max(problems.count()),
+        _ => problems.count(),
+    };
+    (count > 0).then_some((tone, count))
+}
+
+fn badge(count: Option<(Tone, usize)>) -> Markup {
+    html! { @if let Some((tone, count)) = count { span class={ "pill " (tone.class()) } { (number(count as u64)) } } }
 }
 
 /// Shows an error in place of a page.
-fn problem(error: &Error) -> (StatusCode, Markup) {
+fn failure(error: &Error, section: Section) -> (StatusCode, Markup) {
     let (status, title) = match (error.kind, error.sqlstate.as_deref()) {
         (_, Some("42501")) => (StatusCode::FORBIDDEN, "Your role may not do this"),
         (_, Some("57014")) => (StatusCode::SERVICE_UNAVAILABLE, "This takes too long for a page"),
@@ -148,99 +105,17 @@ fn problem(error: &Error) -> (StatusCode, Markup) {
         (Kind::Conflict | Kind::Differs, _) => (StatusCode::CONFLICT, "This cannot be done"),
         _ => (StatusCode::SERVICE_UNAVAILABLE, "This cannot be done now"),
     };
-    (status, html! { h1 { (title) } (error_text(error)) })
-}
-
-/// Shows an error with its hint.
-pub fn error_text(error: &Error) -> Markup {
-    html! {
-        p { (sentence(&error.message)) }
-        @if let Some(hint) = &error.hint { p { (sentence(hint)) } }
-    }
-}
-
-fn link(to: &str, title: &str, count: Option<u64>, current: &str) -> Markup {
-    html! {
-        a href=(to) aria-current=[(title == current).then_some("page")] {
-            (title) @if let Some(count) = count { " " (number(count)) }
-        }
-    }
+    let back = link_button(&format!("Back to {}", section.title()), section.path());
+    (status, html! { h1 { (title) } div.card.sheet { (error_text(error)) p.buttons { (back) } } })
 }
 
 fn no_answer(error: &Error, overview: Option<&Overview>) -> Markup {
-    html! {
-        div.trouble.critical {
-            h2 { span.mark { "■" } " The site does not answer" }
-            (error_text(error))
-            @if let Some(overview) = overview { p { "This page shows its state as of " (time_of_day(overview.now_ms)) "." } }
-        }
+    let body = html! {
+        @if !is_only_slow(error) { (error_text(error)) }
+        @if let Some(overview) = overview { p { "This page shows its state as of " (time_of_day(overview.now_ms)) ". Buttons are off meanwhile." } }
+    };
+    match is_only_slow(error) {
+        true => notice(Tone::Warning, &html! { "The site is slow to answer" }, &body, &html! {}),
+        false => notice(Tone::Critical, &html! { "The site does not answer" }, &body, &html! {}),
     }
-}
-
-/// Returns the page for people who are not logged in, with a form if there are tokens.
-pub fn login(has_tokens: bool) -> Response {
-    let body = html! {
-        @if has_tokens {
-            form action="/login" method="post" {
-                label { "Token " input type="password" name="token" autocomplete="current-password" required autofocus; }
-                " " button { "Log in" }
-            }
-        } @else {
-            p { "To get a link that logs in, run: " code { "gundb web" } }
-        }
-    };
-    message(StatusCode::OK, "Log in", &body)
-}
-
-/// Returns the page after a login. It leads on by itself, because the browser would not send the new cookie with a
-/// redirect if another website had the link.
-pub fn welcome() -> Response {
-    let onward = html! { meta http-equiv="refresh" content="0; url=/"; };
-    let body = html! { main { h1 { "You are logged in" } p { a href="/" { "Continue" } } } };
-    document("gundb", &onward, &body).into_response()
-}
-
-/// Returns the page for a request that is not allowed.
-pub fn refused(why: &str) -> Response {
-    message(StatusCode::FORBIDDEN, "Refused", &html! { p { (why) } p { a href="/" { "Continue" } } })
-}
-
-/// Returns the page for a host name that is not configured.
-pub fn unknown_host() -> Response {
-    let body = html! {
-        p { "These pages are not served under this host name. If you came through a tunnel or a proxy, start gundb with "
-            code { "--web-host NAME" } ", or use the name " code { "localhost" } "." }
-    };
-    message(StatusCode::MISDIRECTED_REQUEST, "Unknown host", &body)
-}
-
-pub fn not_found() -> Response {
-    message(StatusCode::NOT_FOUND, "Not found", &html! { p { a href="/" { "Sites" } } })
-}
-
-/// Returns the page for an error of this program.
-pub fn failed(error: &Error) -> Response {
-    message(StatusCode::INTERNAL_SERVER_ERROR, "Failed", &html! { p { (sentence(&error.message)) } })
-}
-
-fn message(status: StatusCode, title: &str, body: &Markup) -> Response {
-    (status, document("gundb", &html! {}, &html! { main { h1 { (title) } (body) } })).into_response()
-}
-
-fn document(title: &str, head: &Markup, body: &Markup) -> Html<String> {
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width";
-                title { (title) }
-                link rel="stylesheet" href={ (STYLE_PATH) "?" (const { version(STYLE) }) };
-                (head)
-            }
-            body { (body) }
-        }
-    };
-    let PreEscaped(page) = page;
-    Html(page)
 }

@@ -9,24 +9,35 @@
 //! | `server` | connections |
 //! | `routes` | the address of each page |
 //! | `guard` | checks of each request, and headers of each response |
+//! | `compress` | compression of responses |
 //! | `login` | login links and browser sessions |
 //! | `people` | persons who log in with a token |
 //! | `form` | fields of forms and queries |
 //! | `source` | the site that the pages show |
 //! | `overview` | one reading of the site |
+//! | `site_state` | the state of each other site, in one word |
+//! | `problem` | what needs a person: one problem for each cause |
+//! | `trend` | the last hour of a few figures |
+//! | `summary` | a reading with its problems and plots |
 //! | `reader` | readings that all viewers share |
 //! | `age` | the age of a reading, as pages show it |
-//! | `problem` | what needs a person, worst first |
 //! | `action` | the list of what buttons can do, and who may press them |
-//! | `plan`, `settle` | what an action would do now |
+//! | `plan`, `settle`, `admit` | what an action would do now |
 //! | `statement` | changes, each as SQL and as a command |
-//! | `paging` | parts of long lists |
-//! | `layout` | the frame of all pages, and pages without a login |
+//! | `run` | execution of a statement |
+//! | `viewer` | a person, and the buttons that the person gets |
+//! | `section` | the entries of the navigation |
+//! | `layout` | the frame of all pages |
+//! | `public` | pages without a login |
 //! | `pages` | the pages |
+//! | `parts` | tables, cards, plots, the map and JSON |
+//! | `paging` | parts of long lists |
 //! | `text` | names, times and numbers for people |
 
 mod action;
+mod admit;
 mod age;
+mod compress;
 mod form;
 mod guard;
 mod layout;
@@ -34,16 +45,24 @@ mod login;
 mod overview;
 mod pages;
 mod paging;
+mod parts;
 mod people;
 mod plan;
 mod problem;
+mod public;
 mod reader;
 mod routes;
+mod run;
+mod section;
 mod server;
 mod settle;
+mod site_state;
 mod source;
 mod statement;
+mod summary;
 mod text;
+mod trend;
+mod viewer;
 
 use std::net::SocketAddr;
 

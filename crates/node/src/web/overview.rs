@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::Finding;
 use gundb_core::report::{Report, SiteStatus, survey};
 use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
 
-use crate::error::{Error, Kind, Result};
+use crate::error::{Error, Result};
 use crate::site::inspect::Inspect;
 use crate::site::{KnownSite, PeerStatus, Pending};
 
@@ -26,7 +26,10 @@ pub struct Overview {
     pub states: Vec<SiteStatus>,
     /// The place of each peer in `states`.
     pub places: Vec<Option<usize>>,
-    pub alerts: Vec<Finding>,
+    /// Results of all health checks.
+    pub checks: Vec<Finding>,
+    /// Number of all events, unless a lock hides it.
+    pub events: Option<u64>,
     pub waiting: Vec<Waiting>,
     /// Parts that could not be read, with the reasons.
     pub unreadable: Vec<Unreadable>,
@@ -81,8 +84,8 @@ impl Overview {
         let known = optional(Part::Sites, site.sites(), &mut unreadable)?;
         let peers = optional(Part::Peers, peers, &mut unreadable)?;
         let mut peers = PeerStatus::all(&peers);
-        let mut alerts = optional(Part::Health, site.health(&peers), &mut unreadable)?;
-        alerts.retain(|finding| finding.status != Status::Ok);
+        let checks = optional(Part::Health, site.health(&peers), &mut unreadable)?;
+        let events = site.clock().ok().map(|clock| clock.iter().map(|dot| dot.seq).sum());
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
         // Whatever hides the peers hides these too, and is said once.
@@ -120,7 +123,7 @@ impl Overview {
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview { now_ms, name, access, known, peers, states, places, alerts, waiting, unreadable })
+        Ok(Overview { now_ms, name, access, known, peers, states, places, checks, events, waiting, unreadable })
     }
 
     /// Returns the peers with the states of their sites.
@@ -138,6 +141,16 @@ impl Overview {
     /// Returns the name of a site, or its UUID.
     pub fn site_name(&self, site: SiteId) -> String {
         self.known.iter().find(|known| known.id == site).map_or_else(|| site.to_string(), |known| known.name.clone())
+    }
+
+    /// Returns what waits or was refused, without the notes about locks that hide more.
+    pub fn entries(&self) -> impl Iterator<Item = &Waiting> {
+        self.waiting.iter().filter(|one| one.pending.kind != "unknown")
+    }
+
+    /// Returns the result of a health check.
+    pub fn check(&self, name: &str) -> Option<&Finding> {
+        self.checks.iter().find(|finding| finding.check == name)
     }
 
     /// Returns true if this part could be read.
@@ -161,15 +174,10 @@ fn of_peers_alone(name: &str, peers: &[PeerStatus], now_ms: u64) -> Vec<SiteStat
     survey(&own, &[], &BTreeMap::new(), &BTreeSet::new())
 }
 
-/// Returns true for a missing right, a lock or a timeout, after which other parts of the site can still be read.
-pub fn concerns_a_part(error: &Error) -> bool {
-    error.kind == Kind::Busy || matches!(error.sqlstate.as_deref(), Some("42501" | "55P03" | "57014"))
-}
-
 /// Returns a part of the state, or notes why it cannot be read.
 fn optional<T: Default>(part: Part, read: Result<T>, unreadable: &mut Vec<Unreadable>) -> Result<T> {
     match read {
-        Err(error) if concerns_a_part(&error) => {
+        Err(error) if error.concerns_a_part() => {
             unreadable.push(Unreadable { part, error });
             Ok(T::default())
         }

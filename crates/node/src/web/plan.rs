@@ -2,44 +2,54 @@
 //!
 //! Invariant: a plan runs only if it equals the one that its person has seen.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use gundb_core::fold::revert_id;
+use gundb_core::forget::Decision;
+use gundb_core::report::EXPECTED_MS;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::peers::invite::InviteOptions;
 use crate::site::ReadEvent;
+use crate::site::admin::{Preview, Reached};
 use crate::site::inspect::{Inspect, VALUE_CHARS_MAX};
-use crate::web::action::Action;
-use crate::web::settle;
+use crate::web::action::{Action, IN_STREAM, KEEP};
+use crate::web::overview::Overview;
 use crate::web::source::Source;
 use crate::web::statement::Statement;
-use crate::web::text::{moment, plain};
+use crate::web::text::{count, interval, moment, plain};
+use crate::web::{admit, settle};
 
 pub struct Plan {
     /// The action as an imperative.
     pub title: String,
     /// Sentences about what it does besides.
     pub notes: Vec<String>,
+    /// The data of the event that the notes describe.
+    pub data: Option<String>,
     pub statement: Statement,
-    /// Ids of the events on which it relies.
-    pub basis: Vec<Uuid>,
+    /// Facts on which it relies, such as the ids of events.
+    pub basis: Vec<String>,
 }
 
 impl Plan {
-    pub fn of(action: &Action, source: &Source, actor: &str) -> Result<Plan> {
+    pub fn of(action: &Action, source: &Source, overview: &Overview, actor: &str) -> Result<Plan> {
         let plan = |title: String, note: &str, statement| Plan {
             title,
             notes: vec![note.to_owned()],
+            data: None,
             statement,
             basis: Vec::new(),
         };
         Ok(match action.clone() {
-            Action::Try { peer } => {
-                plan(format!("Try {} now", plain(&peer)), "It is tried by itself too, but later.", Statement::Try(peer))
-            }
+            Action::Try { peer } => plan(
+                format!("Try {} now", plain(&peer)),
+                "gundb retries by itself too, after a pause.",
+                Statement::Try(peer),
+            ),
             Action::Pause { peer } => {
                 let note = "Nothing is exchanged with it until it is resumed. Both sites go on writing.";
                 plan(format!("Pause {}", plain(&peer)), note, Statement::Pause { peer, is_paused: true })
@@ -48,57 +58,106 @@ impl Plan {
                 let note = "Both sites get what the other has written meanwhile.";
                 plan(format!("Resume {}", plain(&peer)), note, Statement::Pause { peer, is_paused: false })
             }
+            Action::Expect { site, seconds } => {
+                let within = given(&seconds).as_deref().map(in_seconds).transpose()?;
+                let time =
+                    within.map_or_else(|| "the default time".to_owned(), |time| interval(time.as_millis() as u64));
+                let note = "If it is silent for longer, the health check warns.";
+                plan(format!("Expect {} within {time}", plain(&site)), note, Statement::Expect { site, within })
+            }
             Action::Retry => {
-                plan("Retry pending events".to_owned(), "What fails again goes on waiting.", Statement::Retry)
+                plan("Retry pending events".to_owned(), "Events that fail again stay pending.", Statement::Retry)
             }
             Action::Accept => {
                 let note =
-                    "This takes those of all sites that are up to a day ahead. This site's stamps move past them.";
-                plan("Take transactions from the future".to_owned(), note, Statement::Accept)
+                    "This accepts those of all sites that are up to a day ahead. This site's stamps move past them.";
+                plan("Accept transactions from the future".to_owned(), note, Statement::Accept)
             }
             Action::Declare { stream } => {
                 let note = "Its waiting events are then applied.";
-                plan(format!("Declare the stream {}", plain(&stream)), note, Statement::Declare(stream))
+                plan(format!("Create the stream {}", plain(&stream)), note, Statement::Declare(stream))
             }
             Action::Revert { stream, id } => {
-                let note = source.inspect(|site| described(site, &event(site, &stream, id, VALUE_CHARS_MAX)?))?;
-                let note = format!("Views and tables at all sites will be as if this had not happened: {note}");
-                plan("Revert an event".to_owned(), &note, Statement::Revert { stream, id })
+                let (what, data) = source.inspect(|site| described(site, &stream, id))?;
+                let note = format!("Views and tables at all sites will be as if this had not happened: {what}.");
+                Plan { data, ..plan("Revert an event".to_owned(), &note, Statement::Revert { stream, id }) }
             }
             Action::BringBack { stream, id } => {
-                let note = source.inspect(|site| described(site, &event(site, &stream, id, VALUE_CHARS_MAX)?))?;
-                let note = format!("This will count again at all sites: {note}");
-                plan("Bring an event back".to_owned(), &note, Statement::Revert { stream, id: revert_id(&id) })
+                let (what, data) = source.inspect(|site| described(site, &stream, id))?;
+                let (note, id) = (format!("This will count again at all sites: {what}."), revert_id(&id));
+                Plan { data, ..plan("Bring an event back".to_owned(), &note, Statement::Revert { stream, id }) }
             }
             Action::Settle { table, key, column, chosen, other } => {
                 let choice = settle::Choice { table, key, column, chosen, other };
                 source.inspect(|site| settle::plan(site, &choice, actor))?
             }
-            Action::Invite { name, address, push, pull, days } => {
-                let note = "One device can join with the code, once. It replaces earlier codes for this name.";
+            Action::Close { table, key } => source.inspect(|site| settle::close(site, &table, &key, actor))?,
+            Action::SelfCheck => {
+                let note = "This reads all rows and events, which can take minutes. Nobody has to wait for it.";
+                plan("Compare all rows with their events".to_owned(), note, Statement::SelfCheck)
+            }
+            Action::KeepRows { table } => {
+                let note = "The table is compared again. All rows that differ now become events, which reach all sites \
+                            and can be reverted.";
+                let statement = Statement::Mend { table: table.clone(), by_events: false };
+                Plan {
+                    basis: differences(source, &table)?,
+                    ..plan(format!("Keep the rows of {}", plain(&table)), note, statement)
+                }
+            }
+            Action::RewriteRows { table } => {
+                let note = "The table is compared again. All rows that differ now are overwritten, also those that the \
+                            last comparison has not listed. Their present values are in no event, so they are lost.";
+                let title = format!("Write the rows of {} from their events", plain(&table));
+                let statement = Statement::Mend { table: table.clone(), by_events: true };
+                Plan { basis: differences(source, &table)?, ..plan(title, note, statement) }
+            }
+            Action::Unpark { consumer, id } => {
+                let id = given(&id).map(|id| id.parse::<Uuid>()).transpose();
+                let id = id.map_err(|_| Error::new(Kind::Usage, "the field \"id\" is not a UUID"))?;
+                let what = if id.is_some() { "a parked event" } else { "all parked events" };
+                let title = format!("Retry {what} of {}", plain(&consumer));
+                let note = "The consumer gets this when its program next asks for events.";
+                plan(title, note, Statement::Unpark { consumer, id, discard: false })
+            }
+            Action::Discard { consumer, id } => {
+                let title = format!("Discard a parked event of {}", plain(&consumer));
+                let note = "The consumer never gets this event. It stays in its stream.";
+                plan(title, note, Statement::Unpark { consumer, id: Some(id), discard: true })
+            }
+            Action::Forget { key, choices } => forget(source, key, &choices)?,
+            Action::StopForgetting { id } => {
+                let note = "This site keeps the content hidden until you approve or restore it. Other sites go on.";
+                plan("Stop destroying the content here".to_owned(), note, Statement::Decide(id, Decision::Stop))
+            }
+            Action::ApproveForgetting { id } => {
+                let note = "This site destroys the content once the waiting time is over. That cannot be undone.";
+                plan("Approve the order".to_owned(), note, Statement::Decide(id, Decision::Approve))
+            }
+            Action::RestoreForgotten { id } => {
+                let note = "The content is appended again for all sites, as new events with the present time. They win \
+                            over what was written since.";
+                plan("Restore the forgotten content".to_owned(), note, Statement::Restore(id))
+            }
+            Action::Invite { name, address, push, pull, days, replaces } => {
                 let (address, valid) = (given(&address), given(&days).as_deref().map(in_days).transpose()?);
-                let title = format!("Invite {}", plain(&name));
-                let wish = InviteOptions {
-                    name,
-                    address,
-                    push: patterns(&push),
-                    pull: patterns(&pull),
-                    accepts_any: None,
-                    valid,
-                };
-                plan(title, note, Statement::Invite(wish))
+                let (push, pull) = (patterns(&push), patterns(&pull));
+                let options = InviteOptions { name, address, push, pull, accepts_any: None, valid };
+                source.inspect(|site| admit::invite(site, overview, options, given(&replaces)))?
+            }
+            Action::WithdrawCode { name } => source.inspect(|site| admit::withdraw_code(site, overview, name))?,
+            Action::Retire { site } => {
+                let note = "No site waits for it any more, and orders to forget end without it. Whatever it holds is \
+                            then beyond your reach.";
+                plan(format!("Retire {}", name_of(source, &site)?), note, Statement::Retire(site))
             }
             Action::Revoke { site } => {
                 let note = "Every site that hears of it refuses the device. Its events that arrive later are reverted.";
                 plan(format!("Revoke {}", name_of(source, &site)?), note, Statement::Revoke { site, undo: false })
             }
             Action::TakeBack { site } => {
-                let note = "The device is let in again, and its reverted events come back.";
-                plan(
-                    format!("Take back the revocation of {}", name_of(source, &site)?),
-                    note,
-                    Statement::Revoke { site, undo: true },
-                )
+                let name = name_of(source, &site)?;
+                source.inspect(|inspected| admit::take_back(inspected, overview, site, &name))?
             }
         })
     }
@@ -106,9 +165,58 @@ impl Plan {
     /// Returns a text that changes with anything that the plan says or relies on.
     pub fn fingerprint(&self) -> String {
         let mut hasher = DefaultHasher::new();
-        (&self.notes, self.statement.sql(), &self.basis).hash(&mut hasher);
+        (&self.notes, &self.data, self.statement.sql(), &self.basis).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
+}
+
+/// Returns the differences of a table, of which there must be some.
+fn differences(source: &Source, table: &str) -> Result<Vec<String>> {
+    let all = source.inspect(|site| site.differences())?;
+    let found: Vec<String> = all.iter().filter(|one| one.table == table).map(|one| format!("{one:?}")).collect();
+    if found.is_empty() {
+        let error = Error::new(Kind::Conflict, format!("no difference is known in {}", plain(table)));
+        return Err(error.hint("Nothing was written."));
+    }
+    Ok(found)
+}
+
+/// Returns the streams that the fields of a form have chosen.
+pub fn chosen_streams<'a>(fields: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    fields.into_iter().filter_map(|name| name.strip_prefix(IN_STREAM)).map(str::to_owned).collect()
+}
+
+fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> Result<Plan> {
+    let streams = chosen_streams(choices.keys());
+    let paths = |(name, paths): (&String, &String)| Some((name.strip_prefix(KEEP)?.to_owned(), patterns(paths)?));
+    let keep: BTreeMap<String, Vec<String>> = choices.iter().filter_map(paths).collect();
+    if !source.is_database() && (streams.len() != 1 || keep.keys().any(|stream| !streams.contains(stream))) {
+        return Err(Error::new(Kind::Usage, "an edge node forgets a key in one stream at a time"));
+    }
+    let Preview { lines: reached, warnings } = source.inspect(|site| site.forget_preview(&key, &streams))?;
+    let lines = |action: &str| reached.iter().filter(|line| line.action == action).count() as u64;
+    let events = count(reached.iter().filter_map(|line| line.events).sum(), "event");
+    let mut notes = vec![
+        format!("This covers {events} here, and those that other sites write before they hear of the order."),
+        "Readers lose the content at once. Each site destroys it after its waiting time, by default 7 days. Until then \
+         you can restore it."
+            .to_owned(),
+    ];
+    let [deleted, unlinked] =
+        ["delete", "unlink"].map(|action| Some(lines(action)).filter(|rows| *rows > 0).map(|rows| count(rows, "row")));
+    notes
+        .extend(deleted.map(|rows| format!("It also deletes {rows} of untracked tables here. That cannot be undone.")));
+    notes.extend(unlinked.map(|rows| format!("It also removes the reference from {rows}. That cannot be undone.")));
+    notes.extend(warnings);
+    let basis =
+        reached.iter().map(|Reached { stream, table, key, .. }| format!("{:?}", (stream, table, key))).collect();
+    Ok(Plan {
+        title: format!("Forget {}", plain(&key)),
+        notes,
+        data: None,
+        statement: Statement::Forget { key, streams, keep },
+        basis,
+    })
 }
 
 /// Returns the name of a site that is given by its UUID, and any other text as it is.
@@ -125,11 +233,17 @@ fn patterns(field: &str) -> Option<Vec<String>> {
     given(field).map(|all| all.split(',').map(|pattern| pattern.trim().to_owned()).collect())
 }
 
+fn in_seconds(text: &str) -> Result<Duration> {
+    let seconds = text.parse::<u32>().ok().map(u64::from).filter(|seconds| EXPECTED_MS.contains(&(seconds * 1_000)));
+    let invalid = || Error::new(Kind::Invalid, format!("invalid number of seconds \"{}\"", plain(text)));
+    seconds.map(Duration::from_secs).ok_or_else(invalid)
+}
+
 fn in_days(days: &str) -> Result<Duration> {
     let duration = days.parse::<u16>().ok().filter(|days| *days > 0).map(|days| u64::from(days) * 86_400);
     duration
         .map(Duration::from_secs)
-        .ok_or_else(|| Error::new(Kind::Invalid, format!("\"{days}\" is no number of days")))
+        .ok_or_else(|| Error::new(Kind::Invalid, format!("invalid number of days \"{}\"", plain(days))))
 }
 
 /// Returns an event, with at most this many characters of its data.
@@ -138,9 +252,11 @@ pub fn event(site: &dyn Inspect, stream: &str, id: Uuid, chars_max: usize) -> Re
     found.ok_or_else(|| Error::new(Kind::NotFound, format!("stream \"{stream}\" has no event with id {id}")))
 }
 
-/// Describes an event in a line.
-pub fn described(site: &dyn Inspect, event: &ReadEvent) -> Result<String> {
-    let (kind, author, time) = (plain(&event.kind), plain(&site.site_name(event.dot.site)?), moment(event.hlc));
+/// Describes an event in a line. Also returns the beginning of its data, if it has any.
+pub fn described(site: &dyn Inspect, stream: &str, id: Uuid) -> Result<(String, Option<String>)> {
+    let event = event(site, stream, id, VALUE_CHARS_MAX)?;
+    let (kind, author, time) =
+        (plain(&event.kind), plain(&site.site_name(event.dot.site)?), moment(event.hlc.millis()));
     let key = event.key.as_deref().map(|key| format!(" {}", plain(key))).unwrap_or_default();
-    Ok(format!("{kind}{key} at {author}, {time}: {}", event.data))
+    Ok((format!("{kind}{key} at {author}, {time}"), Some(event.data).filter(|data| data != "{}")))
 }

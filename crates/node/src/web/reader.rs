@@ -12,16 +12,18 @@ use tokio::sync::{Semaphore, watch};
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
 use crate::web::age::Age;
-use crate::web::overview::Overview;
 use crate::web::pages::{conflicts, streams};
+use crate::web::parts::{Tone, error_text, notice};
 use crate::web::source::Source;
-use crate::web::text::sentence;
+use crate::web::summary::{Summariser, Summary};
 
 /// The pause after a reading is this many times its duration, within these limits. With the three seconds between
 /// the requests of a page, they keep what it shows younger than ten seconds.
 const REST: u32 = 100;
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(4);
+/// Shortest pause after a reading of which pages show only a count.
+const GLANCE_PAUSE_MIN: Duration = Duration::from_secs(60);
 /// Maximum time that a page waits for a reading.
 const PATIENCE: Duration = Duration::from_secs(4);
 /// Maximum pages and actions that use the site at the same time, besides the shared readings.
@@ -29,16 +31,18 @@ const QUESTIONS_MAX: usize = 4;
 
 /// The site as the persons with one role see it.
 pub struct Readers {
-    pub overview: Arc<Reader<Overview>>,
+    pub summary: Arc<Reader<Summary>>,
     pub streams: Arc<Reader<streams::Listed>>,
     pub conflicts: Arc<Reader<conflicts::Found>>,
     pub source: Source,
     questions: Arc<Semaphore>,
 }
 
+type Read<T> = Box<dyn Fn(&Source) -> Result<T> + Send + Sync>;
+
 pub struct Reader<T> {
     source: Source,
-    read: fn(&Source) -> Result<T>,
+    read: Read<T>,
     state: Mutex<State<T>>,
 }
 
@@ -46,6 +50,8 @@ struct State<T> {
     last: Reading<T>,
     /// Earliest time of the next reading.
     next: Option<Instant>,
+    /// Earliest time of the next reading for a glance.
+    next_glance: Option<Instant>,
     /// The current reading, whose end closes the channel.
     running: Option<watch::Receiver<()>>,
     /// True if the site was changed, or a person asked for a reading, after the last one began.
@@ -62,8 +68,9 @@ pub struct Reading<T> {
 
 impl Readers {
     pub fn new(source: Source) -> Arc<Readers> {
+        let summariser = Summariser::new();
         Arc::new(Readers {
-            overview: Reader::new(source.clone(), Source::read),
+            summary: Reader::new(source.clone(), move |source| Ok(summariser.summarise(source.read()?))),
             streams: Reader::new(source.clone(), |source| source.inspect(streams::Listed::read)),
             conflicts: Reader::new(source.clone(), |source| source.inspect(conflicts::Found::read)),
             source,
@@ -88,7 +95,7 @@ impl Readers {
 
     /// Makes the next pages read the site again.
     pub fn outdate(&self) {
-        self.overview.lock().is_outdated = true;
+        self.summary.lock().is_outdated = true;
         self.streams.lock().is_outdated = true;
         self.conflicts.lock().is_outdated = true;
     }
@@ -106,14 +113,24 @@ impl<T> Reading<T> {
         match (self.last(), self.error) {
             (Some((value, age)), error) => Ok(html! {
                 (show(&value, age))
-                div #earlier { @if let Some(error) = error { p.trouble { "This is an earlier state: " (sentence(&error.message)) } } }
+                div #earlier {
+                    @if let Some(error) = error {
+                        (notice(Tone::Unknown, &html! { "This is an earlier state" }, &error_text(&error), &html! {}))
+                    }
+                }
             }),
-            (None, Some(error)) if error != no_answer() => Err(error),
-            (None, _) => Ok(
-                html! { div #live { h1 { "The site is being read" } p { "This takes some more seconds." } } div #earlier {} },
-            ),
+            (None, Some(error)) if !is_only_slow(&error) => Err(error),
+            (None, _) => Ok(html! {
+                div #live { h1 { "The site is being read" } p.lead { "This takes a few more seconds." } }
+                div #earlier {}
+            }),
         }
     }
+}
+
+/// Returns true for the error of a reading that is still under way.
+pub fn is_only_slow(error: &Error) -> bool {
+    *error == no_answer()
 }
 
 fn no_answer() -> Error {
@@ -121,9 +138,23 @@ fn no_answer() -> Error {
 }
 
 impl<T: Send + Sync + 'static> Reader<T> {
-    fn new(source: Source, read: fn(&Source) -> Result<T>) -> Arc<Reader<T>> {
-        let state = State { last: Reading { value: None, error: None }, next: None, running: None, is_outdated: false };
-        Arc::new(Reader { source, read, state: Mutex::new(state) })
+    fn new(source: Source, read: impl Fn(&Source) -> Result<T> + Send + Sync + 'static) -> Arc<Reader<T>> {
+        let last = Reading { value: None, error: None };
+        let state = State { last, next: None, next_glance: None, running: None, is_outdated: false };
+        Arc::new(Reader { source, read: Box::new(read), state: Mutex::new(state) })
+    }
+
+    /// Returns the last reading without waiting, unless it is outdated. Then it begins another one.
+    pub fn glance(self: &Arc<Self>) -> Option<Arc<T>> {
+        let state = self.lock();
+        let (now, value) = (Instant::now(), state.last.value.clone().filter(|_| state.last.error.is_none()));
+        let is_due = state.is_outdated || state.next_glance.is_none_or(|next| now >= next);
+        let is_recent = !state.is_outdated && state.next_glance.is_some_and(|next| now < next + GLANCE_PAUSE_MIN);
+        drop(state);
+        if is_due {
+            self.begin();
+        }
+        value.filter(|_| is_recent).map(|(value, _)| value)
     }
 
     /// Returns the newest reading. Reads the site first if the last reading is too old.
@@ -146,6 +177,9 @@ impl<T: Send + Sync + 'static> Reader<T> {
         if let Some(running) = state.running.as_ref().filter(|running| running.has_changed().is_ok()) {
             return Some(running.clone());
         }
+        if state.is_outdated {
+            state.next_glance = None;
+        }
         if !std::mem::take(&mut state.is_outdated) && state.next.is_some_and(|next| Instant::now() < next) {
             return None;
         }
@@ -165,6 +199,7 @@ impl<T: Send + Sync + 'static> Reader<T> {
         let (mut state, took) = (self.lock(), begun.elapsed());
         state.running = None;
         state.next = Some(Instant::now() + (took * REST).clamp(PAUSE_MIN, PAUSE_MAX));
+        state.next_glance = Some(Instant::now() + (took * REST).max(GLANCE_PAUSE_MIN));
         match read {
             Ok(value) => state.last = Reading { value: Some((Arc::new(value), begun)), error: None },
             Err(error) => state.last.error = Some(error),

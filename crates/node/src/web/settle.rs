@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
-use crate::site::inspect::{Conflict, Inspect, Side, Table, VALUE_CHARS_MAX};
+use crate::site::inspect::{Conflict, Inspect, Side, Table};
 use crate::store::New;
 use crate::view::{View, shown};
 use crate::web::plan::{Plan, described, event};
@@ -40,17 +40,14 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
     let chosen_event = event(site, &table.stream, choice.chosen, DATA_CHARS_MAX)?;
     // Counted before the row is read, so that the append fails if an event arrives in between.
     let version = chosen_event.key.as_deref().map(|key| site.version(&table.stream, key)).transpose()?;
-    let basis = site.history(&table, &choice.key)?.into_iter().map(|step| step.id).collect();
+    let basis = site.history(&table, &choice.key)?.into_iter().map(|step| step.id.to_string()).collect();
     let of_row = site.conflicts(&table, Some(&choice.key))?;
     let (conflicts, of_others): (Vec<_>, Vec<_>) = of_row.into_iter().partition(|one| {
         let ids = [one.winner.id, one.other.id];
         ids == [choice.chosen, choice.other] || ids == [choice.other, choice.chosen]
     });
     let is_it = |one: &&Conflict| one.column.as_deref().unwrap_or_default() == choice.column;
-    let conflict = conflicts.iter().find(is_it).ok_or_else(|| {
-        Error::new(Kind::Conflict, "the row has changed, and no longer has this conflict")
-            .hint("Nothing was written. Look at the row again.")
-    })?;
+    let conflict = conflicts.iter().find(is_it).ok_or_else(no_conflict)?;
     let chosen = if conflict.winner.id == choice.chosen { &conflict.winner } else { &conflict.other };
     let title = format!("Settle {} / {}", plain(&table.name), plain(&choice.key));
     if table.tracked_key.is_some() && chosen.id == conflict.winner.id {
@@ -58,7 +55,7 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
         let notes = ["The row stays as it is, at all sites.".to_owned()].into_iter().chain(others.map(also_closed));
         let statement =
             Statement::Close { table: table.name.clone(), key: choice.key.clone(), actor: actor.to_owned() };
-        return Ok(Plan { title, notes: notes.collect(), statement, basis });
+        return Ok(Plan { title, notes: notes.collect(), data: None, statement, basis });
     }
     let rewrite = match (&conflict.column, &table.tracked_key) {
         (None, _) => Err("The conflict concerns the whole row.".to_owned()),
@@ -78,23 +75,49 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
             if conflicts.len() > 1 && table.tracked_key.is_none() {
                 notes.push("The conflicts between these two events in other columns end too.".to_owned());
             }
-            Plan { title, notes, statement, basis }
+            Plan { title, notes, data: None, statement, basis }
         }
         Err(why) => {
-            let other = described(site, &event(site, &table.stream, choice.other, VALUE_CHARS_MAX)?)?;
-            let instead = format!("Instead, the other event is reverted, with all that it did: {other}");
+            let (other, data) = described(site, &table.stream, choice.other)?;
+            let instead = format!("Instead, the other event is reverted, with all that it did: {other}.");
             let notes = vec![why, instead, "An earlier write that it had replaced may then show again.".to_owned()];
-            Plan { title, notes, statement: Statement::Revert { stream: table.stream, id: choice.other }, basis }
+            Plan { title, notes, data, statement: Statement::Revert { stream: table.stream, id: choice.other }, basis }
         }
     })
 }
 
+/// Plans to accept a row of a tracked table as it is.
+pub fn close(site: &dyn Inspect, table: &str, key: &str, actor: &str) -> Result<Plan> {
+    let table = site.table(table)?;
+    let conflicts = site.conflicts(&table, Some(key))?;
+    if conflicts.is_empty() {
+        return Err(no_conflict());
+    }
+    let closed = conflicts.iter().map(|conflict| format!("This closes the conflict about {}.", subject(conflict)));
+    Ok(Plan {
+        title: format!("Accept {} / {} as it is", plain(&table.name), plain(key)),
+        notes: ["The row stays as it is, at all sites.".to_owned()].into_iter().chain(closed).collect(),
+        data: None,
+        basis: site.history(&table, key)?.into_iter().map(|step| step.id.to_string()).collect(),
+        statement: Statement::Close { table: table.name, key: key.to_owned(), actor: actor.to_owned() },
+    })
+}
+
+fn no_conflict() -> Error {
+    Error::new(Kind::Conflict, "the row has changed, and no longer has this conflict")
+        .hint("Nothing was written. Look at the row again.")
+}
+
+/// Names the write that has lost.
+fn subject(conflict: &Conflict) -> String {
+    let (column, lost) = (conflict.column.as_deref(), conflict.other.value.as_deref());
+    column
+        .map_or_else(|| "the whole row".to_owned(), |column| format!("{} = {}", plain(column), lost.unwrap_or("null")))
+}
+
 /// Describes another conflict of the row, since a row's conflicts can only be closed together.
 fn also_closed(conflict: &Conflict) -> String {
-    let (column, lost) = (conflict.column.as_deref(), conflict.other.value.as_deref());
-    let what = column
-        .map_or_else(|| "the whole row".to_owned(), |column| format!("{} = {}", plain(column), lost.unwrap_or("null")));
-    format!("This also closes the conflict about {what}. To take that write instead, do so first.")
+    format!("This also closes the conflict about {}. To take that write instead, do so first.", subject(conflict))
 }
 
 /// Returns the columns of a tracked table's key with their values. Several values come as a JSON array.

@@ -30,6 +30,10 @@ impl Source {
         }
     }
 
+    pub fn is_database(&self) -> bool {
+        matches!(self, Source::Database { .. })
+    }
+
     /// Opens the site for reading.
     pub fn inspect<T>(&self, read: impl FnOnce(&dyn Inspect) -> Result<T>) -> Result<T> {
         match self {

@@ -1,20 +1,16 @@
 //! Changes of a site, each as SQL and as a command.
 //!
-//! Invariant: a database runs exactly the text that was shown, in which every name and value is quoted. An edge store
-//! does what the command that was shown does.
+//! Invariant: every name and value in a text is quoted.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-use gundb_core::quantity;
+use gundb_core::forget::Decision;
 use uuid::Uuid;
 
-use crate::error::{Error, Kind, Result};
-use crate::peers::invite::{InviteOptions, invite};
-use crate::peers::{nudge, peer};
-use crate::site::Site;
-use crate::site::postgres::connection::{Connection, quoted};
-use crate::site::trust::Trust;
-use crate::store::{Edge, New};
+use crate::peers::invite::InviteOptions;
+use crate::site::postgres::connection::quoted;
+use crate::store::New;
 use crate::web::source::Source;
 use crate::web::text::turns;
 
@@ -23,6 +19,10 @@ pub enum Statement {
     Pause {
         peer: String,
         is_paused: bool,
+    },
+    Expect {
+        site: String,
+        within: Option<Duration>,
     },
     Retry,
     Accept,
@@ -46,20 +46,32 @@ pub enum Statement {
         key: String,
         actor: String,
     },
-    Invite(InviteOptions),
+    SelfCheck,
+    Mend {
+        table: String,
+        by_events: bool,
+    },
+    Unpark {
+        consumer: String,
+        id: Option<Uuid>,
+        discard: bool,
+    },
+    /// Forgets a key: at a database all that it reaches from these streams or from all, at an edge node in one stream.
+    Forget {
+        key: String,
+        streams: Vec<String>,
+        /// Paths that stay, by stream.
+        keep: BTreeMap<String, Vec<String>>,
+    },
+    Decide(Uuid, Decision),
+    Restore(Uuid),
+    /// Makes a code, and revokes the site with this UUID.
+    Invite(InviteOptions, Option<String>),
     Revoke {
         site: String,
         undo: bool,
     },
-}
-
-/// Result of a statement.
-#[derive(Debug, Default)]
-pub struct Outcome {
-    /// Sentences for the person, such as warnings.
-    pub notes: Vec<String>,
-    /// The code of an invitation.
-    pub code: Option<String>,
+    Retire(String),
 }
 
 /// Quotes a text for SQL, whatever `standard_conforming_strings` is. Invisible characters become escapes.
@@ -72,6 +84,10 @@ fn literal(text: &str) -> String {
     });
     let escaped: String = escaped.collect();
     format!("{}'{escaped}'", if escaped.contains('\\') { "E" } else { "" })
+}
+
+fn array(texts: &[String]) -> String {
+    format!("ARRAY[{}]", texts.iter().map(|text| literal(text)).collect::<Vec<_>>().join(", "))
 }
 
 /// Returns the value of `gundb.context` that names a person, as a literal.
@@ -93,7 +109,7 @@ fn given<const N: usize>(all: [(&str, Option<String>); N], form: impl Fn(&str, S
 impl Statement {
     /// Returns the text that people are shown.
     pub fn text(&self, source: &Source) -> String {
-        if matches!(source, Source::Database { .. }) { self.sql() } else { self.command() }
+        if source.is_database() { self.sql() } else { self.command() }
     }
 
     pub fn sql(&self) -> String {
@@ -132,14 +148,41 @@ impl Statement {
                     "BEGIN; SET LOCAL gundb.context = {context}; SELECT gundb.close_conflicts({table}, {key}); COMMIT;"
                 )
             }
-            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }) => {
-                let array = |all: &Vec<String>| all.iter().map(|one| literal(one)).collect::<Vec<_>>().join(", ");
-                let [push, pull] = [push, pull].map(|all| all.as_ref().map(|all| format!("ARRAY[{}]", array(all))));
+            Statement::Expect { site, within } => {
+                let within = within.map_or_else(|| "NULL".to_owned(), |within| format!("'{} s'", within.as_secs()));
+                format!("SELECT gundb.expect_contact({}, {within});", literal(site))
+            }
+            Statement::SelfCheck => "SELECT count(*) FROM gundb.self_check();".to_owned(),
+            Statement::Mend { table, by_events } => {
+                format!("SELECT gundb.mend({}{});", literal(table), if *by_events { ", theirs => true" } else { "" })
+            }
+            Statement::Unpark { consumer, id, discard } => {
+                let all = [("id", id.map(|id| format!("'{id}'"))), ("discard", discard.then(|| "true".to_owned()))];
+                format!("SELECT gundb.unpark({}{});", literal(consumer), given(all, named))
+            }
+            Statement::Forget { key, streams, keep } => {
+                let streams = (!streams.is_empty()).then(|| array(streams));
+                let keep = (!keep.is_empty()).then(|| literal(&serde_json::json!(keep).to_string()));
+                let rest = given([("streams", streams), ("keep", keep)], named);
+                format!("SELECT id FROM gundb.forget_all({}{rest});", literal(key))
+            }
+            Statement::Decide(id, Decision::Stop) => format!("SELECT gundb.stop_forgetting('{id}');"),
+            Statement::Decide(id, Decision::Approve) => format!("SELECT gundb.approve_forgetting('{id}');"),
+            Statement::Restore(id) => format!("SELECT gundb.restore_forgotten('{id}');"),
+            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }, replaced) => {
+                let [push, pull] = [push, pull].map(|all| all.as_deref().map(array));
                 let valid = valid.map(|valid| format!("'{} days'", valid.as_secs() / 86_400));
                 let address = address.as_deref().map(literal);
                 let rest = given([("address", address), ("push", push), ("pull", pull), ("valid", valid)], named);
-                format!("SELECT gundb.invite({}{rest});", literal(name))
+                let invite = format!("SELECT gundb.invite({}{rest});", literal(name));
+                match replaced {
+                    Some(site) => {
+                        format!("BEGIN;\nSELECT FROM gundb.revoke_site({});\n{invite}\nCOMMIT;", literal(site))
+                    }
+                    None => invite,
+                }
             }
+            Statement::Retire(site) => format!("SELECT gundb.retire_site({});", literal(site)),
             Statement::Revoke { site, undo: false } => format!("SELECT gundb.revoke_site({});", literal(site)),
             Statement::Revoke { site, undo: true } => {
                 format!("SELECT gundb.revoke_site({}, undo => true);", literal(site))
@@ -162,87 +205,34 @@ impl Statement {
                 let all = [("key", key.clone()), ("data", data), ("meta", meta.clone()), ("expected-version", version)];
                 format!("gundb append {} {}{}", word(stream), word(kind), given(all, option))
             }
-            // Only databases have tracked tables.
-            Statement::Update { .. } | Statement::Close { .. } => self.sql(),
-            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }) => {
+            // Only databases have tracked tables and parked events.
+            Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } => self.sql(),
+            Statement::Expect { site, within } => {
+                let within = within.map(|within| format!(" {}s", within.as_secs()));
+                format!("gundb peer expect {}{}", word(site), within.unwrap_or_default())
+            }
+            Statement::SelfCheck => "gundb self-check".to_owned(),
+            Statement::Mend { table, .. } => format!("gundb view rebuild {}", word(table)),
+            Statement::Forget { key, streams, keep } => {
+                let all = [("key", Some(key.clone())), ("keep", keep.values().next().map(|paths| paths.join(",")))];
+                format!("gundb forget {}{}", word(&streams.concat()), given(all, option))
+            }
+            Statement::Decide(id, Decision::Stop) => format!("gundb forgotten stop {id}"),
+            Statement::Decide(id, Decision::Approve) => format!("gundb forgotten approve {id}"),
+            Statement::Restore(id) => format!("gundb forgotten restore {id}"),
+            Statement::Invite(InviteOptions { name, address, push, pull, valid, .. }, replaced) => {
                 let [push, pull] = [push, pull].map(|all| all.as_ref().map(|all| all.join(",")));
                 let valid = valid.map(|valid| format!("{}d", valid.as_secs() / 86_400));
                 let all = [("address", address.clone()), ("push", push), ("pull", pull), ("valid", valid)];
-                format!("gundb invite {}{}", word(name), given(all, option))
+                let revoke = replaced.as_deref().map(|site| format!(" &&\ngundb revoke {}", word(site)));
+                format!("gundb invite {}{}{}", word(name), given(all, option), revoke.unwrap_or_default())
             }
+            Statement::Retire(site) => format!("gundb retire {}", word(site)),
             Statement::Revoke { site, undo } => {
                 format!("gundb revoke {}{}", word(site), if *undo { " --undo" } else { "" })
             }
         }
     }
-
-    pub fn run(&self, source: &Source) -> Result<Outcome> {
-        match source {
-            Source::Database { url, role } => self.at_database(&Connection::dial(url, role.as_deref())?),
-            Source::Open { edge, directory, configuration } => self.at_edge(edge, directory, configuration),
-            Source::Store { directory, options } => {
-                let needs_writer = !matches!(self, Statement::Try(_) | Statement::Pause { .. } | Statement::Invite(_));
-                let edge = match Edge::open(directory, *options) {
-                    Err(error) if error.kind == Kind::Busy && !needs_writer => Edge::open_to_read(directory, *options)?,
-                    opened => opened?,
-                };
-                let outcome = self.at_edge(&edge, directory, &directory.join(crate::peers::config::FILE_NAME))?;
-                edge.close().map(|()| outcome)
-            }
-        }
-    }
-
-    fn at_database(&self, connection: &Connection) -> Result<Outcome> {
-        connection.run("SET statement_timeout = '30s'; SET lock_timeout = '5s'")?;
-        let value = connection.script(&self.sql())?;
-        let mut outcome = Outcome { notes: connection.warnings(), code: None };
-        match (self, value) {
-            (Statement::Try(_), Some(synced)) if synced != "t" => {
-                let error = Error::new(Kind::Differs, "not everything was exchanged");
-                return Err(Error { hint: outcome.notes.pop(), ..error });
-            }
-            (Statement::Retry | Statement::Accept, Some(count)) => {
-                outcome.notes.push(applied(count.parse().unwrap_or(0)))
-            }
-            (Statement::Update { .. }, None) => {
-                return Err(Error::new(Kind::Conflict, "the row has changed").hint("Nothing was written."));
-            }
-            (Statement::Invite(wish), code) => {
-                let prepared = wish.address.as_deref().map(peer::prepare_here).transpose();
-                outcome.notes.extend(prepared.err().map(|why| why.to_string()));
-                outcome.code = code;
-            }
-            _ => {}
-        }
-        Ok(outcome)
-    }
-
-    fn at_edge(&self, edge: &Edge, directory: &Path, configuration: &Path) -> Result<Outcome> {
-        let mut outcome = Outcome::default();
-        match self {
-            Statement::Try(peer) => {
-                nudge::leave(directory, configuration, peer)?;
-                outcome.notes.push("The daemon tries it within two seconds.".to_owned());
-            }
-            Statement::Pause { peer, is_paused } => peer::pause(configuration, peer, *is_paused)?,
-            Statement::Retry | Statement::Accept => {
-                outcome.notes.push(applied(Site::retry_pending(edge, matches!(self, Statement::Accept))?));
-            }
-            Statement::Declare(stream) => drop(edge.create_stream(stream, false)?),
-            Statement::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
-            Statement::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
-            Statement::Update { .. } | Statement::Close { .. } => {
-                return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables"));
-            }
-            Statement::Invite(wish) => outcome.code = Some(invite(edge, configuration, wish)?),
-            Statement::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
-        }
-        Ok(outcome)
-    }
-}
-
-fn applied(count: u64) -> String {
-    format!("{} taken.", quantity(count, "waiting item"))
 }
 
 #[cfg(test)]

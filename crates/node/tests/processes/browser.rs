@@ -17,7 +17,7 @@ pub struct Response {
 }
 
 impl Browser {
-    pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Response {
+    fn exchange(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Vec<u8> {
         let host = headers.iter().find(|(name, _)| *name == "Host").map_or(self.address.as_str(), |(_, host)| host);
         let others = headers.iter().filter(|(name, _)| *name != "Host");
         let others: String = others.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
@@ -26,8 +26,30 @@ impl Browser {
         stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
         let head = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\n{others}Content-Length: {length}\r\n");
         write!(stream, "{head}Connection: close\r\n\r\n{form}").unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).unwrap();
+        response
+    }
+
+    /// Returns the size of a response to a browser that can decompress it.
+    #[allow(dead_code, reason = "two test programs share this file")]
+    pub fn bytes_sent(&self, path: &str, cookie: &str) -> usize {
+        self.exchange("GET", path, &[("Cookie", cookie), ("Accept-Encoding", "gzip")], "").len()
+    }
+
+    /// Returns the ids of the events on a page of events and on all older ones.
+    pub fn listed_events(&self, query: &str, cookie: &str) -> Vec<String> {
+        let page = self.page(&format!("/events?{query}"), cookie);
+        let mut ids: Vec<String> =
+            page.split("<th scope").skip(1).map(|row| row.split_once("id=").unwrap().1[..36].to_owned()).collect();
+        if page.contains(">Older<") {
+            ids.extend(self.listed_events(&button(&page, "Older")[1..], cookie));
+        }
+        ids
+    }
+
+    pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Response {
+        let response = String::from_utf8(self.exchange(method, path, headers, form)).unwrap();
         let (headers, body) = response.split_once("\r\n\r\n").unwrap();
         let status = headers.split(' ').nth(1).unwrap().parse().unwrap();
         Response { status, headers: headers.to_lowercase(), body: body.to_owned() }

@@ -54,10 +54,12 @@ fn pages_show_peers_and_what_to_do() {
     });
     let cookie = console.log_in();
     let sites = console.browser.page("/", &cookie);
-    for expected in ["boat", "No daemon is running", "gundb run", "shore", "unknown"] {
+    for expected in ["boat", "No daemon is running", "gundb run", "shore", "Unknown"] {
         assert!(sites.contains(expected), "{expected} is missing: {sites}");
     }
-    assert!(console.browser.page("/waiting", &cookie).contains("Nothing waits"));
+    for path in ["/pending", "/waiting"] {
+        assert!(console.browser.page(path, &cookie).contains("Nothing is pending"));
+    }
     assert_eq!(console.browser.send("GET", "/nowhere", &[("Cookie", &cookie)], "").status, 404);
     // The store stays free for others to write.
     console.site.says(&["stream", "create", "moves"]);
@@ -70,9 +72,18 @@ fn names_are_shown_as_text() {
         site.says(&["peer", "add", "turned\u{202e}round", "grpc://127.0.0.1:9"]);
     });
     let cookie = console.log_in();
-    for path in
-        ["/", "/streams", "/conflicts", "/devices", "/waiting", "/waiting?kind=%3Cimg%3E&site=%ff&page=1000000000"]
-    {
+    for path in [
+        "/",
+        "/site",
+        "/streams",
+        "/tables",
+        "/conflicts",
+        "/consumers",
+        "/forgetting",
+        "/forget?key=%3Cimg%3E",
+        "/devices",
+        "/pending?kind=%3Cimg%3E&site=%ff&page=1000000000",
+    ] {
         let page = console.browser.page(path, &cookie);
         assert!(!page.contains("<img") && page.contains("&lt;img src=x"), "{page}");
     }
@@ -175,10 +186,13 @@ fn a_large_overview_fits_on_a_small_page() {
     });
     let cookie = console.log_in();
     let page = console.browser.page("/", &cookie);
-    assert!(page.contains("1 to 30 of 300"), "{page}");
-    assert!(page.len() <= 30_000, "{} bytes", page.len());
-    let last = console.browser.page("/?page=10", &cookie);
-    assert!(last.contains("271 to 300 of 300") && !last.contains("Next page"), "{last}");
+    assert!(page.contains("1 to 25 of 300") && page.contains("20 sites are paused"), "{page}");
+    let sent = ["/", "/style.css", "/live.js", "/icon.svg"].map(|path| console.browser.bytes_sent(path, &cookie));
+    assert!(sent.iter().sum::<usize>() <= 20_000, "{sent:?}");
+    let last = console.browser.page("/?page=12", &cookie);
+    assert!(last.contains("276 to 300 of 300") && !last.contains(">Next<"), "{last}");
+    let paused = console.browser.page("/?state=Paused&name=CLINIC-1", &cookie);
+    assert_eq!(paused.matches("<tr>").count(), 1 + 11, "{paused}");
 }
 
 #[test]
@@ -206,7 +220,7 @@ fn daemon_serves_several_users_and_shows_the_lag() {
     assert_eq!(browser.send("POST", "/login", &[], &"x".repeat(100_000)).status, 413);
     let cookie = browser.cookie(&browser.send("POST", "/login", &[], &format!("token={}", token_of("ana"))));
     let page = browser.page("/", &cookie);
-    assert!(page.contains("ana") && page.contains("boat") && page.contains("not connected"), "{page}");
+    assert!(page.contains("ana") && page.contains("boat") && page.contains("Not connected yet"), "{page}");
 
     let url = |name: &str| format!("grpc://127.0.0.1:{port}?tokenfile={}", root.path().join(name).display());
     boat.says(&["peer", "add", "shore", &url("boat.token"), "--pull", "nothing"]);
@@ -294,6 +308,21 @@ fn settling_tells_what_else_a_repeated_event_would_change() {
 }
 
 #[test]
+fn older_pages_have_each_event_once() {
+    let console = Console::start("hub", |hub| {
+        hub.says(&["stream", "create", "moves"]);
+        hub.append("moves", 65);
+    });
+    let cookie = console.log_in();
+    let ids = console.browser.listed_events("stream=moves", &cookie);
+    let read = console.site.says(&["--json", "read", "moves"]);
+    let read = read.lines().rev().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["id"].clone());
+    assert_eq!(ids.len(), 65);
+    assert!(read.eq(ids));
+    assert_eq!(console.browser.listed_events("stream=moves&key=k0&type=Measured", &cookie).len(), 10);
+}
+
+#[test]
 fn bad_addresses_get_their_reasons() {
     let console = Console::start("hub", |hub| {
         hub.says(&["stream", "create", "visits"]);
@@ -308,11 +337,21 @@ fn bad_addresses_get_their_reasons() {
         ("/rows?table=%ff", 404, "no view"),
         ("/rows?table=seen&page=1000000000", 200, "key=1"),
         ("/row?table=seen&key=2", 404, "never had a row"),
-        ("/row?table=seen&key=one", 400, "invalid key"),
+        ("/row?table=seen&key=one", 400, "Invalid key"),
         ("/row?table=seen&key=1&at=yesterday", 200, "change 1 of 1"),
+        ("/events?stream=visits&before=1", 400, "names no event"),
+        ("/event?stream=visits&id=1", 400, "not a UUID"),
+        ("/site?name=gone", 404, "not listed"),
+        ("/order?id=00000000-0000-0000-0000-000000000007", 404, "no order"),
+        ("/invite?replaces=gone", 404, "not admitted"),
+        ("/forget?key=1&stream%3Agone=on", 404, "does not exist"),
+        ("/action?do=forget&key=1", 400, "one stream at a time"),
+        ("/action?do=expect&site=a&seconds=0", 400, "number of seconds"),
+        ("/action?do=withdraw-code&name=a", 409, "code is open"),
+        ("/action?do=rewrite-rows&table=seen", 409, "difference is known"),
         ("/action?do=drop", 400, "names no action"),
         ("/action?do=try&peer=shore", 409, "No daemon"),
-        ("/action?do=invite&name=a&address=&push=&pull=&days=-1", 400, "no number of days"),
+        ("/action?do=invite&name=a&address=&push=&pull=&days=-1", 400, "number of days"),
     ] {
         let response = console.browser.send("GET", path, &[("Cookie", &cookie)], "");
         assert!(

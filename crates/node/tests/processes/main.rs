@@ -6,6 +6,7 @@ mod browser;
 mod carried;
 mod console;
 mod daemons;
+mod forgetting;
 mod http;
 mod http_client;
 mod http_guards;

@@ -37,8 +37,22 @@ async fn pages_and_buttons_have_the_rights_of_their_role() {
         let (_web, browser, cookie) = log_in(&cluster, "postgres");
         let name = "%22%3Cimg%3E%20%22%22a%27%5C%22";
         let (rows, row) = (format!("/rows?table={name}"), format!("/row?table={name}&key=%3Cimg%3E"));
-        let pages = ["/", "/waiting", "/streams", "/conflicts", "/devices", "/events?stream=odd", &rows, &row];
-        for path in pages {
+        let open = [
+            "/",
+            "/site",
+            "/site?name=ship",
+            "/pending",
+            "/streams",
+            "/tables",
+            "/conflicts",
+            "/consumers",
+            "/forgetting",
+            "/devices",
+            "/invite",
+            &rows,
+        ];
+        let closed = ["/events?stream=odd", "/forget?key=%3Cimg%3E&stream%3Aodd=on", &row];
+        for path in open.iter().chain(&closed) {
             assert!(!browser.page(path, &cookie).contains("<img"), "{path}");
         }
         assert_eq!(browser.run(&button(&browser.page(&row, &cookie), "Revert"), &cookie).status, 200);
@@ -50,16 +64,17 @@ async fn pages_and_buttons_have_the_rights_of_their_role() {
         session.run(&format!("BEGIN; UPDATE {table} SET n = 3; SELECT gundb.close_conflicts($${table}$$)")).await;
         other.run(&format!("INSERT INTO {table} VALUES ('b', 1)")).await;
         session.run("COMMIT").await;
-        let ids =
-            "SELECT string_agg(id::text, ' ' ORDER BY hlc DESC) FROM gundb.read('odd', types => '{Inserted,Updated}')";
-        let ids = session.value(ids).await;
-        let page = browser.page("/events?stream=odd", &cookie);
-        assert!(ids.split(' ').map(|id| page.find(id).expect("the page has the id")).is_sorted(), "{ids}: {page}");
+        session.run(&format!("INSERT INTO {table} SELECT n, n FROM generate_series(1, 38) n")).await;
+        session.run("SELECT gundb.create_stream('moves'); INSERT INTO moves (type) SELECT 'Moved' FROM generate_series(1, 45)").await;
+        for stream in ["odd", "moves"] {
+            let ids = session.rows(&format!("SELECT id FROM gundb.read('{stream}') ORDER BY hlc DESC")).await.concat();
+            assert_eq!(browser.listed_events(&format!("stream={stream}"), &cookie), ids);
+        }
 
         let (_web, browser, cookie) = log_in(&cluster, "watcher");
-        let statuses = pages.map(|path| browser.send("GET", path, &[("Cookie", &cookie)], "").status);
-        assert_eq!(statuses, [200, 200, 200, 200, 200, 403, 200, 403]);
-        assert!(browser.page(&rows, &cookie).contains("permission denied"));
+        let status = |path| browser.send("GET", path, &[("Cookie", &cookie)], "").status;
+        assert_eq!((open.map(status), closed.map(status)), ([200; 12], [403; 3]));
+        assert!(browser.page(&rows, &cookie).contains("Permission denied"));
         assert_eq!(browser.run("/action?do=pause&peer=ship", &cookie).status, 403);
     }
 }
@@ -101,11 +116,11 @@ async fn numbers_are_those_of_sql_while_eight_clients_append() {
     }
     let numbers: [(&str, &[&str], &str); 6] = [
         ("/events?stream=moves", &["The stream has"], "SELECT count(*) FROM moves"),
-        ("/streams", &["Consumers", "moves"], "SELECT rows FROM gundb.stream WHERE name = 'moves'"),
-        ("/streams", &["billing"], "SELECT lag FROM gundb.consumer"),
-        ("/rows?table=stock", &["1 to 50 of"], "SELECT count(*) FROM stock"),
-        ("/", &["All sites", "ship"], "SELECT to_send FROM gundb.peer_status"),
-        ("/waiting", &["Waiting:"], "SELECT count(*) FROM gundb.pending"),
+        ("/streams", &["Shown in", "moves"], "SELECT rows FROM gundb.stream WHERE name = 'moves'"),
+        ("/consumers", &["billing"], "SELECT lag FROM gundb.consumer"),
+        ("/rows?table=stock", &["1 to 25 of"], "SELECT count(*) FROM stock"),
+        ("/", &["Last contact", "ship"], "SELECT to_send FROM gundb.peer_status"),
+        ("/pending", &["Log out"], "SELECT count(*) FROM gundb.pending"),
     ];
     // All numbers grow, so that of a page must lie between those before and after. In the second round they are equal.
     for _ in 0..2 {
@@ -148,8 +163,8 @@ async fn events_from_the_future_are_taken_by_a_button() {
     }
     let (_web, browser, cookie) = log_in(&cluster, "postgres");
     let page = browser.page("/", &cookie);
-    assert!(page.contains("1 transaction from the future") && session.number("SELECT count(*) FROM moves").await == 0);
-    assert_eq!(browser.run(&button(&page, "Take them"), &cookie).status, 200);
+    assert!(page.contains("is dated in the future") && session.number("SELECT count(*) FROM moves").await == 0);
+    assert_eq!(browser.run(&button(&page, "Accept"), &cookie).status, 200);
     assert_eq!(session.number("SELECT count(*) FROM moves").await, 1);
 }
 
@@ -165,24 +180,99 @@ async fn an_old_reading_shows_nothing_as_well_and_refresh_reads() {
     let comes_to = async |path: &str, text: &str| {
         until(Duration::from_secs(30), async || browser.page(path, &cookie).contains(text), || text.to_owned()).await;
     };
-    comes_to("/", "Nothing needs a look").await;
+    comes_to("/", "No problems").await;
     comes_to("/conflicts", "No conflicts").await;
-    for (change, heading) in [("pause_peer", "1 thing needs a look"), ("resume_peer", "Nothing needs a look")] {
+    for (change, heading) in [("pause_peer", "1 problem needs attention"), ("resume_peer", "No problems")] {
         let refresh = format!("/{}", button(&browser.page("/", &cookie), "Refresh"));
         session.run(&format!("SELECT gundb.{change}('ship')")).await;
         let page = browser.page(&refresh, &cookie);
-        assert_eq!(page.contains("<bdi>paused</bdi>"), change == "pause_peer", "{page}");
+        assert_eq!(page.contains("<bdi>ship</bdi> is paused"), change == "pause_peer", "{page}");
         comes_to("/", heading).await;
     }
 
     // New connections wait for this lock, so no reading ends.
     session.run("BEGIN; LOCK pg_catalog.pg_db_role_setting").await;
-    for (path, good_news) in [("/", "Nothing needs"), ("/waiting", "Nothing waits"), ("/conflicts", "No conflicts")] {
+    for (path, good_news) in [("/", "No problems"), ("/pending", "Nothing is pending"), ("/conflicts", "No conflicts")]
+    {
         let page = browser.page(&format!("{path}?refresh=1"), &cookie);
-        assert!(page.contains("<h1>Old reading") && !page.contains(good_news) && !page.contains("mark well"), "{page}");
+        assert!(page.contains("<h1>Old reading") && !page.contains(good_news) && !page.contains("ok\""), "{page}");
     }
     session.run("SELECT gundb.pause_peer('ship'); COMMIT").await;
-    comes_to("/", "\">1 thing needs a look").await;
+    comes_to("/", "\">1 problem needs attention").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_lock_is_one_problem_and_hides_no_page() {
+    let durable = ["fsync", "full_page_writes", "synchronous_commit"].map(|name| (name, "on"));
+    let cluster = Cluster::start(&Postgres::fifteen(), &durable);
+    let (shop, _ship) = share_crew(&cluster).await;
+    shop.run("SELECT gundb.create_consumer('billing', 'crew')").await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let pid = shop.value("SELECT pg_backend_pid()").await;
+    shop.run("BEGIN; LOCK crew, tracked.crew").await;
+    let page = browser.page("/", &cookie);
+    assert!(page.contains("1 problem needs") && page.contains(&format!("pg_terminate_backend({pid})")), "{page}");
+    for path in ["/tables", "/consumers", "/streams", "/devices"] {
+        assert!(!browser.page(path, &cookie).contains("pill ok"), "{path}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_is_given_only_for_the_rows_that_were_shown() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let (shop, _ship) = share_crew(&cluster).await;
+    shop.run("CREATE TABLE leave (id int PRIMARY KEY, crew int REFERENCES crew)").await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let forget = "/action?do=forget&key=1&keep%3Acrew=rank";
+    let question = browser.page(forget, &cookie);
+    shop.run("INSERT INTO leave VALUES (5, 1)").await;
+    let again = browser.confirm(forget, &question, &cookie).body;
+    assert!(again.contains("Nothing was written") && again.contains("also deletes 1 row"), "{again}");
+    assert_eq!(shop.number("SELECT count(*) FROM crew").await, 1);
+    let done = browser.confirm(forget, &again, &cookie).body;
+    assert_eq!(shop.number("SELECT (SELECT count(*) FROM crew) + count(*) FROM leave").await, 0);
+    let order = browser.page(&button(&done, "Continue"), &cookie);
+    assert!(order.contains("Hidden") && !order.contains("pill ok"), "{order}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_code_is_not_withdrawn_if_that_would_revoke_a_device() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let shop = cluster.database("shop").await;
+    shop.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device')").await;
+    let invite = format!("SELECT gundb.invite('till', '{}')", url(cluster.home(), "device", "shop"));
+    let [till, other] = ["till", "other"].map(|name| Store { at: directory.path().join(name).display().to_string() });
+    till.says(&["join", &shop.value(&invite).await]);
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    assert!(browser.page("/devices", &cookie).contains("A device has joined with it"));
+    shop.run(&invite).await;
+    let code = shop.value(&invite.replace("'till'", "'other'")).await;
+    let withdraw = |name: &str| format!("/action?do=withdraw-code&name={name}");
+    let refused = browser.send("GET", &withdraw("till"), &[("Cookie", &cookie)], "");
+    assert!(refused.status == 409 && refused.body.contains("would also revoke"), "{}", refused.body);
+    assert_eq!(browser.run(&withdraw("other"), &cookie).status, 200);
+    assert!(!other.command(&["join", &code]).output().expect("it runs").status.success());
+    till.says(&["sync", "--once"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_orders_of_one_call_are_done_only_together() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
+    let shop = cluster.database("shop").await;
+    shop.run("CREATE TABLE person (id int PRIMARY KEY); CREATE TABLE visit (id int PRIMARY KEY, person int REFERENCES person, qty int)").await;
+    shop.run("INSERT INTO person VALUES (1); INSERT INTO visit VALUES (7, 1, 2); SELECT gundb.track_schema()").await;
+    // A consumer that has read the events keeps their order open.
+    shop.run("SELECT gundb.create_consumer('billing', 'visit'); SELECT gundb.consume('billing')").await;
+    shop.run(r#"SELECT gundb.forget_all('1', '{person}', '{"visit": ["qty"]}')"#).await;
+    let states = "SELECT string_agg(state, ' ' ORDER BY stream) FROM gundb.forgotten";
+    until(Duration::from_secs(30), async || shop.value(states).await == "destroyed open", || states.to_owned()).await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let list = browser.page("/forgetting", &cookie);
+    assert!(list.matches("/order?id=").count() == 1 && list.contains("Under way"), "{list}");
+    for id in shop.rows("SELECT id FROM gundb.forgotten").await.concat() {
+        let receipt = browser.page(&format!("/receipt?id={id}"), &cookie);
+        assert!(receipt.contains("not complete") && receipt.contains("qty"), "{receipt}");
+    }
 }
 
 async fn carry(from: &Session, to: &Session) {

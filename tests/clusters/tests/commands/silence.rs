@@ -50,8 +50,9 @@ async fn assert_verdict(cluster: &Cluster, (session, store): (&Session, &Store),
     assert!(metric.ends_with(if is_well { " 0" } else { " 2" }), "{metric}");
     let (_web, browser, cookie) = log_in(cluster, "postgres");
     let page = browser.page("/", &cookie);
-    let (summary, _) = page.split_once("<svg").expect("a picture");
-    assert_eq!((summary.contains("1 site is well"), !summary.contains(name)), (is_well, is_well), "{summary}");
+    let (summary, _) = page.split_once("card map").expect("a map");
+    let is_in_order = page.contains("pill ok") || page.contains("</i>Away");
+    assert_eq!((is_in_order, !summary.contains(name)), (is_well, is_well), "{page}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -151,8 +151,7 @@ async fn it_is_plain_which_of_ten_sites_is_stuck_and_why() {
     assert!(shop.says(&["sites", "--status"]).contains("a storm"));
 
     let (_web, browser, cookie) = log_in(&near, "postgres");
-    let page = browser.page("/", &cookie);
-    let (troubles, _) = page.split_once("<svg").expect("a picture");
+    let troubles = browser.page("/?problems=1", &cookie);
     for name in ["stopped", "paused", "locked", "tablet", "well", "ship", "buoy"] {
         let is_stuck = !["well", "ship", "buoy"].contains(&name);
         assert_eq!(troubles.contains(&format!("<bdi>{name}</bdi>")), is_stuck, "{name}: {troubles}");

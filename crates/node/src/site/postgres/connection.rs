@@ -201,6 +201,14 @@ impl Record {
         self.optional(at)?.ok_or_else(|| rubbish("a value is unexpectedly NULL"))
     }
 
+    pub fn owned(&self, at: usize) -> Result<Option<String>> {
+        Ok(self.optional(at)?.map(str::to_owned))
+    }
+
+    pub fn number(&self, at: usize) -> Result<Option<u64>> {
+        self.optional(at)?.map(parsed).transpose()
+    }
+
     pub fn bytes(&self, at: usize) -> Result<&[u8]> {
         self.0.try_get(at).map_err(rubbish)
     }

@@ -1,17 +1,14 @@
 //! [`Inspect`] for a database.
 
+use gundb_core::Dot;
 use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::ReadEvent;
-use crate::site::inspect::{
-    Cells, Conflict, Consumer, Inspect, OpenCode, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX,
-};
-use crate::site::postgres::connection::{Record, Value, parsed, quoted, rubbish};
-use crate::site::postgres::figures::millis;
+use crate::site::inspect::{Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX};
+use crate::site::postgres::connection::{Record, Value, quoted, rubbish};
 use crate::site::postgres::views::Known;
 use crate::site::postgres::{Database, events};
-use crate::site::trust::Trust;
 
 /// Returns the columns of a stream's table `e` that [`events::event`] reads. $1 is the stream's name.
 fn event_columns(chars_max: usize) -> String {
@@ -33,22 +30,10 @@ fn cells(row: &Record, at: usize) -> Result<Option<Cells>> {
     row.optional(at)?.map(serde_json::from_str).transpose().map_err(rubbish)
 }
 
-fn number(row: &Record, at: usize) -> Result<Option<u64>> {
-    row.optional(at)?.map(parsed).transpose()
-}
-
-fn owned(row: &Record, at: usize) -> Result<Option<String>> {
-    Ok(row.optional(at)?.map(str::to_owned))
-}
-
 impl Database {
     /// Returns true if the server is a standby.
     pub fn is_standby(&self) -> Result<bool> {
         self.connection.value("SELECT pg_catalog.pg_is_in_recovery()::text", &[])
-    }
-
-    fn all<T>(&self, statement: &str, values: &[Value<'_>], one: impl Fn(&Record) -> Result<T>) -> Result<Vec<T>> {
-        self.connection.rows(statement, values)?.iter().map(one).collect()
     }
 
     fn table_of(&self, stream: &str) -> Result<String> {
@@ -64,24 +49,12 @@ impl Database {
 }
 
 impl Inspect for Database {
-    fn trust(&self) -> &dyn Trust {
-        &self.connection
-    }
-
-    fn codes(&self) -> Result<Vec<OpenCode>> {
-        let expires = millis("expires");
-        let statement = format!(
-            "SELECT name, {expires} FROM gundb.invitation WHERE expires > pg_catalog.now() ORDER BY name COLLATE \"C\""
-        );
-        self.all(&statement, &[], |row| Ok(OpenCode { name: row.parsed(0)?, expires_ms: row.parsed(1)? }))
-    }
-
     fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
         let statement = "SELECT name, rows::text, bytes::text, bytes_a_day::text, problem
                            FROM gundb.stream ORDER BY name COLLATE \"C\"";
         self.all(statement, &[], |row| {
-            let (events, bytes, bytes_a_day) = (number(row, 1)?, number(row, 2)?, number(row, 3)?);
-            Ok(StreamSize { name: row.parsed(0)?, events, bytes, bytes_a_day, problem: owned(row, 4)? })
+            let (events, bytes, bytes_a_day) = (row.number(1)?, row.number(2)?, row.number(3)?);
+            Ok(StreamSize { name: row.parsed(0)?, events, bytes, bytes_a_day, problem: row.owned(4)? })
         })
     }
 
@@ -90,18 +63,15 @@ impl Inspect for Database {
         self.all(statement, &[], |row| row.parsed(0))
     }
 
-    fn consumers(&self) -> Result<Vec<Consumer>> {
-        let statement = "SELECT name, stream, lag::text FROM gundb.consumer ORDER BY name COLLATE \"C\"";
-        self.all(statement, &[], |row| {
-            Ok(Consumer { name: row.parsed(0)?, stream: owned(row, 1)?, lag: number(row, 2)? })
-        })
-    }
-
     fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
         let table = self.table_of(stream)?;
+        let earlier = selection.before.map_or_else(String::new, |(hlc, Dot { site, lane, seq, .. })| {
+            format!("AND e.hlc <= '{hlc}' AND (e.hlc, e.site, e.lane, e.seq) < ('{hlc}', '{site}', '{lane}', {seq})")
+        });
         let selected = format!(
             "SELECT * FROM ONLY {table} e
-              WHERE ($2 IS NULL OR e.type = $2) AND ($3 IS NULL OR e.key = $3) AND ($4 IS NULL OR e.site = $4::uuid)"
+              WHERE ($2 IS NULL OR e.type = $2) AND ($3 IS NULL OR e.key = $3) AND ($4 IS NULL OR e.site = $4::uuid)
+                    {earlier}"
         );
         let candidates = match selection.key.is_some() || self.has_index_on_hlc(&table)? {
             true => selected,
@@ -118,8 +88,9 @@ impl Inspect for Database {
                                  ORDER BY e.seq DESC LIMIT {events_max}) e"
             ),
         };
+        let order = "ORDER BY e.hlc DESC, e.site DESC, e.lane DESC, e.seq DESC";
         let statement = format!(
-            "SELECT {} FROM (SELECT * FROM ({candidates}) e ORDER BY e.hlc DESC LIMIT {events_max}) e ORDER BY e.hlc DESC",
+            "SELECT {} FROM (SELECT * FROM ({candidates}) e {order} LIMIT {events_max}) e {order}",
             event_columns(VALUE_CHARS_MAX)
         );
         let site = selection.site.map(|site| site.to_string());
@@ -215,9 +186,9 @@ impl Inspect for Database {
                FROM ({found}) c"
         );
         self.all(&statement, &[Value::Text(&table.name), Value::Maybe(key)], |row| {
-            let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: owned(row, at + 1)? });
+            let side = |at| Ok::<_, crate::Error>(Side { id: row.parsed(at)?, value: row.owned(at + 1)? });
             let (kind, key) = (row.parsed(0)?, row.parsed(1)?);
-            Ok(Conflict { kind, key, column: owned(row, 2)?, winner: side(3)?, other: side(5)? })
+            Ok(Conflict { kind, key, column: row.owned(2)?, winner: side(3)?, other: side(5)? })
         })
     }
 }

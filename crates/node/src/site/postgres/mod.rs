@@ -15,9 +15,11 @@
 //! | `bundles` | export and import of bundles |
 //! | `figures` | statistics, pending events, damage |
 //! | `inspect` | reads for people who look around |
+//! | `admin` | reads for whoever looks after the site |
 //! | [`peers`] | the site's peers |
 //! | [`init`] | turns a database into a site |
 
+mod admin;
 pub(super) mod bundles;
 pub mod connection;
 pub mod consumers;
@@ -48,7 +50,7 @@ use crate::site::{
 };
 use crate::store::{Appended, Dismissal, New, Restamped};
 use crate::view::{Change, Definition, Row, View};
-use connection::Connection;
+use connection::{Connection, Record, Value};
 
 pub struct Database {
     connection: Connection,
@@ -64,10 +66,12 @@ impl Database {
         Database::open_as(url, None)
     }
 
-    /// Connects for reading only, as the URL's role or as another one. No query takes longer than 5 s.
+    /// Connects for reading only, as the URL's role or as another one. No query takes longer than 5 s, or
+    /// waits for a lock longer than 1 s.
     pub fn open_to_read(url: &str, role: Option<&str>) -> Result<Database> {
         let database = Database::open_as(url, role)?;
-        database.connection.run("SET default_transaction_read_only = on; SET statement_timeout = '5s'")?;
+        let limits = "SET default_transaction_read_only = on; SET statement_timeout = '5s'; SET lock_timeout = '1s'";
+        database.connection.run(limits)?;
         Ok(database)
     }
 
@@ -90,6 +94,10 @@ impl Database {
 
     fn of(connection: Connection) -> Database {
         Database { connection, site_names: OnceCell::new(), listens: Cell::new(false) }
+    }
+
+    fn all<T>(&self, statement: &str, values: &[Value<'_>], one: impl Fn(&Record) -> Result<T>) -> Result<Vec<T>> {
+        self.connection.rows(statement, values)?.iter().map(one).collect()
     }
 
     fn site_names(&self) -> Result<&HashMap<SiteId, String>> {

@@ -9,13 +9,19 @@ use qrcodegen::{QrCode, QrCodeEcc};
 use crate::error::{Error, Kind, Result};
 use crate::web::action::Action;
 use crate::web::form::field;
-use crate::web::layout::{self, Viewer};
 use crate::web::login::Person;
+use crate::web::parts::json::tree;
+use crate::web::parts::{Tone, copy_button, crumbs, link_button, notice, pill};
 use crate::web::plan::Plan;
+use crate::web::run::{self, Outcome};
+use crate::web::section::Section;
 use crate::web::source::Source;
-use crate::web::statement::Outcome;
-use crate::web::text::{plain, sentence, statement};
+use crate::web::text::{capitalized, cut, plain, statement};
+use crate::web::viewer::Viewer;
+use crate::web::{layout, public};
 
+/// Maximum characters of a note, which may quote an event.
+const NOTE_CHARS_MAX: usize = 1_200;
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
 
@@ -34,49 +40,69 @@ async fn respond(person: Person, query: &str, seen: Option<String>) -> Response 
     let action = Action::of(query);
     if let Some(action) = action.as_ref().ok().filter(|action| person.rights < action.rights()) {
         eprintln!("gundb: console: {} may not run {}", plain(&person.actor()), action.name());
-        return layout::refused("Your rights do not include this action.");
+        return public::refused("Your rights do not include this action.");
     }
+    let section = action.as_ref().map_or(Section::Sites, Action::section);
     let content = async |viewer: Viewer| {
         let action = action?;
         if let Some(why) = viewer.hindrance(&action) {
             return Err(Error::new(Kind::Conflict, why));
         }
         let site = viewer.person.site.clone();
-        site.ask(move |source| step(&viewer.person, source, &action, seen.as_deref())).await
+        site.ask(move |source| step(&viewer, source, &action, seen.as_deref())).await
     };
-    layout::page(person, "Action", query, content).await
+    layout::page(person, section, query, content).await
 }
 
-fn step(person: &Person, source: &Source, action: &Action, seen: Option<&str>) -> Result<Markup> {
-    let plan = Plan::of(action, source, &person.actor())?;
+fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -> Result<Markup> {
+    let person = &viewer.person;
+    let plan = Plan::of(action, source, viewer.overview(), &person.actor())?;
     let text = plan.statement.text(source);
+    let crumbs = crumbs(&[(action.section().path(), html! { (action.section().title()) })]);
+    let paragraphs =
+        |notes: &[String]| html! { @for note in notes { p { (cut(&capitalized(note), NOTE_CHARS_MAX)) } } };
+    let kind = if source.is_database() { "statement" } else { "command" };
     if seen != Some(&plan.fingerprint()) {
+        let changed = html! { p { "The site has changed since you looked. This is what would be done now." } };
         return Ok(html! {
+            (crumbs)
             h1 { bdi { (plan.title) } }
-            @if seen.is_some() { p.trouble.warning { "Nothing was written, since the site has changed. This is what would be done now." } }
-            @for note in &plan.notes { p { (sentence(note)) } }
-            (statement(&text))
-            form method="post" action=(action.address()) {
+            @if seen.is_some() { (notice(Tone::Warning, &html! { "Nothing was written" }, &changed, &html! {})) }
+            form.card.sheet method="post" action=(action.address()) {
+                div.notes.critical[action.is_dangerous()] { (paragraphs(&plan.notes)) }
+                @if let Some(data) = &plan.data { (tree(data)) }
+                h2 { "This " (kind) " will run" (copy_button(&text)) }
+                (statement(&text))
                 input type="hidden" name="seen" value=(plan.fingerprint());
-                button { "Run this" } " " a href=(action.page()) { "Cancel" }
+                p.buttons { button.danger[action.is_dangerous()] { (action.label()) } a href=(action.page()) { "Cancel" } }
             }
         });
     }
     // The log names no data, which may have to be forgotten.
     eprintln!("gundb: console: {} runs {}", plain(&person.actor()), action.name());
-    let outcome = plan.statement.run(source);
+    let outcome = run::run(&plan.statement, source);
     person.site.outdate();
-    let Outcome { notes, code } = outcome?;
+    let Outcome { notes, code, order } = outcome?;
+    let onward = order.map_or_else(|| action.page(), |id| format!("/order?id={id}"));
     Ok(html! {
-        h1 { "Done: " bdi { (plan.title) } }
-        (statement(&text))
-        @for note in &notes { p { (sentence(note)) } }
-        @if let Some(code) = &code {
-            p { "The code is a secret, and is not shown again. At the device, run " code { "gundb join CODE" } ":" }
-            pre #code { (code) }
-            (qr_code(code))
+        (crumbs)
+        h1 { bdi { (plan.title) } " " (pill(Tone::Ok, "Done")) }
+        div.card.sheet {
+            (paragraphs(&notes))
+            @if let Some(code) = &code {
+                div.code {
+                    div {
+                        h2 { "The code" (copy_button(code)) }
+                        pre #code.whole { (code) }
+                        p { "It is a secret, and is not shown again. At the device, run " code { "gundb join CODE" } "." }
+                    }
+                    (qr_code(code))
+                }
+            }
+            h2 { "This " (kind) " has run" }
+            (statement(&text))
+            p.buttons { (link_button("Continue", &onward)) }
         }
-        p { a href=(action.page()) { "Continue" } }
     })
 }
 

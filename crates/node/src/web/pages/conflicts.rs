@@ -11,19 +11,17 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, SEARCH_MAX, Side, Table};
 use crate::web::action::Action;
 use crate::web::age::Age;
-use crate::web::form::address;
-use crate::web::layout::Viewer;
-use crate::web::overview::concerns_a_part;
-use crate::web::pages::{origin, row_address};
+use crate::web::pages::{origin, row_address, table_link};
 use crate::web::paging::Paging;
-use crate::web::text::{count, name, sentence, time_of_day, value};
+use crate::web::parts::{Tone, empty, notice};
+use crate::web::text::{brief, count, sentence, short_name, value};
+use crate::web::viewer::Viewer;
 
 /// Maximum conflicts on one page.
-const CONFLICTS_MAX: usize = 20;
+const CONFLICTS_MAX: usize = 10;
 
 /// One search of all views and tracked tables.
 pub struct Found {
-    searched_ms: u64,
     conflicts: Vec<Listed>,
     /// Views and tables that could not be searched, with the reasons.
     left_out: Vec<(String, Error)>,
@@ -31,8 +29,8 @@ pub struct Found {
 
 /// A conflict with its two events.
 pub struct Listed {
-    table: String,
-    conflict: Conflict,
+    pub table: String,
+    pub conflict: Conflict,
     winner: Option<ReadEvent>,
     other: Option<ReadEvent>,
     /// Number of the row's other conflicts that end if this one is settled by keeping the row as it is.
@@ -41,7 +39,7 @@ pub struct Listed {
 
 impl Found {
     pub fn read(site: &dyn Inspect) -> Result<Found> {
-        let mut found = Found { searched_ms: site.now_ms()?, conflicts: Vec::new(), left_out: Vec::new() };
+        let mut found = Found { conflicts: Vec::new(), left_out: Vec::new() };
         let begun = Instant::now();
         for table in site.tables()? {
             let conflicts = if begun.elapsed() < 2 * SEARCH_MAX {
@@ -50,11 +48,25 @@ impl Found {
                 Err(Error::new(Kind::Busy, "the views before it have used up the time"))
             };
             match conflicts.and_then(|conflicts| Listed::of(site, &table, conflicts)) {
-                Err(error) if concerns_a_part(&error) => found.left_out.push((table.name, error)),
+                Err(error) if error.concerns_a_part() => found.left_out.push((table.name, error)),
                 listed => found.conflicts.extend(listed?),
             }
         }
         Ok(found)
+    }
+
+    pub fn count(&self) -> usize {
+        self.conflicts.len()
+    }
+
+    /// Returns true if every view and tracked table was searched.
+    pub fn is_complete(&self) -> bool {
+        self.left_out.is_empty()
+    }
+
+    /// Returns the writes that gave way to a row with the same unique value.
+    pub fn clashes(&self) -> impl Iterator<Item = &Listed> {
+        self.conflicts.iter().filter(|listed| listed.conflict.kind == "clash")
     }
 }
 
@@ -66,23 +78,20 @@ pub fn page(viewer: &Viewer, found: &Found, age: Age, query: &str) -> Markup {
         (conflicts, true) => count(conflicts, "conflict"),
         (conflicts, false) => format!("At least {}", count(conflicts, "conflict")),
     };
+    let left_out = html! {
+        @for (table, error) in found.left_out.iter().take(CONFLICTS_MAX) { p { (table_link(table)) ": " (sentence(&error.message)) "." } }
+        p { "The page of a row shows its conflicts, and " code { "gundb view conflicts NAME" } " all of them." }
+    };
+    let others = html! { "No change to a view or a shared table has lost against another." };
     html! {
         div #live {
             (age.heading(&heading, found.conflicts.is_empty()))
-            p {
-                "A conflict is a write that lost against another, although neither author had seen the other's. Searched at "
-                (time_of_day(found.searched_ms)) "."
-            }
-            @for (table, error) in found.left_out.iter().take(CONFLICTS_MAX) {
-                p.trouble {
-                    a href=(address("/rows", &[("table", table)])) { (name(table)) } " was not searched: "
-                    (sentence(&error.message)) ". The page of a row shows its conflicts, and "
-                    code { "gundb view conflicts NAME" } " all of them."
-                }
-            }
-            @if found.left_out.len() > CONFLICTS_MAX { p { "In all, " (found.left_out.len()) " were not searched." } }
+            p.lead { "In a conflict, two sites changed the same thing without knowing of each other. All sites show the same winner." }
+            @if !found.is_complete() {
+                (notice(Tone::Unknown, &html! { (count(found.left_out.len() as u64, "table")) " could not be searched" }, &left_out, &html! {}))
+            } @else if found.conflicts.is_empty() && !age.is_old() { (empty("Nothing to settle", others)) }
             @for conflict in paging.entries(&found.conflicts) { (conflict.shown(viewer)) }
-            (paging.links("/conflicts", ""))
+            (paging.links())
         }
     }
 }
@@ -115,32 +124,29 @@ impl Listed {
                 Action::Settle { table, key, column: column.unwrap_or_default(), chosen: this.id, other: that.id };
             html! {
                 div {
-                    h3 { (title) }
-                    @if has_value { p { b { (value(this.value.as_deref())) } } }
-                    @if let Some(event) = event { p { (name(&event.kind)) " " (origin(event, &viewer.overview)) } }
-                    @if let Some(label) = label { p { (viewer.labelled_button(&settle, label)) } }
+                    div {
+                        h3 { (title) }
+                        @if has_value { b { @match this.value.as_deref() { Some(text) => (brief(text)), None => (value(None)) } } }
+                        @if let Some(event) = event { p { @if event.kind == "gundb.Yielded" { "Cleared" } @else { (short_name(&event.kind)) } " " (origin(event, viewer.overview())) } }
+                    }
+                    @if let Some(label) = label { (viewer.labelled_button(&settle, label)) }
                 }
             }
         };
         let advice = advice(&self.conflict);
         let [keep, take] = ["Keep this", "Take this"].map(|label| advice.is_none().then_some(label));
-        let [table, row] = [&self.table, key].map(|text| text.replace('\'', "''"));
         html! {
-            section.trouble.warning {
+            section.card.conflict {
                 h2 {
-                    a href=(row_address(&self.table, key)) { (name(&self.table)) " / " (name(key)) }
-                    @if let Some(column) = column { " / " (name(column)) }
+                    "Conflict in " @if let Some(column) = column { code { (short_name(column)) } " of " }
+                    a href=(row_address(&self.table, key)) { (short_name(&self.table)) " " (short_name(key)) }
                 }
-                @if let Some(advice) = advice {
-                    p { (advice) " To accept the row as it is: " code { "SELECT gundb.close_conflicts('" (table) "', '" (row) "');" } }
-                }
+                @if let Some(advice) = advice { p { (advice) } }
                 @if self.closed_too > 0 {
                     p { "Keeping the row as it is also closes its " (count(self.closed_too, "other conflict")) "." }
                 }
-                div.sides {
-                    (side("Stands", winner, &self.winner, keep, other))
-                    (side("Also written, unseen by the other", other, &self.other, take, winner))
-                }
+                div.sides { (side("Shown now", winner, &self.winner, keep, other)) (side("Not shown", other, &self.other, take, winner)) }
+                @if advice.is_some() { p.buttons { (viewer.button(&Action::Close { table: self.table.clone(), key: key.clone() })) } }
             }
         }
     }

@@ -1,106 +1,193 @@
-//! The page Devices: invitations, the sites that are known here, and revocations.
+//! The page Devices: the sites that are known here, codes, and revocations.
+
+use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
 use crate::error::Result;
-use crate::site::inspect::{Inspect, OpenCode};
-use crate::site::trust::Rows;
+use crate::site::PeerStatus;
+use crate::site::admin::{Admission, Code, CodeState};
+use crate::site::inspect::Inspect;
 use crate::web::action::Action;
-use crate::web::layout::{Viewer, error_text};
-use crate::web::overview::concerns_a_part;
-use crate::web::pages::table;
+use crate::web::admit::replaceable;
+use crate::web::form::filled;
+use crate::web::overview::Part;
+use crate::web::pages::invite::any_invitation;
+use crate::web::pages::texts;
 use crate::web::paging::Paging;
-use crate::web::text::{age, name, sentence};
+use crate::web::parts::table::{Column, Row, table};
+use crate::web::parts::{Tone, accent_pill, empty, faint, pill, readable, search};
+use crate::web::section::Section;
+use crate::web::site_state::OtherSite;
+use crate::web::text::{age, ago, interval, list, name, natural_order, parse_moment};
+use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page.
-const ENTRIES_MAX: usize = 50;
+const ENTRIES_MAX: usize = 10;
+
+/// A row of `gundb.revocation`: name, revoked by, time, counts, not heard, UUID.
+type Revocation = [String; 6];
+
+/// A site that is known here.
+struct Device<'a> {
+    name: &'a str,
+    id: &'a str,
+    /// None if it is gone, or if its state is not known.
+    listed: Option<&'a OtherSite<'a>>,
+    /// `Revoked` or `Retired`.
+    end: Option<&'static str>,
+}
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
-    let overview = &viewer.overview;
+    let (overview, sites) = (viewer.overview(), viewer.other_sites());
+    let part = filled(query, "name").unwrap_or_default();
+    let is_chosen = |name: &str| name.to_lowercase().contains(&part.to_lowercase());
     let (known, revocations) = (texts::<3>(site.trust().sites()?), site.trust().revocations().map(texts::<6>));
-    let is_own = |id: &str| overview.known.iter().any(|known| known.is_own && known.id.to_string() == id);
-    let is_revoked =
-        |id: &str| revocations.iter().flatten().any(|[.., counts, _, site]| site == id && counts == "true");
-    let devices: Vec<_> = known.iter().filter(|[_, id, _]| !is_own(id)).collect();
-    let codes = part(site.codes(), |codes| {
-        let row = |code: &OpenCode| {
-            let is_known = known.iter().any(|[name, ..]| *name == code.name);
-            let state = if is_known { "a site of this name is known" } else { "not used yet" };
-            vec![name(&code.name), html! { (age(code.expires_ms, overview.now_ms)) }, html! { (state) }]
-        };
-        list(query, &codes, "No code is open.", &["Device", "Valid for", "State"], row)
+    // The worst state of each site counts.
+    let listed: BTreeMap<String, &OtherSite> =
+        sites.iter().rev().filter_map(|site| Some((site.id()?.to_string(), site))).collect();
+    let read: BTreeMap<String, bool> =
+        overview.known.iter().map(|known| (known.id.to_string(), known.is_own)).collect();
+    let has_states = overview.has(Part::Peers) && overview.has(Part::Reports) && revocations.is_ok();
+    let mut devices = Vec::new();
+    for [name, id, _] in known.iter().filter(|[_, id, _]| read.get(id) != Some(&true)) {
+        let is_revoked = revocations.iter().flatten().any(|[.., counts, _, of]| of == id && counts == "true");
+        let listed = listed.get(id).copied();
+        // The list of states has all sites that are neither revoked nor retired.
+        let is_retired = has_states && listed.is_none() && read.contains_key(id) && !overview.states.is_empty();
+        let end = if is_revoked { Some("Revoked") } else { is_retired.then_some("Retired") };
+        devices.push(Device { name, id, listed, end });
+    }
+    let total = devices.len();
+    devices.retain(|device| is_chosen(device.name));
+    devices.sort_by_cached_key(|one| {
+        (one.end.is_some(), one.listed.map_or(Tone::Unknown, |site| site.tone), natural_order(one.name))
+    });
+    let codes = readable(site.codes(), |mut all| {
+        all.retain(|code| is_chosen(&code.name));
+        codes(viewer, all, site.now_ms().unwrap_or(overview.now_ms), query)
     })?;
-    let device = |[device, id, fingerprint]: &&[String; 3]| {
-        // A site chooses its own name, which may be that of another.
-        let revoke = Action::Revoke { site: id.clone() };
-        vec![
-            name(device),
-            html! { @if fingerprint.is_empty() { "unknown" } @else { code { (fingerprint) } } },
-            if is_revoked(id) {
-                html! { "revoked" }
-            } else {
-                viewer.button(&revoke)
-            },
-        ]
-    };
-    let devices = list(query, &devices, "No other site is known here.", &["Site", "Key", "Revoke"], device);
-    let revocation = |[device, by, time, counts, not_heard, site]: &[String; 6]| {
-        let site = site.clone();
-        vec![
-            name(device),
-            html! { "at " (name(by)) ", " (time) @if counts != "true" { "; it does not count here" } },
-            if not_heard.is_empty() {
-                html! { "all have heard" }
-            } else {
-                sentence(not_heard)
-            },
-            html! { @if *by == overview.name { (viewer.button(&Action::TakeBack { site })) } },
-        ]
-    };
-    let headings = ["Site", "Revoked", "Have not heard", "Undo"];
-    let revoked = part(revocations.clone(), |all| list(query, &all, "No site is revoked.", &headings, revocation))?;
     Ok(html! {
         h1 { "Devices" }
-        h2 { "Invite a device" } (invitation(viewer))
-        h2 { "Codes" } (codes)
-        h2 { "Sites" } (devices)
-        h2 { "Revocations" } (revoked)
+        p.lead { "A device joins with a code, once. If it is lost, revoke it." }
+        (viewer.problems_of(Section::Devices))
+        div.tools {
+            (viewer.button_to(&any_invitation(""), "Invite a device", "/invite"))
+            @if total > ENTRIES_MAX || !part.is_empty() { (search("name", "Name", &part)) }
+        }
+        @if total == 0 { (empty("No other site is known here", html! { "A device appears here once it has joined." })) }
+        @else if devices.is_empty() { (empty("No device matches", html! {})) }
+        @else { (self::devices(viewer, site, &devices, query)) }
+        (codes)
+        (readable(revocations.clone(), |mut all| {
+            all.retain(|[name, ..]| is_chosen(name));
+            self::revocations(viewer, &all, query)
+        })?)
     })
 }
 
-/// Returns rows whose NULLs are empty.
-fn texts<const N: usize>(rows: Rows) -> Vec<[String; N]> {
-    rows.into_iter().map(|row| std::array::from_fn(|at| row.get(at).cloned().flatten().unwrap_or_default())).collect()
+/// Returns the time within which a peer is expected, and true if somebody has set it. `set` has those of a database, or
+/// is None if they cannot be read.
+pub fn expected_ms(peer: &PeerStatus, set: Option<&BTreeMap<String, u64>>) -> Option<(u64, bool)> {
+    let expected_ms = peer.expected_ms.or(set?.get(&peer.name).copied());
+    let link = PeerStatus::links(&[PeerStatus { expected_ms, ..peer.clone() }], 0).pop()?;
+    Some((link.interval_ms(), expected_ms.is_some()))
 }
 
-/// Shows a part of the page, or why this person cannot read it now.
-fn part<T>(read: Result<T>, show: impl FnOnce(T) -> Markup) -> Result<Markup> {
-    match read {
-        Err(error) if concerns_a_part(&error) => Ok(html! { p { "These cannot be read." } (error_text(&error)) }),
-        read => read.map(show),
+/// Shows the button that leads to the invitation of a device in place of this one, if that keeps its rights.
+pub fn replace_button(viewer: &Viewer, admissions: &[Admission], site: &OtherSite) -> Markup {
+    let Some(id) = site.id().filter(|id| replaceable(admissions, *id).is_some()) else { return html! {} };
+    let invitation = any_invitation(&id.to_string());
+    html! {
+        @if viewer.hindrance(&invitation).is_some() { (viewer.button(&invitation)) }
+        @else { a.button href={ "/invite?replaces=" (id) } { (invitation.label()) } }
     }
 }
 
-fn list<T>(query: &str, all: &[T], if_empty: &str, headings: &[&str], row: impl Fn(&T) -> Vec<Markup>) -> Markup {
+fn devices(viewer: &Viewer, site: &dyn Inspect, all: &[Device], query: &str) -> Markup {
+    let (intervals, admissions) = (site.expected_intervals().ok(), site.admissions().unwrap_or_default());
     let paging = Paging::of(query, all.len(), ENTRIES_MAX);
-    html! {
-        @if all.is_empty() { p { (if_empty) } } @else { (table(headings, paging.entries(all).iter().map(row))) }
-        (paging.links("/devices", ""))
-    }
+    let columns = [
+        Column::Text("Site"),
+        Column::State("State"),
+        Column::MinorText("Link"),
+        Column::Text("Last contact"),
+        Column::Text("Expected within"),
+        Column::Buttons,
+    ];
+    let row = |device: &Device| {
+        let listed = device.listed.filter(|_| device.end.is_none());
+        let expected = listed.and_then(|site| expected_ms(site.peer?, intervals.as_ref()));
+        let cells = vec![
+            listed.map_or_else(|| name(device.name), OtherSite::link),
+            match (device.end, listed) {
+                (Some(end), _) => pill(Tone::Neutral, end),
+                (None, listed) => listed.map_or_else(|| pill(Tone::Unknown, "Unknown"), OtherSite::pill),
+            },
+            listed.map(OtherSite::route).unwrap_or_default(),
+            listed.map(|site| site.last_contact(viewer.overview().now_ms)).unwrap_or_default(),
+            html! { (expected.map(|(ms, _)| interval(ms)).unwrap_or_default()) },
+            html! {
+                @if let Some(site) = listed { (replace_button(viewer, &admissions, site)) }
+                // A site chooses its own name, which may be that of another.
+                @if device.end != Some("Revoked") { (viewer.button(&Action::Revoke { site: device.id.to_owned() })) }
+            },
+        ];
+        Row { cells, is_past: device.end.is_some() }
+    };
+    html! { (table(&columns, paging.entries(all).iter().map(row))) (paging.links()) }
 }
 
-fn invitation(viewer: &Viewer) -> Markup {
-    let [name, address, push, pull, days] = [const { String::new() }; 5];
-    let is_off = viewer.hindrance(&Action::Invite { name, address, push, pull, days }).is_some();
+fn codes(viewer: &Viewer, mut all: Vec<Code>, now_ms: u64, query: &str) -> Markup {
+    all.sort_by_key(|code| code.state(now_ms));
+    let paging = Paging::named("codes", query, all.len(), ENTRIES_MAX);
+    let row = |code: &Code| {
+        let state = code.state(now_ms);
+        let (pill, text) = match state {
+            CodeState::Open => (accent_pill("○", "Open"), format!("Valid for {}.", age(code.expires_ms, now_ms))),
+            CodeState::Used => (pill(Tone::Neutral, "Used"), "A device has joined with it.".to_owned()),
+            CodeState::Expired => {
+                (pill(Tone::Neutral, "Expired"), format!("It ended {}.", ago(now_ms, code.expires_ms)))
+            }
+            CodeState::Withdrawn => (pill(Tone::Neutral, "Withdrawn"), "Nobody can join with it.".to_owned()),
+        };
+        let withdraw = html! { @if state == CodeState::Open { (viewer.button(&Action::WithdrawCode { name: code.name.clone() })) } };
+        Row { cells: vec![name(&code.name), pill, html! { (text) }, withdraw], is_past: state != CodeState::Open }
+    };
+    let columns = [Column::Text("For"), Column::State("State"), Column::Prose("Details"), Column::Buttons];
+    html! { @if !all.is_empty() { h2 #codes { "Codes" } (table(&columns, paging.entries(&all).iter().map(row))) (paging.links()) } }
+}
+
+fn revocations(viewer: &Viewer, all: &[Revocation], query: &str) -> Markup {
+    let (paging, overview) = (Paging::named("revocations", query, all.len(), ENTRIES_MAX), viewer.overview());
+    let columns = [
+        Column::Text("Site"),
+        Column::Text("Revoked"),
+        Column::Text("At site"),
+        Column::Prose("Who knows"),
+        Column::Buttons,
+    ];
+    let row = |[device, by, time, counts, not_heard, site]: &Revocation| {
+        vec![
+            name(device),
+            html! { (parse_moment(time).map(|at_ms| ago(overview.now_ms, at_ms)).unwrap_or_default()) },
+            name(by),
+            html! {
+                @if counts != "true" { (pill(Tone::Warning, "Does not count here")) " " }
+                @if not_heard.is_empty() { (faint("All sites have heard of it.")) }
+                @else { "Not yet confirmed by " (list(&Vec::from_iter(not_heard.split(", ")), 3)) "." }
+            },
+            html! {
+                @if *by == overview.name { (viewer.button(&Action::TakeBack { site: site.clone() })) }
+                (viewer.button(&Action::Retire { site: site.clone() }))
+            },
+        ]
+    };
     html! {
-        form.fields action="/action" {
-            input type="hidden" name="do" value="invite";
-            label { "Name " input name="name" required; }
-            label { "Address of this site, for the device " input name="address" placeholder="grpc://hub.example"; }
-            label { "Streams that it may send " input name="push" placeholder="all"; }
-            label { "Streams that it may get " input name="pull" placeholder="all"; }
-            label { "Days for which the code is valid " input name="days" type="number" min="1" max="3650" placeholder="1, by stick 90"; }
-            p { button disabled[is_off] { "Invite" } }
+        @if !all.is_empty() {
+            h2 #revocations { "Revocations " small { "Forgetting waits for a device until you retire it" } }
+            (table(&columns, paging.entries(all).iter().map(row)))
+            (paging.links())
         }
     }
 }

@@ -1,95 +1,122 @@
-//! The page of one stream: its newest events, by type, key and site.
+//! The page of one stream: its events from the newest back, by type, key and site.
 
-use gundb_core::fold::REVERTED;
-use gundb_core::forget::FORGOTTEN;
-use gundb_core::{SiteId, StreamId};
+use gundb_core::{Dot, Hlc, SiteId, StreamId};
 use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
 use crate::site::inspect::{Inspect, Selection};
-use crate::web::action::Action;
-use crate::web::form::{filled, required};
-use crate::web::layout::Viewer;
-use crate::web::pages::{origin, row_address, table};
-use crate::web::text::{count, name, plain, sentence};
+use crate::web::form::{filled, required, with_field};
+use crate::web::pages::event::{Context, is_plain, undo};
+use crate::web::pages::{author, event_address};
+use crate::web::parts::json::tree;
+use crate::web::parts::table::{Column, Row, table};
+use crate::web::parts::{copyable, crumbs, empty, link_button};
+use crate::web::text::{count, cut, moment, name, plain};
+use crate::web::viewer::Viewer;
 
 /// Maximum events on the page.
 const EVENTS_MAX: usize = 20;
+/// Maximum characters of data on the line of a folded event.
+const PREVIEW_CHARS_MAX: usize = 100;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
-    let stream = required(query, "stream")?;
-    let author = filled(query, "site").map(|site| site.parse::<SiteId>()).transpose();
-    let author = author.map_err(|_| Error::new(Kind::Usage, "the field \"site\" is not the UUID of a site"))?;
-    let selection = Selection { kind: filled(query, "type"), key: filled(query, "key"), site: author };
-    let events = site.newest(&stream, &selection, EVENTS_MAX)?;
-    let reverted = site.reverted(&stream, &events.iter().map(|event| event.id).collect::<Vec<Uuid>>())?;
+    let (stream, selection) = (required(query, "stream")?, selection(query)?);
+    let mut events = site.newest(&stream, &selection, EVENTS_MAX + 1)?;
+    let has_older = events.len() > EVENTS_MAX;
+    events.truncate(EVENTS_MAX);
+    let context = Context::read(site, &stream, &events)?;
     let id = StreamId::of_name(&stream);
     // A lock on another stream hides the total, and nothing else.
     let total = site.clock().map(|clock| clock.iter().filter(|dot| dot.stream == id).map(|dot| dot.seq).sum());
-    let mut tables = site.tables()?;
-    tables.retain(|table| {
-        let has_key_of_events = || site.view(&table.name).is_ok_and(|view| view.definition.key.trim() == "@key");
-        table.stream == stream && (table.tracked_key.is_some() || has_key_of_events())
-    });
+    let columns = [
+        Column::Text("Type"),
+        Column::State("Key"),
+        Column::Prose("Data"),
+        Column::Note("Written by"),
+        Column::Note("Time (UTC)"),
+        Column::Buttons,
+    ];
+    let today = moment(viewer.overview().now_ms);
     let row = |event: &ReadEvent| {
-        vec![
-            html! { (name(&event.kind)) @if reverted.contains(&event.id) { " (reverted)" } },
-            html! {
-                @if let Some(key) = &event.key {
-                    (name(key))
-                    @for table in &tables { " " a href=(row_address(&table.name, key)) { "in " (name(&table.name)) } }
-                }
-            },
-            html! { code { (sentence(&event.data)) } },
-            origin(event, &viewer.overview),
-            undo(viewer, &stream, event, reverted.contains(&event.id)),
-        ]
+        let (address, time) = (event_address(&stream, event.id), moment(event.hlc.millis()));
+        let is_of_today = time.split(' ').next() == today.split(' ').next();
+        let cells = vec![
+            html! { a href=(address) { (context.title(event)) } },
+            html! { @if let Some(key) = &event.key { span.key { (name(key)) } } },
+            html! { (context.marks(event)) (context.words(event)) @if is_plain(event) { (data(event, &address)) } },
+            author(event, viewer.overview()),
+            html! { (time.trim_end_matches(" UTC").split(' ').skip(usize::from(is_of_today)).collect::<Vec<_>>().join(" ")) },
+            undo(viewer, &stream, event, context.is_reverted(event.id)),
+        ];
+        Row { cells, is_past: context.is_reverted(event.id) }
     };
+    let older = events.last().filter(|_| has_older).map(|last| format!("{}_{}", last.hlc.to_bits(), last.dot));
     Ok(html! {
-        h1 { "Events of " (name(&stream)) }
+        (crumbs(&[("/streams", html! { "Streams" })]))
+        h1 { (name(&stream)) }
         (filter(viewer, &stream, &selection))
-        div #live data-every="1000" {
-            p {
-                @match &total { Ok(total) => { "The stream has " (count(*total, "event")) "." }, Err(_) => "Their number is unknown." }
-                @match events.len() {
-                    0 => " None is selected.",
-                    EVENTS_MAX => { " These are the newest " (EVENTS_MAX) " that are selected." },
-                    _ => " These are all that are selected, newest first.",
-                }
+        div #live.events data-every=(if selection.before.is_some() { "10000" } else { "1000" }) {
+            @if !events.is_empty() { (table(&columns, events.iter().map(row))) }
+            @else if selection == Selection::default() { (empty("No events yet", html! { "They appear here as they are appended." })) }
+            @else { (empty("No event matches", html! {})) }
+            p.paging {
+                span { @if let Ok(total) = total { "The stream has " (count(total, "event")) "." } }
+                @if selection.before.is_some() { (link_button("Newest", &with_field(query, "before", None))) }
+                @if let Some(older) = &older { (link_button("Older", &with_field(query, "before", Some(older)))) }
             }
-            @if !events.is_empty() { (table(&["Type", "Key", "Data", "Written", "Undo"], events.iter().map(row))) }
         }
     })
 }
 
-/// Shows the button that reverts an event or brings it back, if that is possible.
-pub fn undo(viewer: &Viewer, stream: &str, event: &ReadEvent, is_reverted: bool) -> Markup {
-    let (stream, id) = (stream.to_owned(), event.id);
-    match is_reverted {
-        _ if [REVERTED, FORGOTTEN].contains(&event.kind.as_str()) => html! {},
-        true => viewer.button(&Action::BringBack { stream, id }),
-        false => viewer.button(&Action::Revert { stream, id }),
+fn selection(query: &str) -> Result<Selection> {
+    let invalid = |what: &str| Error::new(Kind::Usage, what.to_owned());
+    let site = filled(query, "site").map(|site| site.parse::<SiteId>()).transpose();
+    let place = |text: String| -> Option<(Hlc, Dot)> {
+        let (bits, dot) = text.split_once('_')?;
+        Some((Hlc::from_bits(bits.parse().ok()?)?, dot.parse().ok()?))
+    };
+    let before =
+        filled(query, "before").map(|text| place(text).ok_or_else(|| invalid("the field \"before\" names no event")));
+    Ok(Selection {
+        kind: filled(query, "type"),
+        key: filled(query, "key"),
+        site: site.map_err(|_| invalid("the field \"site\" is not the UUID of a site"))?,
+        before: before.transpose()?,
+    })
+}
+
+/// Shows an event's data on one line, which unfolds.
+fn data(event: &ReadEvent, address: &str) -> Markup {
+    let is_cut = serde_json::from_str::<serde::de::IgnoredAny>(&event.data).is_err();
+    html! {
+        @if event.data != "{}" {
+            details.data id=(Uuid::simple(event.id)) {
+                summary { code { (cut(&event.data, PREVIEW_CHARS_MAX)) } }
+                (tree(&event.data))
+                p.soft { "Id " (copyable(&event.id.to_string())) }
+                @if is_cut { p { a href=(address) { "Show the whole event" } } }
+            }
+        }
     }
 }
 
 fn filter(viewer: &Viewer, stream: &str, selection: &Selection) -> Markup {
+    let mut known: Vec<_> = viewer.overview().known.iter().collect();
+    known.sort_by_key(|known| &known.name);
     html! {
-        form action="/events" {
+        form.search.tools action="/events" {
             input type="hidden" name="stream" value=(stream);
-            label { "Type " input name="type" value=[&selection.kind]; } " "
-            label { "Key " input name="key" value=[&selection.key]; } " "
-            label {
-                "Site "
-                select name="site" {
-                    option value="" { "all" }
-                    @for known in &viewer.overview.known {
-                        option value=(known.id) selected[selection.site == Some(known.id)] { (plain(&known.name)) }
-                    }
+            input name="type" value=[&selection.kind] aria-label="Type" placeholder="Type";
+            input name="key" value=[&selection.key] aria-label="Key" placeholder="Key";
+            select name="site" aria-label="Site" {
+                option value="" { "All sites" }
+                @for known in known {
+                    option value=(known.id) selected[selection.site == Some(known.id)] { (plain(&known.name)) }
                 }
             }
-            " " button { "Show" }
+            button { "Search" }
         }
     }
 }

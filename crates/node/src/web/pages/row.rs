@@ -4,14 +4,16 @@ use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::inspect::{Cells, Inspect, Step, VALUE_CHARS_MAX};
-use crate::web::form::{address, encoded, field, required};
-use crate::web::layout::Viewer;
+use crate::site::inspect::{Cells, Inspect, Step};
+use crate::web::form::{address, field, required};
 use crate::web::pages::conflicts::Listed;
-use crate::web::pages::events::undo;
-use crate::web::pages::{origin, row_address, table};
+use crate::web::pages::event::{Context, undo};
+use crate::web::pages::{author, event_address, origin, row_address, time};
 use crate::web::paging::Paging;
-use crate::web::text::{moment, name, number, sentence, value};
+use crate::web::parts::table::{Column, table};
+use crate::web::parts::{crumbs, empty};
+use crate::web::text::{name, number, short_name, value};
+use crate::web::viewer::Viewer;
 
 /// Maximum changes in the list of one page.
 const CHANGES_MAX: usize = 25;
@@ -28,29 +30,28 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let paging = Paging::of(query, steps.len(), CHANGES_MAX);
     let listed = paging.entries(&newest_first);
     let ids: Vec<Uuid> = listed.iter().map(|(_, step)| step.id).chain([step.id]).collect();
-    let (events, reverted) = (site.events(&shown.stream, &ids, VALUE_CHARS_MAX)?, site.reverted(&shown.stream, &ids)?);
+    let events = site.events(&shown.stream, &ids, 0)?;
+    let context = Context::read(site, &shown.stream, &events)?;
     let event_of = |step: &Step| events.iter().find(|event| event.id == step.id);
     let conflicts = Listed::of(site, &shown, site.conflicts(&shown, Some(&key))?)?;
     let here = row_address(&shown.name, &key);
     let line = |(at, step): &(usize, &Step)| {
-        let (event, is_reverted) = (event_of(step), reverted.contains(&step.id));
+        let event = event_of(step);
         vec![
             html! { a href={ (here) "&at=" (at) } { "Change " (number(*at as u64)) } },
-            html! { @if let Some(event) = event { (name(&event.kind)) } @if is_reverted { " (reverted)" } },
-            event.map_or_else(|| html! { (moment(step.hlc)) }, |event| origin(event, &viewer.overview)),
+            html! {
+                @if let Some(event) = event { a href=(event_address(&shown.stream, event.id)) { (context.title(event)) } " " (context.marks(event)) }
+            },
+            event.map(|event| author(event, viewer.overview())).unwrap_or_default(),
+            time(step.hlc.millis()),
         ]
     };
+    let columns = [Column::Text("Change"), Column::State("Event"), Column::Text("Written by"), Column::Text("Time")];
+    let rows = address("/rows", &[("table", &shown.name)]);
     Ok(html! {
-        h1 { a href=(address("/rows", &[("table", &shown.name)])) { (name(&shown.name)) } " / " (name(&key)) }
+        (crumbs(&[("/tables", html! { "Tables" }), (&rows, name(&shown.name))]))
+        h1 { (short_name(&shown.name)) " " (short_name(&key)) @if key.is_empty() { small { "with an empty key" } } }
         @for conflict in &conflicts { (conflict.shown(viewer)) }
-        @if steps.len() > 1 {
-            form action="/row" {
-                input type="hidden" name="table" value=(shown.name);
-                input type="hidden" name="key" value=(key);
-                label { "Through time " input #at type="range" name="at" min="1" max=(steps.len()) value=(at); }
-                " " button { "Show" }
-            }
-        }
         section #step {
             h2 {
                 @if at == steps.len() { "Now, after" } @else { "After" }
@@ -58,22 +59,36 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
             (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
             @if let Some(event) = event_of(step) {
-                p { (name(&event.kind)) " " (origin(event, &viewer.overview)) ": " code { (sentence(&event.data)) } }
-                p { (undo(viewer, &shown.stream, event, reverted.contains(&event.id))) }
+                p.paging {
+                    span { (context.title(event)) " " (origin(event, viewer.overview())) }
+                    (undo(viewer, &shown.stream, event, context.is_reverted(event.id)))
+                }
             }
         }
         h2 { "All changes" }
-        (table(&["Change", "Event", "Written"], listed.iter().map(line)))
-        (paging.links("/row", &format!("table={}&key={}&", encoded(&shown.name), encoded(&key))))
+        @if steps.len() > 1 {
+            form.search.tools action="/row" {
+                input type="hidden" name="table" value=(shown.name);
+                input type="hidden" name="key" value=(key);
+                label.slider { "Through time" input #at type="range" name="at" min="1" max=(steps.len()) value=(at); }
+                button { "Show" }
+            }
+        }
+        (table(&columns, listed.iter().map(line)))
+        (paging.links())
     })
 }
 
 /// Shows a row, and the earlier values of the columns that have changed.
 fn state(row: Option<&Cells>, before: Option<&Cells>) -> Markup {
-    let Some(row) = row else { return html! { p { "There is no row." } } };
+    let Some(row) = row else { return empty("There is no row", html! {}) };
     let rows = row.iter().map(|(column, now)| {
         let earlier = before.and_then(|before| before.iter().find(|(other, was)| other == column && was != now));
-        vec![name(column), value(now.as_deref()), earlier.map_or_else(|| html! {}, |(_, was)| value(was.as_deref()))]
+        let shown = html! {
+            @if let Some((_, was)) = earlier { mark { (value(now.as_deref())) } p.soft { "Before: " (value(was.as_deref())) } }
+            @else { (value(now.as_deref())) }
+        };
+        vec![name(column), shown]
     });
-    table(&["Column", "Value", "Was"], rows)
+    table(&[Column::Text("Column"), Column::Prose("Value")], rows)
 }

@@ -4,17 +4,18 @@ use maud::{Markup, html};
 
 use crate::error::Result;
 use crate::site::inspect::Inspect;
-use crate::web::form::{encoded, required};
-use crate::web::layout::{Viewer, error_text};
-use crate::web::overview::concerns_a_part;
-use crate::web::pages::{row_address, table};
+use crate::web::form::required;
+use crate::web::pages::{row_address, stream_link};
 use crate::web::paging::Paging;
+use crate::web::parts::table::{Column, table};
+use crate::web::parts::{Tone, crumbs, empty, error_text, notice};
 use crate::web::text::{count, name, value};
+use crate::web::viewer::Viewer;
 
 /// Maximum rows on one page.
-const ROWS_MAX: usize = 50;
+const ROWS_MAX: usize = 25;
 /// Maximum columns in the list. The page of a row has all.
-const COLUMNS_MAX: usize = 8;
+const COLUMNS_MAX: usize = 6;
 
 pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let shown = site.table(&required(query, "table")?)?;
@@ -25,34 +26,47 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
         found => found,
     };
     let list = match found {
-        Err(error) if concerns_a_part(&error) => html! {
-            p { "The rows cannot be listed. Enter a key, or use " code { "gundb view show" } " or SQL." }
-            (error_text(&error))
-        },
+        Err(error) if error.concerns_a_part() => {
+            let body =
+                html! { (error_text(&error)) p { "Enter a key, or use " code { "gundb view show" } " or SQL." } };
+            notice(Tone::Unknown, &html! { "The rows cannot be listed" }, &body, &html! {})
+        }
+        Ok((0, _)) => {
+            empty("No rows yet", html! { "They appear as events are appended to " (stream_link(&shown.stream)) "." })
+        }
         found => {
             let (total, rows) = found?;
-            let columns = rows.first().map(|(_, cells)| cells.as_slice()).unwrap_or_default();
-            let headings = columns.iter().take(COLUMNS_MAX).map(|(name, _)| name.as_str());
-            let headings: Vec<&str> = ["Key"].into_iter().chain(headings).collect();
-            let rows = rows.iter().map(|(key, cells)| {
+            let names = rows.first().map(|(_, cells)| cells.as_slice()).unwrap_or_default();
+            let is_number = |at: usize| {
+                let mut values = rows.iter().filter_map(|(_, cells)| cells.get(at)?.1.as_deref());
+                values.all(|text| serde_json::from_str::<serde_json::Number>(text).is_ok())
+            };
+            let columns = names.iter().take(COLUMNS_MAX).enumerate();
+            let columns =
+                columns.map(|(at, (name, _))| if is_number(at) { Column::Figure(name) } else { Column::Text(name) });
+            let columns: Vec<Column> = [Column::Text("Key")].into_iter().chain(columns).collect();
+            let cells = rows.iter().map(|(key, cells)| {
                 let key = html! { a href=(row_address(&shown.name, key)) { (name(key)) @if key.is_empty() { i { "empty" } } } };
-                [key].into_iter().chain(cells.iter().map(|(_, text)| value(text.as_deref()))).collect()
+                Vec::from_iter([key].into_iter().chain(cells.iter().map(|(_, text)| value(text.as_deref()))))
             });
             html! {
-                p {
-                    (count(total as u64, "row")) "."
-                    @if columns.len() > COLUMNS_MAX { " The first " (COLUMNS_MAX) " of " (columns.len()) " columns are shown." }
-                }
-                @if total > 0 { (table(&headings, rows)) }
-                (Paging::of(query, total, ROWS_MAX).links("/rows", &format!("table={}&", encoded(&shown.name))))
+                (table(&columns, cells))
+                @if total > ROWS_MAX { (Paging::of(query, total, ROWS_MAX).links()) } @else { p.paging { span { (count(total as u64, "row")) } } }
+                @if names.len() > COLUMNS_MAX { p.soft { "The first " (COLUMNS_MAX) " of " (names.len()) " columns are shown. The page of a row has all." } }
             }
         }
     };
     Ok(html! {
-        h1 { "Rows of " (name(&shown.name)) }
-        form action="/row" {
+        (crumbs(&[("/tables", html! { "Tables" })]))
+        h1 { (name(&shown.name)) }
+        p.lead {
+            @if shown.tracked_key.is_some() { "A shared table, whose changes are the events of " } @else { "A view of the stream " }
+            (stream_link(&shown.stream)) ". Open a row to see its history."
+        }
+        form.search.tools action="/row" {
             input type="hidden" name="table" value=(shown.name);
-            label { "Key " input name="key"; } " " button { "Show" }
+            input name="key" aria-label="Key" placeholder="Key";
+            button { "Open" }
         }
         (list)
     })

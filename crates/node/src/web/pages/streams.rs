@@ -1,22 +1,24 @@
-//! The page Streams: their sizes, their consumers, and the views and tables that show them.
+//! The page Streams: their sizes, and the views and tables that show them.
 
 use maud::{Markup, html};
 
 use crate::error::Result;
-use crate::site::inspect::{Consumer, Inspect, StreamSize, Table};
+use crate::site::inspect::{Inspect, StreamSize, Table};
 use crate::web::age::Age;
-use crate::web::form::{address, encoded, filled};
-use crate::web::pages::table;
+use crate::web::form::filled;
+use crate::web::pages::{stream_link, table_link};
 use crate::web::paging::Paging;
-use crate::web::text::{bytes, count, name, number, sentence};
+use crate::web::parts::table::{Column, table};
+use crate::web::parts::{empty, faint, search};
+use crate::web::text::{bytes, count, natural_order, number, sentence};
 
-/// Maximum streams on one page.
-const STREAMS_MAX: usize = 50;
+/// Maximum streams on one page, and the number from which they can be searched.
+const STREAMS_MAX: usize = 25;
+const SEARCHED_FROM: usize = 12;
 
 /// One reading of all streams.
 pub struct Listed {
     streams: Vec<StreamSize>,
-    consumers: Vec<Consumer>,
     tables: Vec<Table>,
 }
 
@@ -24,49 +26,46 @@ impl Listed {
     pub fn read(site: &dyn Inspect) -> Result<Listed> {
         let mut streams = site.stream_sizes()?;
         streams.retain(|stream| stream.name != gundb_core::sync::filter::SYSTEM_STREAM);
-        Ok(Listed { streams, consumers: site.consumers()?, tables: site.tables()? })
+        streams.sort_by(|a, b| natural_order(&a.name).cmp(&natural_order(&b.name)));
+        Ok(Listed { streams, tables: site.tables()? })
     }
 }
 
 pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
-    let part = filled(query, "name").unwrap_or_default();
-    let chosen: Vec<&StreamSize> = listed.streams.iter().filter(|stream| stream.name.contains(&part)).collect();
+    let (part, all) = (filled(query, "name").unwrap_or_default(), &listed.streams);
+    let chosen = Vec::from_iter(all.iter().filter(|stream| stream.name.to_lowercase().contains(&part.to_lowercase())));
     let paging = Paging::of(query, chosen.len(), STREAMS_MAX);
-    let rows = paging.entries(&chosen).iter().map(|stream| row(stream, listed));
+    let columns = [
+        Column::Text("Stream"),
+        Column::Figure("Events"),
+        Column::Figure("Size"),
+        Column::MinorFigure("Growth a day"),
+        Column::Text("Shown in"),
+        Column::Prose("Problem"),
+    ];
+    let heading = if all.is_empty() { "Streams".to_owned() } else { count(all.len() as u64, "stream") };
     html! {
         div #live {
-            (age.heading(&count(listed.streams.len() as u64, "stream"), false))
-            @if listed.streams.is_empty() { p { "To create one: " code { "gundb stream create NAME" } } }
-            @else if chosen.is_empty() { p { "No stream has this in its name." } }
-            @else { (table(&["Stream", "Events", "Size", "Growth a day", "Rows", "Consumers"], rows)) }
-            (paging.links("/streams", &format!("name={}&", encoded(&part))))
-            @if listed.streams.iter().any(|stream| stream.bytes.is_none() && stream.problem.is_none()) {
-                p { "An edge node keeps all streams in one file, and knows only its size: " code { "gundb status" } }
-            }
-        }
-        @if listed.streams.len() > STREAMS_MAX {
-            form action="/streams" { label { "Part of the name " input name="name" value=(part); } " " button { "Show" } }
+            (age.heading(&heading, false))
+            p.lead { "A stream is a list of events that only grows. Open one to see its events as they arrive." }
+            @if all.len() >= SEARCHED_FROM || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
+            @if all.is_empty() { (empty("No streams yet", html! { "To create one: " code { "gundb stream create NAME" } })) }
+            @else if chosen.is_empty() { (empty("No stream matches", html! {})) }
+            @else { (table(&columns, paging.entries(&chosen).iter().map(|stream| row(stream, listed)))) }
+            (paging.links())
         }
     }
 }
 
 fn row(stream: &StreamSize, listed: &Listed) -> Vec<Markup> {
-    let figure = |figure: Option<String>| html! { (figure.as_deref().unwrap_or("unknown")) };
+    let size = |size: Option<u64>| html! { (size.map(bytes).unwrap_or_default()) };
     let tables = listed.tables.iter().filter(|table| table.stream == stream.name);
-    let consumers = listed.consumers.iter().filter(|one| one.stream.as_ref().is_none_or(|of| *of == stream.name));
     vec![
-        html! { a href=(address("/events", &[("stream", &stream.name)])) { (name(&stream.name)) } },
-        html! { (figure(stream.events.map(number))) @if let Some(why) = &stream.problem { ": " (sentence(why)) } },
-        figure(stream.bytes.map(bytes)),
-        figure(stream.bytes_a_day.map(|growth| format!("about {}", bytes(growth)))),
-        html! { @for table in tables { p { a href=(address("/rows", &[("table", &table.name)])) { (name(&table.name)) } } } },
-        html! {
-            @for consumer in consumers {
-                p {
-                    (name(&consumer.name)) ": " (figure(consumer.lag.map(|lag| format!("{} behind", number(lag)))))
-                    @if consumer.stream.is_none() { " in all streams" }
-                }
-            }
-        },
+        stream_link(&stream.name),
+        stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),
+        size(stream.bytes),
+        size(stream.bytes_a_day),
+        html! { @for (at, table) in tables.enumerate() { @if at > 0 { ", " } (table_link(&table.name)) } },
+        stream.problem.as_deref().map(sentence).unwrap_or_default(),
     ]
 }

@@ -1,0 +1,229 @@
+//! Reads for whoever looks after a site: codes, consumers, orders to forget, and the state of tables.
+//!
+//! Invariant: nothing here changes the site. An edge node has no tracked tables and parks no events, so its lists of
+//! these are empty.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gundb_core::SiteId;
+use gundb_core::health::Finding;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use crate::error::Result;
+use crate::site::forgetting::Forgetting;
+use crate::site::postgres::consumers::ParkedEvent;
+use crate::site::trust::Trust;
+
+/// The states of `gundb.forgotten`, from done to furthest behind.
+pub(super) const ORDER_STATES: [&str; 6] = ["destroyed", "unmatched", "retired", "hidden", "stopped", "open"];
+/// Type of the definition that admits a device.
+pub(super) const SITE_ADMITTED: &str = "SiteAdmitted";
+
+/// A site that can be looked after.
+pub trait Admin {
+    fn trust(&self) -> &dyn Trust;
+    fn forgetting(&self) -> &dyn Forgetting;
+    /// Returns the last code for each name, by name.
+    fn codes(&self) -> Result<Vec<Code>>;
+    /// Returns the admissions of devices at any site, oldest first.
+    fn admissions(&self) -> Result<Vec<Admission>>;
+    /// Returns the consumers by name.
+    fn consumers(&self) -> Result<Vec<Consumer>>;
+    /// Returns the orders to forget, newest first. Those of one call count as one.
+    fn order_summaries(&self) -> Result<Vec<OrderSummary>>;
+    /// Lists what forgetting a key would reach, from these streams or from all.
+    fn forget_preview(&self, key: &str, streams: &[String]) -> Result<Preview>;
+    /// Returns what the last self-check has found to differ from its events.
+    fn differences(&self) -> Result<Vec<Difference>>;
+
+    /// Returns the milliseconds within which sites are expected, by name, as far as the list of peers lacks them.
+    fn expected_intervals(&self) -> Result<BTreeMap<String, u64>> {
+        Ok(BTreeMap::new())
+    }
+    /// Returns the parked events that the role may see.
+    fn parked_events(&self) -> Result<Vec<ParkedEvent>> {
+        Ok(Vec::new())
+    }
+    /// Returns the ordinary tables of a database by name, shared or not.
+    fn table_states(&self) -> Result<Vec<TableState>> {
+        Ok(Vec::new())
+    }
+    /// Returns the single findings of the health check `tables`.
+    fn table_problems(&self) -> Result<Vec<Finding>> {
+        Ok(Vec::new())
+    }
+    fn key_blocks(&self) -> Result<Vec<KeyBlock>> {
+        Ok(Vec::new())
+    }
+}
+
+/// The joining of a device by a code.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Admission {
+    pub site: SiteId,
+    /// The name in the code. The device may have given itself another since.
+    pub name: String,
+    /// Fingerprint of the code.
+    pub code: String,
+    /// True if this site has admitted it.
+    pub is_own: bool,
+}
+
+impl Admission {
+    /// Reads the data of a definition. Any site can write one that is invalid.
+    pub(super) fn read(data: &str, is_own: bool) -> Option<Admission> {
+        #[derive(Deserialize)]
+        struct Data {
+            site: String,
+            name: String,
+            invitation: String,
+        }
+        let Data { site, name, invitation } = serde_json::from_str(data).ok()?;
+        Some(Admission { site: site.parse().ok()?, name, code: invitation, is_own })
+    }
+}
+
+/// An invitation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Code {
+    /// Name of the invited device.
+    pub name: String,
+    /// End of its validity; 0 if it was withdrawn.
+    pub expires_ms: u64,
+    /// True if a device was admitted with it.
+    pub is_used: bool,
+}
+
+/// State of a code, in the order in which lists have them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CodeState {
+    Open,
+    Used,
+    Expired,
+    Withdrawn,
+}
+
+impl Code {
+    pub(super) fn new(name: String, fingerprint: &str, expires_ms: u64, admissions: &[Admission]) -> Code {
+        Code { name, expires_ms, is_used: admissions.iter().any(|one| one.is_own && one.code == fingerprint) }
+    }
+
+    pub fn state(&self, now_ms: u64) -> CodeState {
+        match self.expires_ms {
+            _ if self.is_used => CodeState::Used,
+            0 => CodeState::Withdrawn,
+            expires_ms if expires_ms < now_ms => CodeState::Expired,
+            _ => CodeState::Open,
+        }
+    }
+}
+
+/// A consumer. Figures that are not known are None.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Consumer {
+    pub name: String,
+    /// None if it reads all streams.
+    pub stream: Option<String>,
+    /// Number of events after its position.
+    pub lag: Option<u64>,
+    /// Number of events that have waited longer than the consumer is allowed.
+    pub overdue: Option<u64>,
+    pub parked: Option<u64>,
+    /// Time at which its position last moved.
+    pub moved_ms: Option<u64>,
+}
+
+/// The first order of a call, with the number of sites in each state. A site's state is that of the call's order that
+/// is furthest behind there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrderSummary {
+    pub id: Uuid,
+    pub stream: Option<String>,
+    /// None once all sites are done, for an order by ids, or if the role may not see it.
+    pub key: Option<String>,
+    /// Ids of the call's other orders.
+    pub parts: Vec<Uuid>,
+    /// The paths that any of them keeps.
+    pub keep: BTreeSet<String>,
+    pub ordered_ms: u64,
+    /// Name of the site that gave it.
+    pub ordered_by: String,
+    /// Number of sites by their state in `gundb.forgotten`.
+    pub states: BTreeMap<String, u64>,
+}
+
+/// All that forgetting a key would reach.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Preview {
+    pub lines: Vec<Reached>,
+    /// Places that could not be searched.
+    pub warnings: Vec<String>,
+}
+
+/// A row of `gundb.forget_preview`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reached {
+    /// None for an untracked table.
+    pub stream: Option<String>,
+    pub table: Option<String>,
+    pub key: Option<String>,
+    pub events: Option<u64>,
+    /// `forget`, `delete` or `unlink`.
+    pub action: String,
+    /// `key`, or the way by which the key leads to the row.
+    pub reason: String,
+}
+
+/// A row of `gundb.difference`. An edge node has one for each view, without a key.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Difference {
+    pub table: String,
+    pub key: Option<String>,
+    pub problem: String,
+    pub column: Option<String>,
+    pub value_here: Option<String>,
+    pub value_by_events: Option<String>,
+}
+
+/// The part that a table has in replication, in the order in which lists have them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Sharing {
+    /// `track_schema` would refuse it.
+    Refused,
+    /// The table waits for the site that begins tables.
+    Waits,
+    /// The table is not tracked, and nothing is known to speak against it.
+    Untracked,
+    Shared,
+    /// The table is skipped, or of a kind that stays at its site.
+    Local,
+}
+
+/// An ordinary table of a database.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TableState {
+    /// The name as SQL writes it.
+    pub name: String,
+    pub sharing: Sharing,
+    /// Reason and warnings, as `track_schema` gives them.
+    pub why: Option<String>,
+    /// SQL that removes the reason.
+    pub fix: Option<String>,
+    /// Name of the site that tracked it first.
+    pub begun_at: Option<String>,
+    /// Its sums and its excluded columns, each as a list.
+    pub sums: Option<String>,
+    pub excluded: Option<String>,
+}
+
+/// A row of `gundb.key_block`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeyBlock {
+    pub sequence: String,
+    /// 0 while this site waits for a block.
+    pub first: u64,
+    pub last: u64,
+    /// None if the role may not read the sequence.
+    pub left: Option<u64>,
+}

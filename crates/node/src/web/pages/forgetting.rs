@@ -1,0 +1,102 @@
+//! The page Forgetting: the way to a dry run, and all orders with their progress.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+
+use crate::error::Result;
+use crate::site::admin::OrderSummary;
+use crate::site::inspect::Inspect;
+use crate::web::pages::{short, stream_link};
+use crate::web::paging::Paging;
+use crate::web::parts::table::{Column, table};
+use crate::web::parts::{Tone, accent_pill, bar, empty, faint, pill, readable};
+use crate::web::section::Section;
+use crate::web::text::{ago, count, name, number};
+use crate::web::viewer::Viewer;
+
+/// Maximum orders on one page.
+const ORDERS_MAX: usize = 20;
+
+pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
+    Ok(html! {
+        h1 { "Forgetting" }
+        p.lead { "One order removes a person's data at all sites and devices." }
+        (viewer.problems_of(Section::Forgetting))
+        div.card.settings {
+            section {
+                div { h3 { "Forget a person" } p { "Enter the key of their events or rows. The dry run changes nothing." } }
+                form.search action="/forget" {
+                    input name="key" aria-label="Key" placeholder="Key" required autocomplete="off";
+                    button { "Dry run" }
+                }
+            }
+        }
+        h2 { "Orders" }
+        (readable(site.order_summaries(), |all| orders(viewer, &all, query))?)
+    })
+}
+
+/// Returns the state of an order as a whole, from the number of sites in each state.
+pub fn overall(states: &BTreeMap<String, u64>) -> (Tone, &'static str) {
+    let has = |state: &str| states.contains_key(state);
+    match () {
+        () if has("unmatched") => (Tone::Warning, "No event had the key"),
+        () if has("stopped") => (Tone::Warning, "Stopped"),
+        () if has("open") => (Tone::Neutral, "Under way"),
+        () if has("hidden") => (Tone::Neutral, "Hidden"),
+        () if has("retired") => (Tone::Warning, "Not at retired sites"),
+        () if has("destroyed") && states.len() == 1 => (Tone::Ok, "Destroyed"),
+        () => (Tone::Unknown, "Unknown"),
+    }
+}
+
+pub fn state_pill(states: &BTreeMap<String, u64>) -> Markup {
+    match overall(states) {
+        (Tone::Neutral, word) => accent_pill("◐", word),
+        (tone, word) => pill(tone, word),
+    }
+}
+
+/// Shows how many sites have destroyed the content.
+pub fn progress(states: &BTreeMap<String, u64>) -> Markup {
+    let (done, all) = (states.get("destroyed").copied().unwrap_or(0), states.values().sum());
+    html! { (bar(if done == all { Tone::Ok } else { Tone::Neutral }, done, all)) (number(done)) " of " (number(all)) }
+}
+
+/// Shows the stream of an order, and counts the other orders of its call.
+pub fn reach(order: &OrderSummary) -> Markup {
+    html! {
+        (order.stream.as_deref().map(stream_link).unwrap_or_default())
+        @if !order.parts.is_empty() { " " (faint(&format!("+ {}", count(order.parts.len() as u64, "other key")))) }
+    }
+}
+
+fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
+    let paging = Paging::of(query, all.len(), ORDERS_MAX);
+    let columns = [
+        Column::Text("Order"),
+        Column::State("State"),
+        Column::Text("Key"),
+        Column::Text("Stream"),
+        Column::Text("Given"),
+        Column::MinorText("At site"),
+        Column::Text("Sites done"),
+    ];
+    let row = |order: &OrderSummary| {
+        vec![
+            html! { a href={ "/order?id=" (order.id) } { code { (short(order.id)) } } },
+            state_pill(&order.states),
+            order.key.as_deref().map_or_else(|| faint("not shown"), name),
+            reach(order),
+            html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },
+            name(&order.ordered_by),
+            progress(&order.states),
+        ]
+    };
+    let whose = html! { "Each order appears here with the state of every site, if your role may see it." };
+    html! {
+        @if all.is_empty() { (empty("No orders", whose)) }
+        @else { (table(&columns, paging.entries(all).iter().map(row))) (paging.links()) }
+    }
+}

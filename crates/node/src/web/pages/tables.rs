@@ -1,0 +1,235 @@
+//! The page Tables: which tables are shared and which not, what differs or has clashed, views, and blocks of keys.
+
+use gundb_core::health::{Finding, Status};
+use maud::{Markup, html};
+
+use crate::error::Result;
+use crate::site::admin::{Difference, KeyBlock, Sharing, TableState};
+use crate::site::inspect::{Inspect, Table};
+use crate::web::action::Action;
+use crate::web::form::filled;
+use crate::web::pages::conflicts::{Found, Listed};
+use crate::web::pages::figures::{Comparison, comparison};
+use crate::web::pages::{row_address, stream_link, table_link};
+use crate::web::paging::Paging;
+use crate::web::parts::table::{Column, table};
+use crate::web::parts::{Tone, accent_pill, bar, empty, faint, notice, pill, readable, search, setting};
+use crate::web::problem::Problem;
+use crate::web::section::Section;
+use crate::web::text::{capitalized, count, message, name, number, sentence, short_name, value};
+use crate::web::viewer::Viewer;
+
+/// Maximum entries of each list on one page, and the number from which tables can be searched.
+const ENTRIES_MAX: usize = 10;
+/// Maximum tables whose differences are shown, and differences of each.
+const DIFFERENCES_MAX: usize = 5;
+
+/// Shows the page. `conflicts` is None if there is no fresh search for them.
+pub fn page(viewer: &Viewer, site: &dyn Inspect, conflicts: Option<&Found>, query: &str) -> Result<Markup> {
+    let part = filled(query, "name").unwrap_or_default();
+    let is_chosen = |name: &str| name.to_lowercase().contains(&part.to_lowercase());
+    let (with_rows, states) = (site.tables()?, site.table_states());
+    let total = states.as_ref().map_or(0, Vec::len) + with_rows.iter().filter(|one| one.tracked_key.is_none()).count();
+    let views: Vec<&Table> = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).collect();
+    let differences = site.differences();
+    let has_differences = differences.as_ref().is_ok_and(|all| !all.is_empty());
+    Ok(html! {
+        h1 { "Tables" }
+        p.lead { "Views and shared tables follow from events. Other tables stay at this site." }
+        (readable(differences, |all| self::differences(viewer, &all, &with_rows))?)
+        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, query))?)
+        @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (clashes(viewer, conflicts, query)) }
+        @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
+        (readable(states, |mut all| {
+            all.retain(|table| is_chosen(&table.name));
+            all.sort_by_key(|table| table.sharing);
+            tables(&all, &with_rows, query)
+        })?)
+        (self::views(&views, query))
+        (readable(site.key_blocks(), |mut all| {
+            all.retain(|block| is_chosen(&block.sequence));
+            key_blocks(&all, query)
+        })?)
+        @if total == 0 {
+            (empty("No tables or views yet", html! {
+                @if viewer.is_at_database() { "To share all tables of a schema: " code { "SELECT * FROM gundb.track_schema('public');" } }
+                @else { "To make a view: " code { "gundb view define NAME QUERY" } }
+            }))
+        }
+        @if !with_rows.is_empty() { (self_check(viewer)) }
+    })
+}
+
+/// Shows each problem of tracked tables, such as a schema that has drifted, and those of views.
+fn problems(viewer: &Viewer, mut findings: Vec<Finding>, has_differences: bool, query: &str) -> Markup {
+    let is_shown = |finding: &&Finding| match finding.check.as_str() {
+        "tables" => false,
+        "self_check" => !has_differences,
+        check => Section::of_check(check) == Section::Tables,
+    };
+    findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
+    findings.retain(|finding| finding.status != Status::Ok);
+    for finding in findings.iter_mut().filter(|finding| finding.message.starts_with("Clashes of")) {
+        finding.what_to_do = Some("Give each row below another value, or accept it as it is.".to_owned());
+    }
+    findings.sort_by_key(|finding| Tone::of(finding.status));
+    let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
+    html! {
+        div.stack { @for finding in paging.entries(&findings) { (viewer.problem(&Problem::of_finding(finding), Some(Section::Tables))) } }
+        (paging.links())
+    }
+}
+
+fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Markup {
+    let by_table: Vec<&[Difference]> = all.chunk_by(|a, b| a.table == b.table).collect();
+    let columns = [
+        Column::Text("Key"),
+        Column::Text("Column"),
+        Column::Text("Here"),
+        Column::Text("By its events"),
+        Column::Prose("Problem"),
+    ];
+    let row = |one: &Difference| {
+        let of_column = |text: &Option<String>| html! { @if one.column.is_some() { (value(text.as_deref())) } };
+        let key = one.key.as_deref().unwrap_or_default();
+        vec![
+            html! { a href=(row_address(&one.table, key)) { (name(key)) } },
+            one.column.as_deref().map(name).unwrap_or_default(),
+            of_column(&one.value_here),
+            of_column(&one.value_by_events),
+            sentence(&capitalized(&one.problem)),
+        ]
+    };
+    let card = |first: &Difference, all: &[Difference]| {
+        let name_of_table = first.table.clone();
+        let is_tracked = with_rows.iter().any(|one| one.name == first.table && one.tracked_key.is_some());
+        let buttons = html! {
+            @if is_tracked { (viewer.button(&Action::KeepRows { table: name_of_table.clone() })) }
+            (viewer.button(&Action::RewriteRows { table: name_of_table }))
+        };
+        let body = html! {
+            p {
+                @if first.key.is_none() { (first.problem) " in the last comparison." }
+                @else { (count(all.len() as u64, "difference")) @if all.len() > DIFFERENCES_MAX { ", of which these are the first" } "." }
+            }
+        };
+        html! {
+            div.joined {
+                (notice(Tone::Critical, &html! { (name(&first.table)) " differs from its events" }, &body, &buttons))
+                @if first.key.is_some() { (table(&columns, all.iter().take(DIFFERENCES_MAX).map(row))) }
+            }
+        }
+    };
+    html! {
+        @for all in by_table.iter().take(DIFFERENCES_MAX) { @if let Some(first) = all.first() { (card(first, all)) } }
+        @if by_table.len() > DIFFERENCES_MAX {
+            p.lead { "In all, " (number(by_table.len() as u64)) " tables and views differ. The others appear as you mend these." }
+        }
+    }
+}
+
+fn clashes(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
+    let all: Vec<&Listed> = found.iter().flat_map(|found| found.clashes()).collect();
+    let paging = Paging::named("clashes", query, all.len(), ENTRIES_MAX);
+    let columns = [Column::Text("Table"), Column::Text("Row"), Column::Prose("What happened"), Column::Buttons];
+    let row = |Listed { table, conflict, .. }: &&Listed| {
+        let happened = html! {
+            @match &conflict.column {
+                Some(column) => { "Its " (short_name(column)) " " b { (value(conflict.other.value.as_deref())) } " was taken away" },
+                None => "It was deleted",
+            }
+            ", because another row had that value first."
+        };
+        let (key, close) = (&conflict.key, Action::Close { table: table.clone(), key: conflict.key.clone() });
+        vec![name(table), html! { a href=(row_address(table, key)) { (name(key)) } }, happened, viewer.button(&close)]
+    };
+    let is_complete = found.is_some_and(Found::is_complete);
+    html! {
+        @if !all.is_empty() || !is_complete { h2 #clashes { "Open clashes" } }
+        @if !is_complete { p.lead { "Not all tables were searched. The page " a href="/conflicts" { "Conflicts" } " says why." } }
+        @if !all.is_empty() { (table(&columns, paging.entries(&all).iter().map(row))) (paging.links()) }
+    }
+}
+
+fn tables(all: &[TableState], with_rows: &[Table], query: &str) -> Markup {
+    let paging = Paging::named("tables", query, all.len(), ENTRIES_MAX);
+    let row = |state: &TableState| {
+        // Being tracked is no evidence that the rows are the same everywhere, so it is not green.
+        let pill = match state.sharing {
+            Sharing::Refused => pill(Tone::Warning, "Refused"),
+            Sharing::Waits => pill(Tone::Warning, "Waiting"),
+            Sharing::Untracked => pill(Tone::Neutral, "Not shared"),
+            Sharing::Shared => accent_pill("⇄", "Shared"),
+            Sharing::Local => pill(Tone::Neutral, "Local"),
+        };
+        let details = html! {
+            @if let Some(site) = &state.begun_at { "First shared by " (short_name(site)) ". " }
+            @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
+            @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
+            @if let Some(why) = &state.why { (message(why, 400)) " " }
+            @else if state.sharing == Sharing::Untracked { (faint("Nobody has tracked it.")) }
+            @if let Some(fix) = &state.fix { p { code { (sentence(fix)) } } }
+        };
+        let has_rows = with_rows.iter().any(|one| one.name == state.name);
+        vec![if has_rows { table_link(&state.name) } else { name(&state.name) }, pill, details]
+    };
+    let shared = all.iter().filter(|state| state.sharing == Sharing::Shared).count() as u64;
+    html! {
+        @if !all.is_empty() {
+            h2 #tables { "Your tables " small { (number(shared)) " of " (number(all.len() as u64)) " shared" } }
+            (table(&[Column::Text("Table"), Column::State("State"), Column::Prose("Details")], paging.entries(all).iter().map(row)))
+            (paging.links())
+        }
+    }
+}
+
+fn views(all: &[&Table], query: &str) -> Markup {
+    let paging = Paging::named("views", query, all.len(), ENTRIES_MAX);
+    let row = |view: &&Table| vec![table_link(&view.name), stream_link(&view.stream)];
+    html! {
+        @if !all.is_empty() {
+            h2 #views { "Views" }
+            (table(&[Column::Text("View"), Column::Text("Stream")], paging.entries(all).iter().map(row)))
+            (paging.links())
+        }
+    }
+}
+
+fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
+    let paging = Paging::named("keys", query, all.len(), ENTRIES_MAX);
+    let columns = [
+        Column::Text("Sequence"),
+        Column::Figure("First key"),
+        Column::Figure("Last key"),
+        Column::Figure("Keys left"),
+        Column::State("Supply"),
+    ];
+    let row = |block: &KeyBlock| {
+        let figure = |key: u64| html! { @if block.first > 0 { (number(key)) } };
+        let supply = match block.left {
+            _ if block.first == 0 => pill(Tone::Critical, "Waits for keys"),
+            Some(0) => pill(Tone::Critical, "Used up"),
+            Some(left) => bar(Tone::Neutral, left, block.last.saturating_sub(block.first) + 1),
+            None => html! {},
+        };
+        let left = block.left.map_or_else(|| faint("unknown"), |left| html! { (number(left)) });
+        vec![name(&block.sequence), figure(block.first), figure(block.last), left, supply]
+    };
+    html! {
+        @if !all.is_empty() {
+            h2 #keys { "Blocks of keys " small { "Each site numbers new rows in a range of its own" } }
+            (table(&columns, paging.entries(all).iter().map(row)))
+            (paging.links())
+        }
+    }
+}
+
+fn self_check(viewer: &Viewer) -> Markup {
+    let finding = viewer.overview().check("self_check").filter(|_| !viewer.age.is_old());
+    let Comparison { result, detail, .. } = comparison(finding, viewer.overview().now_ms);
+    let text = format!(
+        "gundb compares all rows with their events every day. {detail}{}",
+        if detail.is_empty() { "" } else { "." }
+    );
+    html! { h2 { "Self-check" } div.card.settings { (setting(&format!("Last result: {}", result.to_lowercase()), &text, viewer.button(&Action::SelfCheck))) } }
+}

@@ -1,0 +1,145 @@
+//! The parts of which pages are made. They know nothing of the site or the viewer.
+
+pub mod json;
+pub mod map;
+pub mod plot;
+pub mod table;
+
+use gundb_core::health::Status;
+use maud::{Markup, html};
+
+use crate::error::{Error, Result};
+use crate::web::text::{advice, message};
+
+/// Urgency of a state, worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tone {
+    Critical,
+    Warning,
+    Unknown,
+    /// Neither a problem nor good news.
+    Neutral,
+    Ok,
+}
+
+impl Tone {
+    pub fn of(status: Status) -> Tone {
+        match status {
+            Status::Critical => Tone::Critical,
+            Status::Warning => Tone::Warning,
+            Status::Unknown => Tone::Unknown,
+            Status::Ok => Tone::Ok,
+        }
+    }
+
+    /// Returns the name of the style.
+    pub fn class(self) -> &'static str {
+        ["critical", "warning", "unknown", "neutral", "ok"][self as usize]
+    }
+
+    /// Returns the sign, so that states never differ by colour alone.
+    pub fn sign(self) -> &'static str {
+        ["✕", "▲", "?", "•", "✓"][self as usize]
+    }
+
+    pub fn word(self) -> &'static str {
+        ["Critical", "Warning", "Unknown", "Note", "OK"][self as usize]
+    }
+}
+
+/// Shows a state as word, sign and colour.
+pub fn pill(tone: Tone, word: &str) -> Markup {
+    html! { span class={ "pill " (tone.class()) } { i aria-hidden="true" { (tone.sign()) } (word) } }
+}
+
+/// Shows a state that is under way or in force, which is neither a problem nor good news.
+pub fn accent_pill(sign: &str, word: &str) -> Markup {
+    html! { span.pill.accent { i aria-hidden="true" { (sign) } (word) } }
+}
+
+/// Shows a card about one thing that needs a person.
+pub fn notice(tone: Tone, title: &Markup, body: &Markup, buttons: &Markup) -> Markup {
+    html! {
+        section class={ "card notice " (tone.class()) } {
+            div { h2 { (pill(tone, tone.word())) " " (title) } (body) }
+            @if !buttons.0.is_empty() { p.buttons { (buttons) } }
+        }
+    }
+}
+
+/// Shows a line of a card of settings: a title, a sentence, and controls.
+pub fn setting(title: &str, text: &str, controls: Markup) -> Markup {
+    html! { section { div { h3 { (title) } p { (text) } } div.buttons { (controls) } } }
+}
+
+/// Shows a link that looks like a button.
+pub fn link_button(label: &str, address: &str) -> Markup {
+    html! { a.button href=(address) { (label) } }
+}
+
+/// Shows that a list has no entries, and how it gets some.
+pub fn empty(title: &str, text: Markup) -> Markup {
+    html! { div.card.empty { b { (title) } @if !text.0.is_empty() { p { (text) } } } }
+}
+
+/// Shows names with their values, except those whose value is empty.
+pub fn facts<'a>(all: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
+    html! {
+        dl.card.facts {
+            @for (name, value) in all { @if !value.0.is_empty() { div { dt { (name) } dd { (value) } } } }
+        }
+    }
+}
+
+/// Shows the links to the pages above this one.
+pub fn crumbs(all: &[(&str, Markup)]) -> Markup {
+    html! { p.crumbs { @for (address, title) in all { a href=(address) { (title) } } } }
+}
+
+/// Shows a text that one click selects, with a button that the script makes copy it.
+pub fn copyable(text: &str) -> Markup {
+    html! { code.whole { (text) } (copy_button(text)) }
+}
+
+pub fn copy_button(text: &str) -> Markup {
+    html! { button.copy type="button" data-copy=(text) { "Copy" } }
+}
+
+/// Shows a form with one field that narrows a list down.
+pub fn search(field: &str, label: &str, value: &str) -> Markup {
+    html! {
+        form.search {
+            input type="search" name=(field) value=(value) aria-label=(label) placeholder=(label);
+            button { "Search" }
+        }
+    }
+}
+
+/// Shows a part of a whole as a bar. It repeats a figure, so it is hidden from screen readers.
+pub fn bar(tone: Tone, part: u64, whole: u64) -> Markup {
+    let percent = (u128::from(part) * 100).checked_div(u128::from(whole)).unwrap_or(0).min(100);
+    html! { svg class={ "bar " (tone.class()) } aria-hidden="true" { rect width={ (percent) "%" } height="100%" {} } }
+}
+
+/// Shows a word in place of a missing value.
+pub fn faint(word: &str) -> Markup {
+    html! { span.soft { (word) } }
+}
+
+/// Shows an error with its hint.
+pub fn error_text(error: &Error) -> Markup {
+    html! {
+        p { (message(&error.message, 400)) }
+        @if let Some(hint) = &error.hint { p { (advice(hint)) } }
+    }
+}
+
+/// Shows a part of a page, or why this person cannot read it now.
+pub fn readable<T>(read: Result<T>, show: impl FnOnce(T) -> Markup) -> Result<Markup> {
+    match read {
+        Err(error) if error.concerns_a_part() => {
+            Ok(notice(Tone::Unknown, &html! { "This cannot be read" }, &error_text(&error), &html! {}))
+        }
+        read => read.map(show),
+    }
+}

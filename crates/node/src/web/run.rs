@@ -1,0 +1,125 @@
+//! Execution of a statement.
+//!
+//! Invariant: a database runs exactly the text that was shown. An edge store does what the command that was shown does.
+
+use std::path::Path;
+
+use gundb_core::forget::Target;
+use uuid::Uuid;
+
+use crate::error::{Error, Kind, Result};
+use crate::peers::invite::{expect, invite};
+use crate::peers::{config, nudge, peer};
+use crate::progress::Progress;
+use crate::site::Site;
+use crate::site::forgetting::Forgetting;
+use crate::site::postgres::connection::Connection;
+use crate::site::trust::Trust;
+use crate::store::Edge;
+use crate::web::source::Source;
+use crate::web::statement::Statement;
+use crate::web::text::count;
+
+/// Result of a statement.
+#[derive(Debug, Default)]
+pub struct Outcome {
+    /// Sentences for the person, such as warnings.
+    pub notes: Vec<String>,
+    /// The code of an invitation.
+    pub code: Option<String>,
+    /// The id of a new order to forget.
+    pub order: Option<Uuid>,
+}
+
+pub fn run(statement: &Statement, source: &Source) -> Result<Outcome> {
+    use Statement::{Expect, Invite, Pause, Try};
+    match source {
+        Source::Database { url, role } => at_database(statement, &Connection::dial(url, role.as_deref())?),
+        Source::Open { edge, directory, configuration } => at_edge(statement, edge, directory, configuration),
+        Source::Store { directory, options } => {
+            let needs_writer = !matches!(statement, Try(_) | Pause { .. } | Expect { .. } | Invite(_, None));
+            let edge = match Edge::open(directory, *options) {
+                Err(error) if error.kind == Kind::Busy && !needs_writer => Edge::open_to_read(directory, *options)?,
+                opened => opened?,
+            };
+            let outcome = at_edge(statement, &edge, directory, &directory.join(config::FILE_NAME))?;
+            edge.close().map(|()| outcome)
+        }
+    }
+}
+
+/// Describes the number that a statement has returned.
+fn counted(statement: &Statement, number: u64) -> Option<String> {
+    Some(match statement {
+        Statement::Retry | Statement::Accept => format!("{} applied.", count(number, "pending item")),
+        Statement::SelfCheck => format!("Tables and views compared: {number}. The page Tables has the result."),
+        Statement::Mend { .. } => format!("{} written.", count(number, "row")),
+        Statement::Unpark { discard: false, .. } => format!("{} due now.", count(number, "event")),
+        Statement::Restore(_) => format!("{} appended.", count(number, "event")),
+        _ => return None,
+    })
+}
+
+fn at_database(statement: &Statement, connection: &Connection) -> Result<Outcome> {
+    let reads_all = matches!(statement, Statement::SelfCheck | Statement::Mend { .. } | Statement::Forget { .. });
+    let limit = if reads_all { "5min" } else { "30s" };
+    connection.run(&format!("SET statement_timeout = '{limit}'; SET lock_timeout = '5s'"))?;
+    let value = connection.script(&statement.sql())?;
+    let mut outcome = Outcome { notes: connection.warnings(), ..Outcome::default() };
+    match (statement, value) {
+        (Statement::Try(_), Some(synced)) if synced != "t" => {
+            let error = Error::new(Kind::Differs, "not everything was exchanged");
+            return Err(Error { hint: outcome.notes.pop(), ..error });
+        }
+        (Statement::Update { .. }, None) => {
+            return Err(Error::new(Kind::Conflict, "the row has changed").hint("Nothing was written."));
+        }
+        (Statement::Invite(options, _), code) => {
+            let prepared = options.address.as_deref().map(peer::prepare_here).transpose();
+            outcome.notes.extend(prepared.err().map(|why| why.to_string()));
+            outcome.code = code;
+        }
+        (Statement::Forget { .. }, Some(id)) => outcome.order = id.parse().ok(),
+        (_, Some(number)) => outcome.notes.extend(number.parse().ok().and_then(|number| counted(statement, number))),
+        _ => {}
+    }
+    Ok(outcome)
+}
+
+fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: &Path) -> Result<Outcome> {
+    let (mut outcome, mut number) = (Outcome::default(), None);
+    match statement {
+        Statement::Try(peer) => {
+            nudge::leave(directory, configuration, peer)?;
+            outcome.notes.push("The daemon tries it within two seconds.".to_owned());
+        }
+        Statement::Pause { peer, is_paused } => peer::pause(configuration, peer, *is_paused)?,
+        Statement::Expect { site, within } => expect(directory, configuration, || edge.invitations(), site, *within)?,
+        Statement::Retry | Statement::Accept => {
+            number = Some(Site::retry_pending(edge, matches!(statement, Statement::Accept))?);
+        }
+        Statement::Declare(stream) => drop(edge.create_stream(stream, false)?),
+        Statement::Revert { stream, id } => drop(edge.revert(stream, &[*id])?),
+        Statement::Append(new) => outcome.notes = edge.views_not_updated(&edge.append(vec![new.clone()], None)?)?,
+        Statement::Update { .. } | Statement::Close { .. } | Statement::Unpark { .. } => {
+            return Err(Error::new(Kind::Invalid, "an edge node has no tracked tables, and parks no events"));
+        }
+        Statement::SelfCheck => number = Some(Site::self_check(edge)?.len() as u64),
+        Statement::Mend { table, .. } => number = Some(Site::rebuild_view(edge, table, &Progress::default())?),
+        Statement::Forget { key, streams, keep } => {
+            let (target, keep) = (Target::of(Some(key), Vec::new())?, keep.values().next());
+            let ordered = Forgetting::forget(edge, &streams.concat(), &target, keep.map_or(&[], Vec::as_slice))?;
+            (outcome.order, outcome.notes) = (Some(ordered.id), ordered.warnings);
+        }
+        Statement::Decide(id, decision) => edge.decide_forgetting(*id, *decision)?,
+        Statement::Restore(id) => number = Some(edge.restore_forgotten(*id)?),
+        Statement::Invite(options, replaced) => {
+            outcome.code = Some(invite(edge, configuration, options)?);
+            replaced.iter().try_for_each(|site| edge.revoke_site(site, false))?;
+        }
+        Statement::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
+        Statement::Retire(site) => edge.retire_site(site)?,
+    }
+    outcome.notes.extend(number.and_then(|number| counted(statement, number)));
+    Ok(outcome)
+}
