@@ -59,13 +59,22 @@ sql_function! {
             Action::Forget(target) => Some((item.stream.as_ref()?, target)),
             _ => None,
         });
+        // The paths to keep that no order of a stream has found.
+        let mut unused = BTreeMap::<&str, Vec<String>>::new();
         for (number, (stream, target)) in orders.enumerate() {
             let giver = match givers.entry(stream.stream) {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => entry.insert(Giver::open(stream.clone(), first)?),
             };
             let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
-            events += giver.give(target, paths.map_or(&[], Vec::as_slice), id)?.events;
+            let forgotten = giver.give(target, paths.map_or(&[], Vec::as_slice), id)?;
+            events += forgotten.events;
+            let paths = unused.entry(&stream.name).or_insert_with(|| forgotten.unused.clone());
+            paths.retain(|path| forgotten.unused.contains(path));
+        }
+        for (stream, path) in unused.iter().flat_map(|(stream, paths)| paths.iter().map(move |path| (stream, path))) {
+            let hint = "The path applies only to events that are yet to arrive.";
+            warning_with_hint(format!("none of the events of \"{stream}\" has \"{path}\""), hint)?;
         }
         if events == 0 {
             let hint = "Check the key. The orders stand for events that other sites have written.";

@@ -129,6 +129,9 @@ class Browser:
         )
         field.send_keys(text)
 
+    def unfold(self, words: str) -> None:
+        self.activate(self.driver.find_element(By.XPATH, f'//summary[contains(., "{words}")]'))
+
     def activate(self, element: WebElement) -> None:
         if not self.is_plain:
             return element.click()

@@ -44,7 +44,7 @@ class Sites:
         self.browser.driver.get(log.read_text().split("the console is at ")[1].split()[0])
         self.browser.check()
         self.browser.fill("Token", token.read_text() + "\n")
-        self.browser.shows("Sites up to date")
+        self.browser.shows("Sites in contact")
         self.browser.check()
 
     def stop(self) -> None:

@@ -91,6 +91,8 @@ class Scene:
         """Moves the last sign of life of a site into the past."""
         for table in ["peer_state", "contact"]:
             self.hub.sql(f"UPDATE gundb.{table} SET last_contact = now() - interval '{by}' WHERE site_name = '{name}'")
+        its_own = f"site IN (SELECT site FROM gundb.site WHERE name = '{name}')"
+        self.hub.sql(f"UPDATE gundb.report SET made = now() - interval '{by}' WHERE {its_own}")
 
     def sell(self) -> None:
         """Appends tickets at a varying rate until the scene is over."""
@@ -220,6 +222,7 @@ def usual(home: Path) -> Scene:
     hub.sql("SELECT gundb.revert(r) FROM returns r WHERE key = 'C-18'")
     hub.sql("SELECT gundb.forget('returns', 'C-19', keep => '{sku, qty}')")
     scene.add_pages("tickets", "product", "1", "C-17", "north")
+    scene.pages["dry-run-chosen"] = "/forget?key=C-17&stream:customer=on&stream:returns=on"
     scene.pages |= {"site-hub": "/site?name=south", "events-in-words": "/events?stream=returns"}
     scene.pages["action-dangerous"] = "/action?do=forget&key=C-21"
     hub.answers("SELECT count(*) FROM gundb.site_status WHERE through = 'south'", "2")

@@ -38,7 +38,7 @@ def test_pages_are_photographed(build: Callable[[Path], scenes.Scene], tmp_path:
     try:
         link = scene.console()
         browser.driver.get(link)
-        browser.shows("Sites up to date")
+        browser.shows("Sites in contact")
         time.sleep({scenes.usual: WATCHED, scenes.empty: 0}.get(build, WATCHED / 5))
         for name, path in scene.pages.items():
             browser.open(link.split("/login")[0] + path)

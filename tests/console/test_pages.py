@@ -145,12 +145,12 @@ def test_streams_are_live_and_rows_go_back_in_time(sites: Sites, browser: Browse
     browser.press("Search")
     browser.shows("third")
     assert "Seen" not in browser.text() and len(browser.text()) < 3_000
-    browser.activate(browser.driver.find_element(By.XPATH, '//summary[contains(., "second")]'))
+    browser.unfold("second")
     assert browser.driver.find_element(By.CSS_SELECTOR, "details[open] .json").text == '{\n"phone": "second"\n}'
 
     browser.press("Updated", near="third")
     browser.press("patient")
-    browser.shows("Now, after change 3 of 3")
+    browser.shows("Now, after change 3 of 3", "phone second → third")
     browser.fill("Through time", Keys.LEFT)
     if browser.is_plain:
         browser.press("Show")
@@ -208,6 +208,7 @@ def test_a_device_is_invited_revoked_and_taken_back(sites: Sites, browser: Brows
     browser.press("Invite a device")
     browser.fill("Name", "tablet")
     browser.fill("Address", f"file://{tmp_path}/stick")
+    browser.unfold("Limit its streams")
     browser.fill("Streams that it may send", "patients, notes*")
     browser.fill("Days", "3")
     assert "notes*" in browser.run("Invite")
@@ -218,7 +219,8 @@ def test_a_device_is_invited_revoked_and_taken_back(sites: Sites, browser: Brows
     until(lambda: any(tmp_path.glob("stick/hub--tablet/hello")), lambda: "the daemon has not written to the stick")
     run(PROGRAM, "--store", str(tmp_path / "tablet"), "join", code, "--address", f"file://{tmp_path}/stick")
 
-    assert sites.clinic.sql("SELECT gundb.site_id()") in browser.run("Revoke", near="clinic")
+    browser.press("Manage", near="clinic")
+    assert sites.clinic.sql("SELECT gundb.site_id()") in browser.run("Revoke")
     browser.shows("Revoke clinic", "Done")
     browser.press("Continue")
     browser.shows("Revoked", "Revocations")
@@ -243,14 +245,16 @@ def test_a_code_is_withdrawn_and_a_device_replaced_and_retired(sites: Sites, bro
     browser.press("Continue")
     browser.shows("Withdrawn")
 
-    browser.press("Replace", near="tablet")
+    browser.press("Manage", near="tablet")
+    browser.press("Replace")
     browser.fill("Address", stick)
     assert "revoke" in browser.run("Replace")
     assert browser.driver.find_element(By.ID, "code").text != code
     browser.press("Continue")
     browser.shows("Revoked", "Valid for")
     assert "retire" in browser.run("Retire")
-    browser.shows("Done")
+    browser.press("Continue")
+    browser.shows("Revoked and retired")
 
 
 def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, browser: Browser) -> None:
@@ -258,7 +262,8 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
         browser.go("Forgetting")
         browser.fill("Key", MARKUP)
         browser.press("Dry run")
-        browser.shows("The key reaches 1 event here")
+        browser.shows("The key reaches 1 event here", "phone 0151")
+        browser.unfold("Keep some fields")
         browser.fill("Keep in patients", "visits")
         assert "visits" in browser.run("Forget")
         browser.press("Continue")
@@ -278,6 +283,8 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     browser.shows("Stopped")
     assert "restore" in browser.run("Restore")
     sites.clinic.answers("SELECT phone FROM patient", "0151")
+    browser.press("Continue")
+    browser.shows("Restored", "the person is not forgotten")
 
     order()
     browser.run("Stop here")
@@ -317,13 +324,18 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
     if hub.is_edge:
         return
 
-    browser.shows("Shared", "Refused", "primary key", "It holds login sessions", 'bed lacks "since"', "bed_id_seq")
+    browser.shows("Shared", "Refused", "primary key", "It holds login sessions", 'bed lacks "since"')
+    browser.unfold("1 sequence, with enough keys")
+    assert "bed_id_seq" in browser.text()
     assert "close_conflicts" in browser.run("Accept row")
     hub.answers("SELECT count(*) FROM gundb.table_conflicts('bed')", "0")
     for ward, button in [("kept", "Mend: keep the rows"), ("lost", "Mend: take the events")]:
         change_unseen(hub, "bed", f"UPDATE bed SET ward = '{ward}' WHERE tag = 'B-1'")
         browser.go("Tables")
         browser.shows("bed differs from its events", ward)
+        browser.press("1", near=ward)
+        browser.shows("The row in the table differs", f"Its ward is {ward}", "By its events, after")
+        browser.press("Open Tables")
         assert "mend" in browser.run(button)
         for site in [hub, clinic]:
             site.answers("SELECT ward FROM bed WHERE tag = 'B-1'", "kept")

@@ -51,7 +51,9 @@ pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
 pub use recall::{RECALLED, Recall, Unanswered};
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
-pub use request::{EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore};
+pub use request::{
+    EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restored_id,
+};
 pub use upkeep::{UpkeepInput, run_due};
 
 /// Type of orders.

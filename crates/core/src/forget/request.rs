@@ -346,6 +346,11 @@ pub fn decide<L: LogMut<Error: From<ForgetError>>>(
     Ok(())
 }
 
+/// Returns the id under which [`restore`] appends the content of an event again.
+pub fn restored_id(id: &Uuid) -> Uuid {
+    Uuid::new_v5(id, b"restored")
+}
+
 /// Appends the originals of a request's events as new events, and reverts the shortened ones, so that kept values count
 /// once. The new ids follow from the old, so several sites may do this. Returns the new events.
 ///
@@ -369,7 +374,7 @@ pub fn restore<L: LogMut<Error: From<ForgetError>>>(log: &mut L, request: &Reque
     let is_held = |id: &Uuid| log.events_of_ids(stream, &BTreeSet::from([*id])).map(|events| !events.is_empty());
     let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
     for Event { id, kind, key, data, meta, .. } in originals {
-        let (held, new_id) = (reverts_of(&id, is_held)?, Uuid::new_v5(&id, b"restored"));
+        let (held, new_id) = (reverts_of(&id, is_held)?, restored_id(&id));
         if kind == REVERTED || !done.insert(id) || held.len() % 2 == 1 || is_held(&new_id)? {
             continue;
         }

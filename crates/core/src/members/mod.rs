@@ -34,7 +34,7 @@ pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
-pub use retirement::retired;
+pub use retirement::{SITE_RETIRED, retired};
 pub use stability::Stability;
 pub use standing::ErasureState;
 

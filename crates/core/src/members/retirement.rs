@@ -10,7 +10,8 @@ use crate::forget::{Log, NewEvent};
 use crate::sync::filter::system_stream;
 use crate::{SiteId, as_text};
 
-const SITE_RETIRED: &str = "SiteRetired";
+/// Type of the definition that retires a site.
+pub const SITE_RETIRED: &str = "SiteRetired";
 /// Key of all these definitions, so that an index finds them.
 const KEY: &str = "retired/";
 

@@ -28,6 +28,8 @@ pub trait Admin {
     fn codes(&self) -> Result<Vec<Code>>;
     /// Returns the admissions of devices at any site, oldest first.
     fn admissions(&self) -> Result<Vec<Admission>>;
+    /// Returns sites that are retired. A database knows only of those that it has retired itself.
+    fn retired(&self) -> Result<BTreeSet<SiteId>>;
     /// Returns the consumers by name.
     fn consumers(&self) -> Result<Vec<Consumer>>;
     /// Returns the orders to forget, newest first. Those of one call count as one.

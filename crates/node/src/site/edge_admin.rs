@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::forget::{EVENTS_MAX, Log, Request, is_order};
 use gundb_core::self_check::Checked;
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Event, StreamId, quantity};
+use gundb_core::{Event, SiteId, StreamId, quantity};
 use gundb_trust::{Invitation, Keyring};
 use uuid::Uuid;
 
@@ -42,6 +42,10 @@ impl Admin for Edge {
         events.retain(|event| event.kind == SITE_ADMITTED);
         events.sort_by(Event::cmp_total);
         Ok(events.iter().filter_map(|event| Admission::read(&event.data, event.dot.site == self.site())).collect())
+    }
+
+    fn retired(&self) -> Result<BTreeSet<SiteId>> {
+        self.log()?.retired()
     }
 
     fn consumers(&self) -> Result<Vec<Consumer>> {

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a plan runs only if it equals the one that its person has seen.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
@@ -79,8 +79,9 @@ impl Plan {
             }
             Action::Revert { stream, id } => {
                 let (what, data) = source.inspect(|site| described(site, &stream, id))?;
-                let note = format!("Views and tables at all sites will be as if this had not happened: {what}.");
-                Plan { data, ..plan("Revert an event".to_owned(), &note, Statement::Revert { stream, id }) }
+                let effect = "Views and tables at all sites will be as if it had not happened. You can bring it back.";
+                let notes = vec![format!("The event is {what}."), effect.to_owned()];
+                Plan { data, notes, ..plan("Revert an event".to_owned(), "", Statement::Revert { stream, id }) }
             }
             Action::BringBack { stream, id } => {
                 let (what, data) = source.inspect(|site| described(site, &stream, id))?;
@@ -148,7 +149,7 @@ impl Plan {
             Action::WithdrawCode { name } => source.inspect(|site| admit::withdraw_code(site, overview, name))?,
             Action::Retire { site } => {
                 let note = "No site waits for it any more, and orders to forget end without it. Whatever it holds is \
-                            then beyond your reach.";
+                            then beyond your reach. That cannot be undone.";
                 plan(format!("Retire {}", name_of(source, &site)?), note, Statement::Retire(site))
             }
             Action::Revoke { site } => {
@@ -196,8 +197,10 @@ fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> R
     let Preview { lines: reached, warnings } = source.inspect(|site| site.forget_preview(&key, &streams))?;
     let lines = |action: &str| reached.iter().filter(|line| line.action == action).count() as u64;
     let events = count(reached.iter().filter_map(|line| line.events).sum(), "event");
+    let names = BTreeSet::from_iter(reached.iter().filter_map(|line| line.stream.as_deref().map(plain)));
+    let names = Vec::from_iter(names).join(", ");
     let mut notes = vec![
-        format!("This covers {events} here, and those that other sites write before they hear of the order."),
+        format!("This covers {events} here, in {names}, and those that other sites write before they hear of the order."),
         "Readers lose the content at once. Each site destroys it after its waiting time, by default 7 days. Until then \
          you can restore it."
             .to_owned(),
@@ -207,6 +210,11 @@ fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> R
     notes
         .extend(deleted.map(|rows| format!("It also deletes {rows} of untracked tables here. That cannot be undone.")));
     notes.extend(unlinked.map(|rows| format!("It also removes the reference from {rows}. That cannot be undone.")));
+    if !source.is_database() {
+        let note = "The order is an event of this stream. If this device may only read the stream, no other site hears \
+                    of it. Then give the order at the hub.";
+        notes.push(note.to_owned());
+    }
     notes.extend(warnings);
     let basis =
         reached.iter().map(|Reached { stream, table, key, .. }| format!("{:?}", (stream, table, key))).collect();
@@ -229,8 +237,14 @@ fn given(field: &str) -> Option<String> {
     Some(field.trim().to_owned()).filter(|text| !text.is_empty())
 }
 
+/// Splits a field at the commas that are not in double quotes.
 fn patterns(field: &str) -> Option<Vec<String>> {
-    given(field).map(|all| all.split(',').map(|pattern| pattern.trim().to_owned()).collect())
+    let mut is_quoted = false;
+    let is_separator = |c: char| {
+        is_quoted ^= c == '"';
+        c == ',' && !is_quoted
+    };
+    given(field).map(|all| all.split(is_separator).map(|pattern| pattern.trim().to_owned()).collect())
 }
 
 fn in_seconds(text: &str) -> Result<Duration> {

@@ -50,6 +50,11 @@ impl State {
         }
     }
 
+    /// Returns true if events reach the site as they are written. On a busy line it is rarely up to date.
+    pub fn is_in_contact(self) -> bool {
+        self >= State::Exchanging
+    }
+
     fn of(peer: Option<&PeerStatus>, status: &SiteStatus) -> State {
         let lag = peer.map_or((status.lacks, None, None), |peer| (peer.to_send, peer.to_receive, peer.is_synced));
         match (status.state.as_str(), status.status) {

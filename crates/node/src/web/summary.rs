@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use crate::web::overview::{Overview, Part};
 use crate::web::problem::{Problem, problems};
-use crate::web::site_state::{OtherSite, State, other_sites};
+use crate::web::site_state::{OtherSite, other_sites};
 use crate::web::trend::{Figures, Plots, Trend};
 
 pub struct Summary {
@@ -31,7 +31,7 @@ impl Summariser {
         let lags: Vec<Option<u64>> = sites.iter().filter(|site| site.peer.is_some()).map(OtherSite::to_send).collect();
         let is_known = has_peers && (lags.is_empty() || lags.iter().any(Option::is_some));
         let figures = Figures {
-            up_to_date: has_peers.then(|| sites.iter().filter(|site| site.state == State::UpToDate).count() as u64),
+            in_contact: has_peers.then(|| sites.iter().filter(|site| site.state.is_in_contact()).count() as u64),
             to_send: is_known.then(|| lags.iter().flatten().fold(0, |sum: u64, lag| sum.saturating_add(*lag))),
             events: overview.events,
         };

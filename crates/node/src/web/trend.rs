@@ -14,7 +14,7 @@ const GAP_MS: u64 = 150_000;
 /// The figures of one reading. Those that could not be read are None.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Figures {
-    pub up_to_date: Option<u64>,
+    pub in_contact: Option<u64>,
     pub to_send: Option<u64>,
     /// Number of all events at this site.
     pub events: Option<u64>,
@@ -34,7 +34,7 @@ pub struct Trend(VecDeque<Sample>);
 pub struct Plots {
     /// Time from the left edge of each plot to the right.
     pub span_ms: u64,
-    pub up_to_date: Series,
+    pub in_contact: Series,
     pub to_send: Series,
     pub rates: Series,
     /// New events a minute now. None if this is the only reading.
@@ -58,7 +58,7 @@ impl Trend {
         self.0.push_back(Sample { at_ms, figures, rate });
         Plots {
             span_ms: self.0.front().map_or(0, |first| at_ms - first.at_ms),
-            up_to_date: self.series(at_ms, |sample| sample.figures.up_to_date),
+            in_contact: self.series(at_ms, |sample| sample.figures.in_contact),
             to_send: self.series(at_ms, |sample| sample.figures.to_send),
             rates: self.series(at_ms, |sample| sample.rate),
             rate,
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     fn figures(events: u64) -> Figures {
-        Figures { up_to_date: Some(1), to_send: None, events: Some(events) }
+        Figures { in_contact: Some(1), to_send: None, events: Some(events) }
     }
 
     #[test]
@@ -108,6 +108,6 @@ mod tests {
     fn time_without_readings_is_a_gap() {
         let mut trend = Trend::default();
         let plots = [0, 60_000, 540_000, 600_000].map(|at_ms| trend.add(at_ms, figures(5)));
-        assert_eq!(plots[3].up_to_date, [[(0, 1), (12, 1)], [(108, 1), (120, 1)]]);
+        assert_eq!(plots[3].in_contact, [[(0, 1), (12, 1)], [(108, 1), (120, 1)]]);
     }
 }

@@ -275,6 +275,33 @@ async fn the_orders_of_one_call_are_done_only_together() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn streams_are_chosen_before_an_order_and_a_restored_order_is_no_proof() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let shop = cluster.database("shop").await;
+    shop.run("SELECT gundb.create_stream('visits'), gundb.create_stream('wares')").await;
+    shop.run(
+        r#"SELECT gundb.append(s, 'Noted', '{"a,b": 1, "name": "Cy"}', 'k') FROM unnest('{visits, wares}'::text[]) s"#,
+    )
+    .await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let ambiguous = browser.page("/forget?key=k", &cookie);
+    assert!(ambiguous.contains("Choose the streams") && !ambiguous.contains("action=\"/action\""), "{ambiguous}");
+    let chosen = browser.page("/forget?key=k&stream%3Avisits=on", &cookie);
+    assert!(chosen.contains("Give the order") && !chosen.contains("wares") && !chosen.contains("checkbox"), "{chosen}");
+
+    let done = browser.run("/action?do=forget&key=k&stream%3Avisits=on&keep%3Avisits=%22a,b%22,zzzzzz", &cookie).body;
+    assert!(done.contains("has &quot;zzzzzz&quot;") && !done.contains("has &quot;&quot;a"), "{done}");
+    assert_eq!(shop.value("SELECT data FROM visits WHERE type = 'Noted'").await, r#"{"a,b": 1}"#);
+    let id = shop.value("SELECT id FROM gundb.forgotten").await;
+    shop.run(&format!("SELECT gundb.restore_forgotten('{id}')")).await;
+    assert!(browser.page("/forgetting", &cookie).contains("Restored"));
+    for page in ["order", "receipt"] {
+        let page = browser.page(&format!("/{page}?id={id}"), &cookie);
+        assert!(page.contains("the person is not forgotten") && !page.contains("do=restore"), "{page}");
+    }
+}
+
 async fn carry(from: &Session, to: &Session) {
     for bundle in from.rows("SELECT gundb.export_bundle()").await.concat() {
         to.run(&format!("SELECT gundb.import_bundle('{bundle}')")).await;

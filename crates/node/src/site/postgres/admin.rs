@@ -1,8 +1,10 @@
 //! [`Admin`] for a database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::SiteId;
 use gundb_core::health::{Finding, Status};
+use gundb_core::members::SITE_RETIRED;
 
 use crate::error::{Error, Result};
 use crate::site::admin::{
@@ -33,6 +35,19 @@ const TABLES: &str = "
        AND c.oid NOT IN (SELECT relation FROM gundb.view_definitions())
      ORDER BY t.stream IS NULL";
 
+impl Database {
+    /// Returns the data of the definitions of a type, oldest first, each with true if this site has written it.
+    fn defined(&self, kind: &str) -> Result<Vec<(String, bool)>> {
+        // The table is created with the first definition.
+        if self.connection.value("SELECT (pg_catalog.to_regclass('gundb.definition') IS NULL)::text", &[])? {
+            return Ok(Vec::new());
+        }
+        let statement = "SELECT data::text, (site IN (SELECT site FROM gundb.site WHERE runs > 0))::text
+                           FROM gundb.definition WHERE type = $1 ORDER BY hlc, site";
+        self.all(statement, &[Value::Text(kind)], |row| Ok((row.parsed(0)?, row.is(1)?)))
+    }
+}
+
 impl Admin for Database {
     fn trust(&self) -> &dyn Trust {
         &self.connection
@@ -51,15 +66,17 @@ impl Admin for Database {
     }
 
     fn admissions(&self) -> Result<Vec<Admission>> {
-        // The table is created with the first definition.
-        if self.connection.value("SELECT (pg_catalog.to_regclass('gundb.definition') IS NULL)::text", &[])? {
-            return Ok(Vec::new());
-        }
-        let statement = "SELECT data::text, (site IN (SELECT site FROM gundb.site WHERE runs > 0))::text
-                           FROM gundb.definition WHERE type = $1 ORDER BY hlc, site";
-        let all =
-            self.all(statement, &[Value::Text(SITE_ADMITTED)], |row| Ok(Admission::read(row.text(0)?, row.is(1)?)))?;
-        Ok(all.into_iter().flatten().collect())
+        Ok(self.defined(SITE_ADMITTED)?.iter().filter_map(|(data, is_own)| Admission::read(data, *is_own)).collect())
+    }
+
+    fn retired(&self) -> Result<BTreeSet<SiteId>> {
+        let site = |data: &str| serde_json::from_str::<serde_json::Value>(data).ok()?["site"].as_str()?.parse().ok();
+        Ok(self
+            .defined(SITE_RETIRED)?
+            .iter()
+            .filter(|(_, is_own)| *is_own)
+            .filter_map(|(data, _)| site(data))
+            .collect())
     }
 
     fn consumers(&self) -> Result<Vec<Consumer>> {

@@ -10,7 +10,7 @@ use crate::error::{Error, Kind, Result};
 use crate::web::action::Action;
 use crate::web::form::field;
 use crate::web::login::Person;
-use crate::web::parts::json::tree;
+use crate::web::parts::json::{line, tree};
 use crate::web::parts::{Tone, copy_button, crumbs, link_button, notice, pill};
 use crate::web::plan::Plan;
 use crate::web::run::{self, Outcome};
@@ -69,8 +69,8 @@ fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -
             h1 { bdi { (plan.title) } }
             @if seen.is_some() { (notice(Tone::Warning, &html! { "Nothing was written" }, &changed, &html! {})) }
             form.card.sheet method="post" action=(action.address()) {
-                div.notes.critical[action.is_dangerous()] { (paragraphs(&plan.notes)) }
-                @if let Some(data) = &plan.data { (tree(data)) }
+                div.notes.critical[action.is_dangerous()].accent[!action.is_dangerous()] { (paragraphs(&plan.notes)) }
+                @if let Some(data) = &plan.data { details.data { summary { (line(data)) } (tree(data)) } }
                 h2 { "This " (kind) " will run" (copy_button(&text)) }
                 (statement(&text))
                 input type="hidden" name="seen" value=(plan.fingerprint());

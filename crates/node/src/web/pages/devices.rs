@@ -1,22 +1,22 @@
 //! The page Devices: the sites that are known here, codes, and revocations.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::SiteId;
 use maud::{Markup, html};
 
 use crate::error::Result;
 use crate::site::PeerStatus;
-use crate::site::admin::{Admission, Code, CodeState};
+use crate::site::admin::{Code, CodeState};
 use crate::site::inspect::Inspect;
 use crate::web::action::Action;
-use crate::web::admit::replaceable;
 use crate::web::form::filled;
 use crate::web::overview::Part;
 use crate::web::pages::invite::any_invitation;
 use crate::web::pages::texts;
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, Row, table};
-use crate::web::parts::{Tone, accent_pill, empty, faint, pill, readable, search};
+use crate::web::parts::{Tone, accent_pill, empty, link_button, pill, readable, search, setting};
 use crate::web::section::Section;
 use crate::web::site_state::OtherSite;
 use crate::web::text::{age, ago, interval, list, name, natural_order, parse_moment};
@@ -34,8 +34,9 @@ struct Device<'a> {
     id: &'a str,
     /// None if it is gone, or if its state is not known.
     listed: Option<&'a OtherSite<'a>>,
-    /// `Revoked` or `Retired`.
+    /// The words for a site that is revoked or retired.
     end: Option<&'static str>,
+    is_revoked: bool,
 }
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
@@ -49,14 +50,19 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let read: BTreeMap<String, bool> =
         overview.known.iter().map(|known| (known.id.to_string(), known.is_own)).collect();
     let has_states = overview.has(Part::Peers) && overview.has(Part::Reports) && revocations.is_ok();
+    let retired: BTreeSet<String> = site.retired().unwrap_or_default().iter().map(SiteId::to_string).collect();
     let mut devices = Vec::new();
     for [name, id, _] in known.iter().filter(|[_, id, _]| read.get(id) != Some(&true)) {
         let is_revoked = revocations.iter().flatten().any(|[.., counts, _, of]| of == id && counts == "true");
         let listed = listed.get(id).copied();
         // The list of states has all sites that are neither revoked nor retired.
         let is_retired = has_states && listed.is_none() && read.contains_key(id) && !overview.states.is_empty();
-        let end = if is_revoked { Some("Revoked") } else { is_retired.then_some("Retired") };
-        devices.push(Device { name, id, listed, end });
+        let end = match (is_revoked, retired.contains(id)) {
+            (true, true) => Some("Revoked and retired"),
+            (true, false) => Some("Revoked"),
+            (false, is_known) => (is_known || is_retired).then_some("Retired"),
+        };
+        devices.push(Device { name, id, listed, end, is_revoked });
     }
     let total = devices.len();
     devices.retain(|device| is_chosen(device.name));
@@ -69,19 +75,20 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     })?;
     Ok(html! {
         h1 { "Devices" }
-        p.lead { "A device joins with a code, once. If it is lost, revoke it." }
+        p.lead { "The sites and devices that are known here. Open one to replace, revoke or retire it." }
         (viewer.problems_of(Section::Devices))
-        div.tools {
-            (viewer.button_to(&any_invitation(""), "Invite a device", "/invite"))
-            @if total > ENTRIES_MAX || !part.is_empty() { (search("name", "Name", &part)) }
+        div.card.settings {
+            (setting("Add a device", "It joins with a secret code, once.", viewer.button_to(&any_invitation(""), "Invite a device", "/invite")))
         }
+        @if total > 0 { h2 { "Known devices" } }
+        @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
         @if total == 0 { (empty("No other site is known here", html! { "A device appears here once it has joined." })) }
         @else if devices.is_empty() { (empty("No device matches", html! {})) }
         @else { (self::devices(viewer, site, &devices, query)) }
         (codes)
         (readable(revocations.clone(), |mut all| {
             all.retain(|[name, ..]| is_chosen(name));
-            self::revocations(viewer, &all, query)
+            self::revocations(viewer, &all, &retired, query)
         })?)
     })
 }
@@ -94,21 +101,11 @@ pub fn expected_ms(peer: &PeerStatus, set: Option<&BTreeMap<String, u64>>) -> Op
     Some((link.interval_ms(), expected_ms.is_some()))
 }
 
-/// Shows the button that leads to the invitation of a device in place of this one, if that keeps its rights.
-pub fn replace_button(viewer: &Viewer, admissions: &[Admission], site: &OtherSite) -> Markup {
-    let Some(id) = site.id().filter(|id| replaceable(admissions, *id).is_some()) else { return html! {} };
-    let invitation = any_invitation(&id.to_string());
-    html! {
-        @if viewer.hindrance(&invitation).is_some() { (viewer.button(&invitation)) }
-        @else { a.button href={ "/invite?replaces=" (id) } { (invitation.label()) } }
-    }
-}
-
 fn devices(viewer: &Viewer, site: &dyn Inspect, all: &[Device], query: &str) -> Markup {
-    let (intervals, admissions) = (site.expected_intervals().ok(), site.admissions().unwrap_or_default());
+    let intervals = site.expected_intervals().ok();
     let paging = Paging::of(query, all.len(), ENTRIES_MAX);
     let columns = [
-        Column::Text("Site"),
+        Column::Text("Device"),
         Column::State("State"),
         Column::MinorText("Link"),
         Column::Text("Last contact"),
@@ -128,9 +125,9 @@ fn devices(viewer: &Viewer, site: &dyn Inspect, all: &[Device], query: &str) -> 
             listed.map(|site| site.last_contact(viewer.overview().now_ms)).unwrap_or_default(),
             html! { (expected.map(|(ms, _)| interval(ms)).unwrap_or_default()) },
             html! {
-                @if let Some(site) = listed { (replace_button(viewer, &admissions, site)) }
+                @if let Some(site) = listed { (link_button("Manage", &site.address())) }
                 // A site chooses its own name, which may be that of another.
-                @if device.end != Some("Revoked") { (viewer.button(&Action::Revoke { site: device.id.to_owned() })) }
+                @else if !device.is_revoked { (viewer.button(&Action::Revoke { site: device.id.to_owned() })) }
             },
         ];
         Row { cells, is_past: device.end.is_some() }
@@ -158,13 +155,13 @@ fn codes(viewer: &Viewer, mut all: Vec<Code>, now_ms: u64, query: &str) -> Marku
     html! { @if !all.is_empty() { h2 #codes { "Codes" } (table(&columns, paging.entries(&all).iter().map(row))) (paging.links()) } }
 }
 
-fn revocations(viewer: &Viewer, all: &[Revocation], query: &str) -> Markup {
+fn revocations(viewer: &Viewer, all: &[Revocation], retired: &BTreeSet<String>, query: &str) -> Markup {
     let (paging, overview) = (Paging::named("revocations", query, all.len(), ENTRIES_MAX), viewer.overview());
     let columns = [
-        Column::Text("Site"),
+        Column::Text("Device"),
         Column::Text("Revoked"),
-        Column::Text("At site"),
-        Column::Prose("Who knows"),
+        Column::MinorText("At site"),
+        Column::Prose("Known to"),
         Column::Buttons,
     ];
     let row = |[device, by, time, counts, not_heard, site]: &Revocation| {
@@ -174,12 +171,12 @@ fn revocations(viewer: &Viewer, all: &[Revocation], query: &str) -> Markup {
             name(by),
             html! {
                 @if counts != "true" { (pill(Tone::Warning, "Does not count here")) " " }
-                @if not_heard.is_empty() { (faint("All sites have heard of it.")) }
-                @else { "Not yet confirmed by " (list(&Vec::from_iter(not_heard.split(", ")), 3)) "." }
+                @if not_heard.is_empty() { "All sites" }
+                @else { "All sites except " (list(&Vec::from_iter(not_heard.split(", ")), 3)) }
             },
             html! {
                 @if *by == overview.name { (viewer.button(&Action::TakeBack { site: site.clone() })) }
-                (viewer.button(&Action::Retire { site: site.clone() }))
+                @if !retired.contains(site) { (viewer.button(&Action::Retire { site: site.clone() })) }
             },
         ]
     };

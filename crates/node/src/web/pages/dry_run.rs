@@ -6,14 +6,15 @@ use maud::{Markup, html};
 
 use crate::error::Result;
 use crate::site::admin::{Preview, Reached};
-use crate::site::inspect::Inspect;
+use crate::site::inspect::{Cells, Inspect, Selection, Table};
 use crate::web::action::{Action, IN_STREAM, KEEP};
-use crate::web::form::{fields, required};
+use crate::web::form::{address, fields, required};
+use crate::web::pages::row_address;
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, crumbs, empty, notice, pill};
+use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, json, notice, optional, pairs, pill};
 use crate::web::plan::chosen_streams;
-use crate::web::text::{capitalized, count, name, number, sentence, short_name};
+use crate::web::text::{capitalized, count, cut, list, name, number, sentence, short_name};
 use crate::web::viewer::Viewer;
 
 /// Maximum lines on one page.
@@ -28,14 +29,22 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         Column::Text("Stream or table"),
         Column::State("Effect"),
         Column::Text("Key"),
+        Column::Prose("Content"),
         Column::Figure("Events"),
-        Column::Prose("Why"),
+        Column::Note("Found by"),
     ];
-    let with_key: BTreeSet<&str> =
-        reached.iter().filter(|line| line.reason == "key").filter_map(|line| line.stream.as_deref()).collect();
+    let tables = site.tables().unwrap_or_default();
+    let row = |line| row(site, &tables, line);
+    let with_key: BTreeSet<&str> = reached
+        .iter()
+        .filter(|line| ["key", "former key"].contains(&line.reason.as_str()))
+        .filter_map(|line| line.stream.as_deref())
+        .collect();
     let ordered: BTreeSet<&str> =
         reached.iter().filter(|line| line.action == "forget").filter_map(|line| line.stream.as_deref()).collect();
     let events = reached.iter().filter_map(|line| line.events).sum();
+    // A choice and an order are never on one page, where a changed choice would not count.
+    let is_ambiguous = viewer.is_at_database() && streams.is_empty() && with_key.len() > 1;
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
         h1 { "Dry run for " (name(&key)) }
@@ -52,47 +61,73 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
             (table(&columns, paging.entries(&reached).iter().map(row)))
             (paging.links())
-            @if viewer.is_at_database() {
-                @if with_key.len() > 1 { (narrow(&key, &with_key)) }
+            @if is_ambiguous {
+                h2 { "Choose the streams" }
+                (narrow(&key, &with_key))
+            } @else if viewer.is_at_database() {
                 h2 { "Give the order" }
                 (order(viewer, &key, &streams, &ordered))
             } @else {
-                h2 { "Give an order for each stream " small { "An edge node does not find rows that refer to the key" } }
+                h2 { "Give an order for each stream " small { "An edge node does not find rows that refer to the key. Forget rows of shared tables at a PostgreSQL site" } }
                 @for stream in ordered.iter().take(LINES_MAX) { (order(viewer, &key, &[(*stream).to_owned()], &[*stream].into())) }
             }
         }
     })
 }
 
-fn row(line: &Reached) -> Vec<Markup> {
+fn row(site: &dyn Inspect, tables: &[Table], line: &Reached) -> Vec<Markup> {
     let effect = match line.action.as_str() {
         "forget" => pill(Tone::Neutral, "To forget"),
         "delete" => pill(Tone::Warning, "To delete here"),
         _ => pill(Tone::Warning, "To unlink"),
     };
+    let tracked = tables.iter().find(|table| Some(&table.name) == line.table.as_ref());
+    let (key, content) = match (&line.key, &line.stream, tracked) {
+        (Some(key), _, Some(table)) => {
+            let last = site.history(table, key).into_iter().flatten().filter_map(|step| step.row).next_back();
+            (html! { a href=(row_address(&table.name, key)) { (name(key)) } }, last.as_ref().map(cells))
+        }
+        (Some(key), Some(stream), None) => {
+            let newest = site.newest(stream, &Selection { key: Some(key.clone()), ..Selection::default() }, 1);
+            let events = address("/events", &[("stream", stream), ("key", key)]);
+            (
+                html! { a href=(events) { (name(key)) } },
+                newest.iter().flatten().next().map(|event| json::line(&event.data)),
+            )
+        }
+        (key, ..) => (key.as_deref().map(name).unwrap_or_default(), None),
+    };
     vec![
         line.table.as_deref().or(line.stream.as_deref()).map(name).unwrap_or_default(),
         effect,
-        line.key.as_deref().map(name).unwrap_or_default(),
+        key,
+        content.unwrap_or_default(),
         html! { (line.events.map(number).unwrap_or_default()) },
         if line.reason == "key" {
-            html! { "It has the key" }
+            html! { "its own key" }
         } else {
-            sentence(&capitalized(&line.reason))
+            name(&line.reason)
         },
     ]
+}
+
+fn cells(row: &Cells) -> Markup {
+    pairs(
+        row.iter().filter_map(|(column, value)| Some((column.as_str(), cut(value.as_deref()?, PAIR_CHARS_MAX)))),
+        false,
+    )
 }
 
 /// Shows the form that repeats the dry run for some of the streams that have the key.
 fn narrow(key: &str, streams: &BTreeSet<&str>) -> Markup {
     html! {
-        h2 { "Streams in which it is this person's key" }
-        form.card.sheet.fields.wide action="/forget" {
+        form.card.sheet.wide action="/forget" {
             input type="hidden" name="key" value=(key);
+            p { "Several streams have the key " (name(key)) ". In which of them is it this person's? Rows that refer to those are found again." }
             div.choices {
-                @for stream in streams { label { input type="checkbox" name={ (IN_STREAM) (stream) } checked; (name(stream)) } }
+                @for stream in streams { label { input type="checkbox" name={ (IN_STREAM) (stream) }; (name(stream)) } }
             }
-            p { button { "Repeat the dry run" } }
+            p.buttons { button { "Continue" } a href="/forgetting" { "Cancel" } }
         }
     }
 }
@@ -103,14 +138,17 @@ fn order(viewer: &Viewer, key: &str, streams: &[String], ordered: &BTreeSet<&str
         form.card.sheet.fields.wide action="/action" {
             input type="hidden" name="key" value=(key);
             @for stream in streams { input type="hidden" name={ (IN_STREAM) (stream) } value="on"; }
-            p.soft { "Everything is removed, except the properties or columns that you name, such as " code { "sku, qty" } "." }
-            @for stream in ordered {
-                label {
-                    span { "Keep in " (short_name(stream)) }
-                    input name={ (KEEP) (stream) } autocomplete="off";
-                }
+            p {
+                "The order removes this content from " (list(&Vec::from_iter(ordered.iter().copied()), 5))
+                " at all sites. You see its statement before it runs."
             }
-            p.buttons { (viewer.submit(&Action::Forget { key: String::new(), choices: BTreeMap::new() })) }
+            (optional("Keep some fields", html! {
+                p.soft { "Name the properties or columns that may stay, such as " code { "sku, qty" } "." }
+                @for stream in ordered {
+                    label { span { "Keep in " (short_name(stream)) } input name={ (KEEP) (stream) } autocomplete="off"; }
+                }
+            }))
+            p.buttons { (viewer.submit(&Action::Forget { key: String::new(), choices: BTreeMap::new() })) a href="/forgetting" { "Cancel" } }
         }
     }
 }

@@ -64,9 +64,9 @@ impl<'a> Context<'a> {
     /// Shows the type of an event.
     pub fn title(&self, event: &ReadEvent) -> Markup {
         match event.kind.as_str() {
-            REVERTED => html! { i { "Revert" } },
-            FORGOTTEN => html! { i { "Order to forget" } },
-            "gundb.Yielded" => html! { i { "Cleared after a clash" } },
+            REVERTED => html! { span.system { "Revert" } },
+            FORGOTTEN => html! { span.system { "Order to forget" } },
+            "gundb.Yielded" => html! { span.system { "Cleared after a clash" } },
             kind => name(kind),
         }
     }

@@ -10,16 +10,14 @@ use crate::site::inspect::{Inspect, Selection};
 use crate::web::form::{filled, required, with_field};
 use crate::web::pages::event::{Context, is_plain, undo};
 use crate::web::pages::{author, event_address};
-use crate::web::parts::json::tree;
+use crate::web::parts::json::{line, tree};
 use crate::web::parts::table::{Column, Row, table};
 use crate::web::parts::{copyable, crumbs, empty, link_button};
-use crate::web::text::{count, cut, moment, name, plain};
+use crate::web::text::{count, moment, name, plain};
 use crate::web::viewer::Viewer;
 
 /// Maximum events on the page.
 const EVENTS_MAX: usize = 20;
-/// Maximum characters of data on the line of a folded event.
-const PREVIEW_CHARS_MAX: usize = 100;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let (stream, selection) = (required(query, "stream")?, selection(query)?);
@@ -45,7 +43,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         let cells = vec![
             html! { a href=(address) { (context.title(event)) } },
             html! { @if let Some(key) = &event.key { span.key { (name(key)) } } },
-            html! { (context.marks(event)) (context.words(event)) @if is_plain(event) { (data(event, &address)) } },
+            data(event, html! { (context.marks(event)) (context.words(event)) }, &address),
             author(event, viewer.overview()),
             html! { (time.trim_end_matches(" UTC").split(' ').skip(usize::from(is_of_today)).collect::<Vec<_>>().join(" ")) },
             undo(viewer, &stream, event, context.is_reverted(event.id)),
@@ -87,13 +85,13 @@ fn selection(query: &str) -> Result<Selection> {
     })
 }
 
-/// Shows an event's data on one line, which unfolds.
-fn data(event: &ReadEvent, address: &str) -> Markup {
+/// Shows some words and an event's data on one line, which unfolds.
+fn data(event: &ReadEvent, words: Markup, address: &str) -> Markup {
     let is_cut = serde_json::from_str::<serde::de::IgnoredAny>(&event.data).is_err();
     html! {
-        @if event.data != "{}" {
+        @if event.data == "{}" || !is_plain(event) { (words) } @else {
             details.data id=(Uuid::simple(event.id)) {
-                summary { code { (cut(&event.data, PREVIEW_CHARS_MAX)) } }
+                summary { (words) " " (line(&event.data)) }
                 (tree(&event.data))
                 p.soft { "Id " (copyable(&event.id.to_string())) }
                 @if is_cut { p { a href=(address) { "Show the whole event" } } }

@@ -35,7 +35,7 @@ pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
         }
     };
     let all = sites.len() as u64;
-    let up_to_date = figures.up_to_date.map(|sites| html! { @if all == 0 { span.soft { "No peers" } } @else { (number(sites)) small { " of " (number(all)) } } });
+    let in_contact = figures.in_contact.map(|sites| html! { @if all == 0 { span.soft { "No peers" } } @else { (number(sites)) small { " of " (number(all)) } } });
     let is_partial =
         sites.iter().any(|site| site.peer.is_some() && site.state != State::Unused && site.to_send().is_none());
     let to_send = figures.to_send.map(|events| html! { @if is_partial { small { "at least " } } (number(events)) });
@@ -46,7 +46,7 @@ pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
         comparison(overview.check("self_check").filter(|_| !is_old), overview.now_ms);
     html! {
         div.figures {
-            (tile("Sites up to date", up_to_date, &plots.up_to_date, all))
+            (tile("Sites in contact", in_contact, &plots.in_contact, all))
             (tile("Events to send", to_send, &plots.to_send, 0))
             (tile("New events a minute", rate, &plots.rates, 0))
             a.card href="/tables" {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::forget::restored_id;
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -17,6 +18,8 @@ use crate::web::viewer::Viewer;
 
 /// Maximum orders on one page.
 const ORDERS_MAX: usize = 20;
+/// Maximum characters that are read of an order, to find ids of its events.
+const ORDER_CHARS_MAX: usize = 20_000;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     Ok(html! {
@@ -33,7 +36,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
         }
         h2 { "Orders" }
-        (readable(site.order_summaries(), |all| orders(viewer, &all, query))?)
+        (readable(site.order_summaries(), |all| orders(viewer, site, &all, query))?)
     })
 }
 
@@ -51,8 +54,18 @@ pub fn overall(states: &BTreeMap<String, u64>) -> (Tone, &'static str) {
     }
 }
 
-pub fn state_pill(states: &BTreeMap<String, u64>) -> Markup {
+/// Returns the time at which any site has restored the content of an order. Its states then concern only the originals.
+pub fn restored_ms(site: &dyn Inspect, order: &OrderSummary) -> Result<Option<u64>> {
+    let Some(stream) = &order.stream else { return Ok(None) };
+    let Some(event) = site.events(stream, &[order.id], ORDER_CHARS_MAX)?.pop() else { return Ok(None) };
+    // The data may be cut, so it is not parsed. An order is restored as a whole, so its first ids tell.
+    let ids = Vec::from_iter(event.data.split('"').filter_map(|text| text.parse().ok()).map(|id| restored_id(&id)));
+    Ok(site.events(stream, &ids, 0)?.iter().map(|event| event.hlc.millis()).min())
+}
+
+pub fn state_pill(states: &BTreeMap<String, u64>, is_restored: bool) -> Markup {
     match overall(states) {
+        _ if is_restored => pill(Tone::Neutral, "Restored"),
         (Tone::Neutral, word) => accent_pill("◐", word),
         (tone, word) => pill(tone, word),
     }
@@ -61,7 +74,7 @@ pub fn state_pill(states: &BTreeMap<String, u64>) -> Markup {
 /// Shows how many sites have destroyed the content.
 pub fn progress(states: &BTreeMap<String, u64>) -> Markup {
     let (done, all) = (states.get("destroyed").copied().unwrap_or(0), states.values().sum());
-    html! { (bar(if done == all { Tone::Ok } else { Tone::Neutral }, done, all)) (number(done)) " of " (number(all)) }
+    html! { (bar(if done == all { Tone::Ok } else { Tone::Neutral }, done, all)) (number(done)) " of " (count(all, "site")) }
 }
 
 /// Shows the stream of an order, and counts the other orders of its call.
@@ -72,7 +85,7 @@ pub fn reach(order: &OrderSummary) -> Markup {
     }
 }
 
-fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
+fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str) -> Markup {
     let paging = Paging::of(query, all.len(), ORDERS_MAX);
     let columns = [
         Column::Text("Order"),
@@ -81,17 +94,18 @@ fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
         Column::Text("Stream"),
         Column::Text("Given"),
         Column::MinorText("At site"),
-        Column::Text("Sites done"),
+        Column::Text("Destroyed at"),
     ];
     let row = |order: &OrderSummary| {
+        let is_restored = restored_ms(site, order).is_ok_and(|at_ms| at_ms.is_some());
         vec![
             html! { a href={ "/order?id=" (order.id) } { code { (short(order.id)) } } },
-            state_pill(&order.states),
+            state_pill(&order.states, is_restored),
             order.key.as_deref().map_or_else(|| faint("not shown"), name),
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },
             name(&order.ordered_by),
-            progress(&order.states),
+            html! { @if !is_restored { (progress(&order.states)) } },
         ]
     };
     let whose = html! { "Each order appears here with the state of every site, if your role may see it." };

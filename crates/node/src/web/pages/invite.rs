@@ -7,7 +7,7 @@ use crate::site::inspect::Inspect;
 use crate::web::action::Action;
 use crate::web::admit::replaceable;
 use crate::web::form::filled;
-use crate::web::parts::crumbs;
+use crate::web::parts::{crumbs, optional};
 use crate::web::text::name;
 use crate::web::viewer::Viewer;
 
@@ -24,7 +24,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     if replaced.is_none() && !replaces.is_empty() {
         return Err(Error::new(Kind::NotFound, "the device to replace was not admitted here"));
     }
-    let usual = if replaced.is_some() { "By default the same as before" } else { "By default all" };
+    let usual = if replaced.is_some() { "The same as before" } else { "All streams" };
     let example = if viewer.is_at_database() { "postgres://hub.example/shop" } else { "grpc://hub.example:4862" };
     Ok(html! {
         (crumbs(&[("/devices", html! { "Devices" })]))
@@ -33,27 +33,33 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             p.lead { "This revokes the present device, and makes a code for its successor." }
         } @else {
             h1 { "Invite a device" }
-            p.lead { "You get a secret code, with which one device can join this site." }
+            p.lead { "You get a secret code, with which one device can join this site. It may then send and get all streams." }
         }
         form.card.sheet.fields action="/action" {
             @if let Some(replaced) = &replaced {
                 input type="hidden" name="name" value=(replaced);
                 input type="hidden" name="replaces" value=(replaces);
             } @else {
-                label { "Name" input name="name" required autocomplete="off"; }
+                label { "Name" input name="name" required autocomplete="off" placeholder="tablet-3"; }
             }
             label {
-                "Address"
+                "Address of this site"
                 input name="address";
-                small { "How the device reaches this site, such as " code { (example) } " or " code { "file:///media/stick" } }
+                small { "How the device reaches it, such as " code { (example) } " or " code { "file:///media/stick" } }
             }
-            label { "Streams that it may send" input name="push"; small { "Names or patterns, such as " code { "sales, stock*" } ". " (usual) } }
-            label {
-                "Streams that it may get"
-                input name="pull";
-                small { (usual) }
-            }
-            label { "Days for which the code is valid" input name="days" type="number" min="1" max="3650"; small { "By default 1 day, or 90 for a stick" } }
+            (optional("Limit its streams, or change how long the code is valid", html! {
+                label {
+                    "Streams that it may send"
+                    input name="push" placeholder=(usual);
+                    small { "Names or patterns, such as " code { "sales, stock*" } }
+                }
+                label { "Streams that it may get" input name="pull" placeholder=(usual); }
+                label {
+                    "Days for which the code is valid"
+                    input name="days" type="number" min="1" max="3650";
+                    small { "By default 1 day, or 90 for a stick" }
+                }
+            }))
             p.buttons { (viewer.submit(&any_invitation(&replaces))) a href="/devices" { "Cancel" } }
         }
     })

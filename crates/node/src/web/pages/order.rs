@@ -12,11 +12,13 @@ use crate::site::admin::OrderSummary;
 use crate::site::inspect::Inspect;
 use crate::web::action::Action;
 use crate::web::pages::event::is_named;
-use crate::web::pages::forgetting::{overall, progress, reach, state_pill};
+use crate::web::pages::forgetting::{overall, progress, reach, restored_ms, state_pill};
 use crate::web::pages::{id_in, texts, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, accent_pill, copyable, crumbs, facts, faint, link_button, notice, pill, setting};
+use crate::web::parts::{
+    Tone, accent_pill, copyable, crumbs, error_text, facts, faint, link_button, notice, pill, setting,
+};
 use crate::web::section::Section;
 use crate::web::text::{capitalized, count, list, name, number, parse_moment, sentence, short_name};
 use crate::web::viewer::Viewer;
@@ -32,6 +34,8 @@ struct Order {
     lines: Vec<[String; 5]>,
     /// Number of sites by state.
     states: BTreeMap<String, u64>,
+    /// The time at which its content was restored, or the error that hides that.
+    restored_ms: Result<Option<u64>>,
 }
 
 impl Order {
@@ -44,24 +48,60 @@ impl Order {
         let (mut lines, mut states) = (texts::<5>(site.forgetting().receipt(id)?), BTreeMap::new());
         lines.sort_by_key(|[_, state, ..]| tone_of(state));
         lines.iter().for_each(|[_, state, ..]| *states.entry(state.clone()).or_default() += 1);
-        Ok(Order { id, summary, lines, states })
+        let restored_ms = summary.as_ref().map_or(Ok(None), |order| restored_ms(site, order));
+        Ok(Order { id, summary, lines, states, restored_ms })
+    }
+
+    fn is_restored(&self) -> bool {
+        matches!(self.restored_ms, Ok(Some(_)))
+    }
+
+    /// Warns that the content is back, or that it may be.
+    fn restoration(&self) -> Markup {
+        match &self.restored_ms {
+            Ok(None) => html! {},
+            Ok(Some(at_ms)) => {
+                let body = html! {
+                    p { "It was appended again on " (time(*at_ms)) ", so the person is not forgotten. The sites below destroy only the earlier copy." }
+                };
+                notice(Tone::Warning, &html! { "The content was restored" }, &body, &html! {})
+            }
+            Err(error) => notice(
+                Tone::Unknown,
+                &html! { "It is not known whether the content was restored" },
+                &error_text(error),
+                &html! {},
+            ),
+        }
     }
 
     fn fact(&self, show: impl FnOnce(&OrderSummary) -> Markup) -> Markup {
         self.summary.as_ref().map(show).unwrap_or_default()
     }
 
+    /// Says how far the order has come.
+    fn progress(&self) -> Markup {
+        let having = |state: &str| self.states.get(state).copied().unwrap_or(0);
+        let (destroyed, hidden, all) = (having("destroyed"), having("hidden"), count(self.lines.len() as u64, "site"));
+        let open = self.lines.iter().filter(|[_, state, ..]| state == "open").map(|[site, ..]| site.as_str());
+        html! {
+            @if destroyed > 0 || hidden == 0 { "The content is destroyed at " (number(destroyed)) " of " (all) ". " }
+            @if hidden > 0 { (number(hidden)) " of " (all) " hide the content, and will destroy it after their waiting time. " }
+            @if having("open") > 0 { "The order waits for " (list(&Vec::from_iter(open), 3)) "." }
+        }
+    }
+
     /// Returns the facts that say nothing about the person.
     fn facts(&self) -> [(&'static str, Markup); 4] {
         let kept = |order: &OrderSummary| match order.keep.is_empty() {
-            true => faint("nothing"),
+            true => faint("none"),
             false => list(&Vec::from_iter(order.keep.iter().map(String::as_str).filter(|path| is_named(path))), 50),
         };
         [
             ("Given", self.fact(|order| time(order.ordered_ms))),
             ("At site", self.fact(|order| short_name(&order.ordered_by))),
-            ("Kept", self.fact(kept)),
-            ("Sites done", progress(&self.states)),
+            ("Fields kept", self.fact(kept)),
+            ("Destroyed at", progress(&self.states)),
         ]
     }
 }
@@ -86,7 +126,11 @@ fn sites(lines: &[[String; 5]]) -> Markup {
     let row = |[site, state, events, destroyed, reason]: &[String; 5]| {
         vec![
             name(site),
-            if state == "hidden" { accent_pill("◐", "Hidden") } else { pill(tone_of(state), &capitalized(state)) },
+            match state.as_str() {
+                "hidden" => accent_pill("◐", "Hidden"),
+                "open" => pill(Tone::Warning, "Not confirmed"),
+                _ => pill(tone_of(state), &capitalized(state)),
+            },
             html! { (events.parse().map(number).unwrap_or_default()) },
             parse_moment(destroyed).map(time).unwrap_or_default(),
             html! { @if !reason.is_empty() { (sentence(&capitalized(reason))) } },
@@ -101,7 +145,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let paging = Paging::of(query, order.lines.len(), SITES_MAX);
     // Another site may have this one's name.
     let is_here = |states: &[&str]| {
-        order.lines.iter().any(|[site, state, ..]| *site == overview.name && states.contains(&state.as_str()))
+        let is_own = |[site, state, ..]: &[String; 5]| *site == overview.name && states.contains(&state.as_str());
+        order.lines.iter().any(is_own)
     };
     let advice = overview.check("forgotten").and_then(|finding| finding.what_to_do.as_deref());
     let mut ids = order.summary.iter().flat_map(|order| &order.parts).chain([&id]);
@@ -112,7 +157,9 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     ];
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
-        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states)) }
+        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states, order.is_restored())) }
+        @if !order.is_restored() { p.lead { (order.progress()) } }
+        (order.restoration())
         @if is_named_by_health { (viewer.problems_of(Section::Forgetting)) }
         (facts(subject.into_iter().chain(order.facts())))
         div.long { (facts([("Id, for your records", copyable(&id.to_string()))])) }
@@ -125,11 +172,14 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             @if is_here(&["stopped", "unmatched"]) || is_named_by_health {
                 (setting("The order is right", "This site then destroys the content.", viewer.button(&Action::ApproveForgetting { id })))
             }
-            @if is_here(&["open", "hidden", "stopped"]) {
-                (setting("The order may be wrong", "Until this site destroys the content, it can bring it back for all sites.", html! {
-                    @if !is_here(&["stopped"]) { (viewer.button(&Action::StopForgetting { id })) }
-                    (viewer.button(&Action::RestoreForgotten { id }))
-                }))
+            @if order.states.contains_key("open") {
+                (setting("A site is gone for good", "The order waits even for a revoked site, until you retire it.", link_button("Open Devices", "/devices")))
+            }
+            @if is_here(&["open", "hidden"]) && !is_here(&["stopped"]) && !order.is_restored() {
+                (setting("The order may be wrong", "This site then destroys nothing until you decide.", viewer.button(&Action::StopForgetting { id })))
+            }
+            @if is_here(&["open", "hidden", "stopped"]) && !order.is_restored() {
+                (setting("The order is wrong", "This site still has the content, and brings it back for all sites.", viewer.button(&Action::RestoreForgotten { id })))
             }
         }
     })
@@ -137,8 +187,6 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
 
 pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let order = Order::read(site, query)?;
-    let all = order.lines.len() as u64;
-    let left = all - order.states.get("destroyed").copied().unwrap_or(0);
     let result = match overall(&order.states).0 {
         Tone::Ok => {
             let title = html! { "Every site that is listed has destroyed the content" };
@@ -146,10 +194,12 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
                 "Backups, sticks and free space on disks may still have it, until they are deleted or written anew.";
             notice(Tone::Ok, &title, &html! { p { (limits) } }, &html! {})
         }
-        _ => {
-            let body = html! { p { (number(left)) " of " (count(all, "site")) " cannot confirm that the content is destroyed." } };
-            notice(Tone::Warning, &html! { "The order is not complete" }, &body, &html! {})
-        }
+        _ => notice(
+            Tone::Warning,
+            &html! { "The order is not complete" },
+            &html! { p { (order.progress()) } },
+            &html! {},
+        ),
     };
     let printed = [
         ("Order", html! { code { (order.id) } }),
@@ -159,10 +209,18 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" }), (&back, html! { "Order" })]))
         h1 { "Receipt for an order to forget" }
-        p.tools { button #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
-        (result)
-        div.long { (facts(printed)) }
-        (facts(order.facts()))
-        (sites(&order.lines))
+        div.document {
+            (order.restoration())
+            @if !order.is_restored() { (result) }
+            div.long { (facts(printed)) }
+            (facts(order.facts()))
+            (sites(&order.lines))
+            p.soft {
+                b { "Destroyed" } ": the site has removed the content from its database. "
+                b { "Hidden" } ": nobody can read it there, but it can still be restored. "
+                b { "Not confirmed" } ": the site may still show it."
+            }
+            p.buttons { button #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
+        }
     })
 }

@@ -4,26 +4,38 @@ use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::inspect::{Cells, Inspect, Step};
+use crate::site::inspect::{Cells, Inspect, Step, Table};
 use crate::web::form::{address, field, required};
+use crate::web::overview::Waiting;
 use crate::web::pages::conflicts::Listed;
 use crate::web::pages::event::{Context, undo};
 use crate::web::pages::{author, event_address, origin, row_address, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{crumbs, empty};
-use crate::web::text::{name, number, short_name, value};
+use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, faint, link_button, notice, pairs};
+use crate::web::text::{cut, message, name, number, short_name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum changes in the list of one page.
 const CHANGES_MAX: usize = 25;
+/// Bytes from which a value gets a line of its own.
+const LONG_FROM: usize = 60;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let (shown, key) = (site.table(&required(query, "table")?)?, required(query, "key")?);
     let steps = site.history(&shown, &key)?;
     // Counted from 1.
     let at = field(query, "at").and_then(|at| at.parse().ok()).unwrap_or(usize::MAX).max(1).min(steps.len());
+    let rows = address("/rows", &[("table", &shown.name)]);
+    let heading = html! {
+        (crumbs(&[("/tables", html! { "Tables" }), (&rows, name(&shown.name))]))
+        h1 { (short_name(&shown.name)) " " (short_name(&key)) @if key.is_empty() { small { "with an empty key" } } }
+    };
+    let deviation = deviation(viewer, site, &shown, &key);
     let Some((step, before)) = steps.get(..at).and_then(<[Step]>::split_last) else {
+        if !deviation.0.is_empty() {
+            return Ok(html! { (heading) (deviation) });
+        }
         return Err(Error::new(Kind::NotFound, format!("{} has never had a row with the key \"{key}\"", shown.name)));
     };
     let newest_first: Vec<(usize, &Step)> = (1..=steps.len()).rev().zip(steps.iter().rev()).collect();
@@ -35,60 +47,117 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let event_of = |step: &Step| events.iter().find(|event| event.id == step.id);
     let conflicts = Listed::of(site, &shown, site.conflicts(&shown, Some(&key))?)?;
     let here = row_address(&shown.name, &key);
-    let line = |(at, step): &(usize, &Step)| {
-        let event = event_of(step);
+    let line = |(number_of_step, step): &(usize, &Step)| {
+        let (event, before) = (event_of(step), number_of_step.checked_sub(2).and_then(|place| steps.get(place)));
         vec![
-            html! { a href={ (here) "&at=" (at) } { "Change " (number(*at as u64)) } },
+            html! { a href={ (here) "&at=" (number_of_step) } { "Change " (number(*number_of_step as u64)) } },
             html! {
                 @if let Some(event) = event { a href=(event_address(&shown.stream, event.id)) { (context.title(event)) } " " (context.marks(event)) }
             },
+            changes(step.row.as_ref(), before.and_then(|before| before.row.as_ref())),
             event.map(|event| author(event, viewer.overview())).unwrap_or_default(),
             time(step.hlc.millis()),
         ]
     };
-    let columns = [Column::Text("Change"), Column::State("Event"), Column::Text("Written by"), Column::Text("Time")];
-    let rows = address("/rows", &[("table", &shown.name)]);
+    let columns = [
+        Column::Text("Change"),
+        Column::State("Event"),
+        Column::Prose("What changed"),
+        Column::Note("Written by"),
+        Column::Note("Time"),
+    ];
     Ok(html! {
-        (crumbs(&[("/tables", html! { "Tables" }), (&rows, name(&shown.name))]))
-        h1 { (short_name(&shown.name)) " " (short_name(&key)) @if key.is_empty() { small { "with an empty key" } } }
+        (heading)
+        (deviation)
         @for conflict in &conflicts { (conflict.shown(viewer)) }
         section #step {
             h2 {
-                @if at == steps.len() { "Now, after" } @else { "After" }
+                @if at < steps.len() { "After" } @else if deviation.0.is_empty() { "Now, after" } @else { "By its events, after" }
                 " change " (number(at as u64)) " of " (number(steps.len() as u64))
             }
             (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
             @if let Some(event) = event_of(step) {
-                p.paging {
+                p.card.paging {
                     span { (context.title(event)) " " (origin(event, viewer.overview())) }
                     (undo(viewer, &shown.stream, event, context.is_reverted(event.id)))
                 }
             }
         }
-        h2 { "All changes" }
         @if steps.len() > 1 {
             form.search.tools action="/row" {
                 input type="hidden" name="table" value=(shown.name);
                 input type="hidden" name="key" value=(key);
-                label.slider { "Through time" input #at type="range" name="at" min="1" max=(steps.len()) value=(at); }
+                label.slider {
+                    "Through time, from change 1" input #at type="range" name="at" min="1" max=(steps.len()) value=(at);
+                    "to " (number(steps.len() as u64))
+                }
                 button { "Show" }
             }
         }
+        h2 { "All changes" }
         (table(&columns, listed.iter().map(line)))
         (paging.links())
     })
 }
 
+/// Warns if the table is known to have another row than its events give.
+fn deviation(viewer: &Viewer, site: &dyn Inspect, shown: &Table, key: &str) -> Markup {
+    let mut differences = site.differences().unwrap_or_default();
+    differences.retain(|one| one.table == shown.name && one.key.as_deref() == Some(key));
+    let is_its = |one: &&Waiting| one.stream.as_ref() == Some(&shown.stream) && one.pending.key.as_deref() == Some(key);
+    let is_of_table = |one: &&Waiting| shown.tracked_key.is_some() || one.pending.view.as_ref() == Some(&shown.name);
+    html! {
+        @if !differences.is_empty() {
+            @let body = html! {
+                @for one in differences.iter().take(CHANGES_MAX) {
+                    @if let Some(column) = &one.column { p { "Its " (short_name(column)) " is " b { (value(one.value_here.as_deref())) } "." } }
+                    @else { p { (message(&one.problem, 400)) } }
+                }
+            };
+            (notice(Tone::Critical, &html! { "The row in the table differs from its events" }, &body, &link_button("Open Tables", "/tables")))
+        }
+        @if let Some(waiting) = viewer.overview().entries().filter(is_its).find(is_of_table) {
+            @let body = html! { p { (message(&waiting.pending.reason, 400)) } };
+            (notice(Tone::Warning, &html! { "The table has not taken all changes of this row" }, &body, &link_button("Open Pending", "/pending")))
+        }
+    }
+}
+
+/// Returns the earlier value of a column, if it has changed.
+fn earlier<'a>(before: Option<&'a Cells>, (column, now): &(String, Option<String>)) -> Option<Option<&'a str>> {
+    before?.iter().find(|(other, was)| other == column && was != now).map(|(_, was)| was.as_deref())
+}
+
 /// Shows a row, and the earlier values of the columns that have changed.
 fn state(row: Option<&Cells>, before: Option<&Cells>) -> Markup {
     let Some(row) = row else { return empty("There is no row", html! {}) };
-    let rows = row.iter().map(|(column, now)| {
-        let earlier = before.and_then(|before| before.iter().find(|(other, was)| other == column && was != now));
-        let shown = html! {
-            @if let Some((_, was)) = earlier { mark { (value(now.as_deref())) } p.soft { "Before: " (value(was.as_deref())) } }
-            @else { (value(now.as_deref())) }
-        };
-        vec![name(column), shown]
-    });
-    table(&[Column::Text("Column"), Column::Prose("Value")], rows)
+    html! {
+        dl.card.facts {
+            @for cell @ (column, now) in row {
+                div.whole-line[now.as_ref().is_some_and(|now| now.len() > LONG_FROM)] {
+                    dt { (name(column)) }
+                    dd {
+                        @if let Some(was) = earlier(before, cell) { mark { (value(now.as_deref())) } " " small.soft { "was " (value(was)) } }
+                        @else { (value(now.as_deref())) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Shows what a step has changed, on one line.
+fn changes(row: Option<&Cells>, before: Option<&Cells>) -> Markup {
+    let short = |text: Option<&str>| text.map_or_else(|| value(None), |text| cut(text, PAIR_CHARS_MAX));
+    match (row, before) {
+        (None, None) => html! {},
+        (None, Some(_)) => faint("The row is gone"),
+        (Some(_), None) => faint("The row is new"),
+        (Some(row), Some(_)) => {
+            let changed = row.iter().filter_map(|cell @ (column, now)| {
+                Some((column.as_str(), html! { (short(earlier(before, cell)?)) " → " (short(now.as_deref())) }))
+            });
+            pairs(changed, false)
+        }
+    }
 }

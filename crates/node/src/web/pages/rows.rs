@@ -50,7 +50,7 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
                 Vec::from_iter([key].into_iter().chain(cells.iter().map(|(_, text)| value(text.as_deref()))))
             });
             html! {
-                (table(&columns, cells))
+                div.rows { (table(&columns, cells)) }
                 @if total > ROWS_MAX { (Paging::of(query, total, ROWS_MAX).links()) } @else { p.paging { span { (count(total as u64, "row")) } } }
                 @if names.len() > COLUMNS_MAX { p.soft { "The first " (COLUMNS_MAX) " of " (names.len()) " columns are shown. The page of a row has all." } }
             }

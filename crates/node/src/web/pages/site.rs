@@ -10,14 +10,16 @@ use crate::site::PeerStatus;
 use crate::site::admin::Admission;
 use crate::site::inspect::Inspect;
 use crate::web::action::Action;
+use crate::web::admit::replaceable;
 use crate::web::form::filled;
 use crate::web::overview::Part;
-use crate::web::pages::devices::{expected_ms, replace_button};
+use crate::web::pages::devices::expected_ms;
+use crate::web::pages::invite::any_invitation;
 use crate::web::pages::{sites, texts};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, copyable, crumbs, empty, facts, faint, pill, setting};
-use crate::web::problem::reworded;
+use crate::web::parts::{Tone, copyable, crumbs, empty, facts, faint, notice, pill, setting};
+use crate::web::problem::{Problem, reworded};
 use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{advice, age, ago, brief, bytes, capitalized, count, interval, message, name, number, sentence};
@@ -27,6 +29,9 @@ use crate::web::viewer::Viewer;
 const INTERVALS: [u64; 7] = [300, 3_600, 21_600, 86_400, 604_800, 2_592_000, 7_776_000];
 /// Maximum sites behind it on one page.
 const BEHIND_MAX: usize = 25;
+/// Maximum cards of its problems, and bytes of a reason that such a card shows whole.
+const PROBLEMS_MAX: usize = 4;
+const REASON_MAX: usize = 400;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let (wanted, id) = (filled(query, "name"), filled(query, "id").and_then(|id| id.parse::<SiteId>().ok()));
@@ -52,15 +57,24 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let behind: Vec<OtherSite> = all.iter().filter(|one| one.hub() == Some(own_name)).copied().collect();
     let paging = Paging::named("behind", query, behind.len(), BEHIND_MAX);
     let is_its = |sites: &[String]| sites.iter().any(|one| one == own_name || one == other.name);
+    let problems = Vec::from_iter(viewer.summary.problems.iter().filter(|problem| is_its(&problem.sites)));
+    let is_of_link = |problem: &Problem| problem.link.as_ref().is_some_and(|(_, address)| *address == other.address());
+    // Its card says the same, unless that had to cut a long reason.
+    let has_card = other.state == State::NoContact
+        && problems.iter().any(|problem| is_of_link(problem))
+        && other.reason().is_none_or(|reason| reason.len() < REASON_MAX);
     Ok(html! {
         (crumbs(&[("/", html! { "Sites" })]))
         h1 { (name(other.name)) " " (other.pill()) }
-        p.lead { (explanation(other)) }
-        @for problem in viewer.summary.problems.iter().filter(|problem| problem.section == Section::Pending && is_its(&problem.sites)).take(3) {
-            (viewer.problem(problem, None))
+        @if !has_card { p.lead { (explanation(other)) } }
+        div.stack {
+            @for problem in problems.into_iter().take(PROBLEMS_MAX) {
+                @if problem.section == Section::Pending { (viewer.problem(problem, None)) }
+                @else if has_card { (notice(problem.tone, &problem.title, &problem.body, &html! {})) }
+            }
         }
         (details(viewer, other, expected_ms.map(|(ms, _)| ms), key_of(other.id())))
-        (settings(viewer, other, &site.admissions().unwrap_or_default(), expected_ms.and_then(|(ms, is_set)| is_set.then_some(ms))))
+        (settings(viewer, other, &site.admissions().unwrap_or_default(), expected_ms))
         @if !behind.is_empty() {
             h2 #behind { "Sites behind it" } (sites::rows(viewer, paging.entries(&behind))) (paging.links())
         }
@@ -80,7 +94,7 @@ fn explanation(other: &OtherSite) -> Markup {
     };
     html! {
         (usual)
-        @if let Some(reason) = other.reason() { " " (message(reason, usize::MAX)) }
+        @if let Some(reason) = other.reason() { " " (message(&reworded(reason), usize::MAX)) }
         @if let Some(problems) = other.status.and_then(|status| status.problems.as_ref()) { " " (message(problems, usize::MAX)) }
     }
 }
@@ -101,7 +115,7 @@ fn details(viewer: &Viewer, other: &OtherSite, expected_ms: Option<u64>, key: Ma
         ("Events to send", to_send),
         ("Oldest of them", of_peer(&|peer| Some(html! { (age(peer.oldest_to_send_ms?, 0)) }))),
         ("Events to receive", to_receive),
-        ("Last contact", other.last_contact(now_ms)),
+        ("Last contact", html! { span.late[other.state == State::NoContact] { (other.last_contact(now_ms)) } }),
         ("Expected within", html! { (expected_ms.map(interval).unwrap_or_default()) }),
         ("Last report", reported_ms.map_or_else(|| faint("none"), |at_ms| html! { (ago(now_ms, at_ms)) })),
         ("Link", other.route()),
@@ -118,9 +132,9 @@ fn details(viewer: &Viewer, other: &OtherSite, expected_ms: Option<u64>, key: Ma
     }
 }
 
-/// Shows what a person can change about a site. `expected_ms` is the interval that was set for it.
-fn settings(viewer: &Viewer, other: &OtherSite, admissions: &[Admission], expected_ms: Option<u64>) -> Markup {
-    let peer = other.name.to_owned();
+/// Shows what a person can change about a site. `expected` is its interval, and true if somebody has set that.
+fn settings(viewer: &Viewer, other: &OtherSite, admissions: &[Admission], expected: Option<(u64, bool)>) -> Markup {
+    let (peer, expected_ms) = (other.name.to_owned(), expected.and_then(|(ms, is_set)| is_set.then_some(ms)));
     let mut intervals = Vec::from_iter(INTERVALS.into_iter().chain(expected_ms.map(|ms| ms / 1_000)));
     intervals.sort_unstable();
     intervals.dedup();
@@ -139,7 +153,7 @@ fn settings(viewer: &Viewer, other: &OtherSite, admissions: &[Admission], expect
                         form.search action="/action" {
                             input type="hidden" name="site" value=(peer);
                             select name="seconds" aria-label="Expected within" {
-                                option value="" { "Default" }
+                                option value="" { @if let Some((ms, false)) = expected { (interval(ms)) " (default)" } @else { "Default" } }
                                 @for seconds in intervals {
                                     option value=(seconds) selected[expected_ms == Some(seconds * 1_000)] { (interval(seconds * 1_000)) }
                                 }
@@ -150,13 +164,23 @@ fn settings(viewer: &Viewer, other: &OtherSite, admissions: &[Admission], expect
                 }
                 @if let Some(id) = other.id() {
                     (setting("Lost, stolen or gone", "Revoking shuts it out. Retiring ends all waiting for it.", html! {
-                        (replace_button(viewer, admissions, other))
+                        (replace_button(viewer, admissions, id))
                         (viewer.button(&Action::Revoke { site: id.to_string() }))
                         (viewer.button(&Action::Retire { site: id.to_string() }))
                     }))
                 }
             }
         }
+    }
+}
+
+/// Shows the button that leads to the invitation of a device in place of this one, if that keeps its rights.
+fn replace_button(viewer: &Viewer, admissions: &[Admission], id: SiteId) -> Markup {
+    let invitation = any_invitation(&id.to_string());
+    html! {
+        @if replaceable(admissions, id).is_none() {}
+        @else if viewer.hindrance(&invitation).is_some() { (viewer.button(&invitation)) }
+        @else { a.button href={ "/invite?replaces=" (id) } { (invitation.label()) } }
     }
 }
 

@@ -19,7 +19,8 @@ const SEARCHED_FROM: usize = 12;
 /// One reading of all streams.
 pub struct Listed {
     streams: Vec<StreamSize>,
-    tables: Vec<Table>,
+    /// None while a lock hides them.
+    tables: Option<Vec<Table>>,
 }
 
 impl Listed {
@@ -27,7 +28,11 @@ impl Listed {
         let mut streams = site.stream_sizes()?;
         streams.retain(|stream| stream.name != gundb_core::sync::filter::SYSTEM_STREAM);
         streams.sort_by(|a, b| natural_order(&a.name).cmp(&natural_order(&b.name)));
-        Ok(Listed { streams, tables: site.tables()? })
+        let tables = match site.tables() {
+            Err(error) if error.concerns_a_part() => None,
+            tables => Some(tables?),
+        };
+        Ok(Listed { streams, tables })
     }
 }
 
@@ -59,13 +64,16 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
 
 fn row(stream: &StreamSize, listed: &Listed) -> Vec<Markup> {
     let size = |size: Option<u64>| html! { (size.map(bytes).unwrap_or_default()) };
-    let tables = listed.tables.iter().filter(|table| table.stream == stream.name);
+    let tables = listed.tables.iter().flatten().filter(|table| table.stream == stream.name);
     vec![
         stream_link(&stream.name),
         stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),
         size(stream.bytes),
         size(stream.bytes_a_day),
-        html! { @for (at, table) in tables.enumerate() { @if at > 0 { ", " } (table_link(&table.name)) } },
+        html! {
+            @if listed.tables.is_none() { (faint("unknown")) }
+            @for (at, table) in tables.enumerate() { @if at > 0 { ", " } (table_link(&table.name)) }
+        },
         stream.problem.as_deref().map(sentence).unwrap_or_default(),
     ]
 }

@@ -21,31 +21,51 @@ use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page, and the number from which tables can be searched.
 const ENTRIES_MAX: usize = 10;
+/// Maximum tables and views on one page.
+const TABLES_MAX: usize = 20;
 /// Maximum tables whose differences are shown, and differences of each.
 const DIFFERENCES_MAX: usize = 5;
 
 /// Shows the page. `conflicts` is None if there is no fresh search for them.
 pub fn page(viewer: &Viewer, site: &dyn Inspect, conflicts: Option<&Found>, query: &str) -> Result<Markup> {
-    let part = filled(query, "name").unwrap_or_default();
-    let is_chosen = |name: &str| name.to_lowercase().contains(&part.to_lowercase());
-    let (with_rows, states) = (site.tables()?, site.table_states());
-    let total = states.as_ref().map_or(0, Vec::len) + with_rows.iter().filter(|one| one.tracked_key.is_none()).count();
-    let views: Vec<&Table> = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).collect();
-    let differences = site.differences();
-    let has_differences = differences.as_ref().is_ok_and(|all| !all.is_empty());
     Ok(html! {
         h1 { "Tables" }
         p.lead { "Views and shared tables follow from events. Other tables stay at this site." }
-        (readable(differences, |all| self::differences(viewer, &all, &with_rows))?)
-        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, query))?)
+        @match site.tables() {
+            Ok(with_rows) => (sections(viewer, site, &with_rows, conflicts, query)?),
+            // The lock would hide most sections, so it is told once.
+            Err(error) => (readable(Err(error), |()| html! {})?),
+        }
+    })
+}
+
+fn sections(
+    viewer: &Viewer,
+    site: &dyn Inspect,
+    with_rows: &[Table],
+    conflicts: Option<&Found>,
+    query: &str,
+) -> Result<Markup> {
+    let part = filled(query, "name").unwrap_or_default();
+    let is_chosen = |name: &str| name.to_lowercase().contains(&part.to_lowercase());
+    let states = site.table_states();
+    let total = states.as_ref().map_or(0, Vec::len) + with_rows.iter().filter(|one| one.tracked_key.is_none()).count();
+    let differences = site.differences();
+    let has_differences = differences.as_ref().is_ok_and(|all| !all.is_empty());
+    let has_clashes = conflicts.is_some_and(|found| found.clashes().next().is_some());
+    Ok(html! {
+        (readable(differences, |all| self::differences(viewer, &all, with_rows))?)
+        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, has_clashes, query))?)
         @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (clashes(viewer, conflicts, query)) }
+        @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
         (readable(states, |mut all| {
-            all.retain(|table| is_chosen(&table.name));
             all.sort_by_key(|table| table.sharing);
-            tables(&all, &with_rows, query)
+            let (local, others) = all.iter().filter(|table| is_chosen(&table.name)).partition::<Vec<_>, _>(|table| table.sharing == Sharing::Local);
+            let views = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).map(view_row);
+            let row = |state| table_row(state, with_rows);
+            list(others.into_iter().map(row).chain(views).chain(local.into_iter().map(row)).collect(), query)
         })?)
-        (self::views(&views, query))
         (readable(site.key_blocks(), |mut all| {
             all.retain(|block| is_chosen(&block.sequence));
             key_blocks(&all, query)
@@ -61,16 +81,23 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, conflicts: Option<&Found>, quer
 }
 
 /// Shows each problem of tracked tables, such as a schema that has drifted, and those of views.
-fn problems(viewer: &Viewer, mut findings: Vec<Finding>, has_differences: bool, query: &str) -> Markup {
+fn problems(
+    viewer: &Viewer,
+    mut findings: Vec<Finding>,
+    has_differences: bool,
+    has_clashes: bool,
+    query: &str,
+) -> Markup {
     let is_shown = |finding: &&Finding| match finding.check.as_str() {
         "tables" => false,
         "self_check" => !has_differences,
         check => Section::of_check(check) == Section::Tables,
     };
     findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
-    findings.retain(|finding| finding.status != Status::Ok);
-    for finding in findings.iter_mut().filter(|finding| finding.message.starts_with("Clashes of")) {
-        finding.what_to_do = Some("Give each row below another value, or accept it as it is.".to_owned());
+    findings
+        .retain(|finding| finding.status != Status::Ok && !(has_clashes && finding.message.starts_with("Clashes of")));
+    for finding in findings.iter_mut().filter(|finding| finding.message.starts_with("Neither tracked nor skipped")) {
+        finding.what_to_do = finding.what_to_do.take().map(|next| format!("The list below says why. {next}"));
     }
     findings.sort_by_key(|finding| Tone::of(finding.status));
     let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
@@ -145,54 +172,49 @@ fn clashes(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
     };
     let is_complete = found.is_some_and(Found::is_complete);
     html! {
-        @if !all.is_empty() || !is_complete { h2 #clashes { "Open clashes" } }
-        @if !is_complete { p.lead { "Not all tables were searched. The page " a href="/conflicts" { "Conflicts" } " says why." } }
-        @if !all.is_empty() { (table(&columns, paging.entries(&all).iter().map(row))) (paging.links()) }
+        @if !all.is_empty() {
+            @let title = html! { (count(all.len() as u64, "row")) " lost a clash of unique values" };
+            @let body = html! { p { "Give each row another value in your application, or accept it as it is." } };
+            div.joined #clashes { (notice(Tone::Warning, &title, &body, &html! {})) (table(&columns, paging.entries(&all).iter().map(row))) }
+            (paging.links())
+        }
+        @if !is_complete {
+            p.lead { "Not all tables were searched for clashes. The page " a href="/conflicts" { "Conflicts" } " says why." }
+        }
     }
 }
 
-fn tables(all: &[TableState], with_rows: &[Table], query: &str) -> Markup {
-    let paging = Paging::named("tables", query, all.len(), ENTRIES_MAX);
-    let row = |state: &TableState| {
-        // Being tracked is no evidence that the rows are the same everywhere, so it is not green.
-        let pill = match state.sharing {
-            Sharing::Refused => pill(Tone::Warning, "Refused"),
-            Sharing::Waits => pill(Tone::Warning, "Waiting"),
-            Sharing::Untracked => pill(Tone::Neutral, "Not shared"),
-            Sharing::Shared => accent_pill("⇄", "Shared"),
-            Sharing::Local => pill(Tone::Neutral, "Local"),
-        };
-        let details = html! {
-            @if let Some(site) = &state.begun_at { "First shared by " (short_name(site)) ". " }
-            @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
-            @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
-            @if let Some(why) = &state.why { (message(why, 400)) " " }
-            @else if state.sharing == Sharing::Untracked { (faint("Nobody has tracked it.")) }
-            @if let Some(fix) = &state.fix { p { code { (sentence(fix)) } } }
-        };
-        let has_rows = with_rows.iter().any(|one| one.name == state.name);
-        vec![if has_rows { table_link(&state.name) } else { name(&state.name) }, pill, details]
+fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
+    // Being tracked is no evidence that the rows are the same everywhere, so it is not green.
+    let pill = match state.sharing {
+        Sharing::Refused => pill(Tone::Warning, "Refused"),
+        Sharing::Waits => pill(Tone::Warning, "Waiting"),
+        Sharing::Untracked => pill(Tone::Neutral, "Not shared"),
+        Sharing::Shared => accent_pill("⇄", "Shared"),
+        Sharing::Local => pill(Tone::Neutral, "Local"),
     };
-    let shared = all.iter().filter(|state| state.sharing == Sharing::Shared).count() as u64;
-    html! {
-        @if !all.is_empty() {
-            h2 #tables { "Your tables " small { (number(shared)) " of " (number(all.len() as u64)) " shared" } }
-            (table(&[Column::Text("Table"), Column::State("State"), Column::Prose("Details")], paging.entries(all).iter().map(row)))
-            (paging.links())
-        }
-    }
+    let tracked = with_rows.iter().find(|one| one.name == state.name);
+    let details = html! {
+        @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
+        @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
+        @if let Some(site) = &state.begun_at { span.soft { "Shared first by " (short_name(site)) ". " } }
+        @if let Some(why) = &state.why { (message(why, 400)) " " }
+        @else if state.sharing == Sharing::Untracked { (faint("It is not tracked here.")) }
+        @if let Some(fix) = &state.fix { p { code { (sentence(fix)) } } }
+    };
+    let stream = tracked.map(|table| stream_link(&table.stream)).unwrap_or_default();
+    vec![if tracked.is_some() { table_link(&state.name) } else { name(&state.name) }, pill, stream, details]
 }
 
-fn views(all: &[&Table], query: &str) -> Markup {
-    let paging = Paging::named("views", query, all.len(), ENTRIES_MAX);
-    let row = |view: &&Table| vec![table_link(&view.name), stream_link(&view.stream)];
-    html! {
-        @if !all.is_empty() {
-            h2 #views { "Views" }
-            (table(&[Column::Text("View"), Column::Text("Stream")], paging.entries(all).iter().map(row)))
-            (paging.links())
-        }
-    }
+fn view_row(view: &Table) -> Vec<Markup> {
+    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), html! {}]
+}
+
+fn list(rows: Vec<Vec<Markup>>, query: &str) -> Markup {
+    let paging = Paging::named("tables", query, rows.len(), TABLES_MAX);
+    let columns =
+        [Column::Text("Name"), Column::State("State"), Column::MinorText("Its events"), Column::Prose("Details")];
+    html! { @if !rows.is_empty() { (table(&columns, paging.entries(&rows).iter().cloned())) (paging.links()) } }
 }
 
 fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
@@ -215,11 +237,18 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
         let left = block.left.map_or_else(|| faint("unknown"), |left| html! { (number(left)) });
         vec![name(&block.sequence), figure(block.first), figure(block.last), left, supply]
     };
+    let is_ample = |block: &KeyBlock| {
+        block.first > 0 && block.left.is_some_and(|left| left > block.last.saturating_sub(block.first) / 10)
+    };
+    let is_folded = all.iter().all(is_ample) && filled(query, "keys").is_none();
     html! {
         @if !all.is_empty() {
             h2 #keys { "Blocks of keys " small { "Each site numbers new rows in a range of its own" } }
-            (table(&columns, paging.entries(all).iter().map(row)))
-            (paging.links())
+            details.card.folded open[!is_folded] {
+                summary { (count(all.len() as u64, "sequence")) @if all.iter().all(is_ample) { ", with enough keys" } }
+                (table(&columns, paging.entries(all).iter().map(row)))
+                (paging.links())
+            }
         }
     }
 }

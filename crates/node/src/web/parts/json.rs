@@ -6,6 +6,7 @@
 
 use maud::{Markup, html};
 
+use crate::web::parts::{PAIR_CHARS_MAX, pairs};
 use crate::web::text::{count, cut, sentence};
 
 /// Maximum levels of the tree. What lies deeper is shown as one text.
@@ -38,6 +39,29 @@ struct Splitter<'a> {
 /// Shows a JSON text, or the beginning of one.
 pub fn tree(text: &str) -> Markup {
     html! { div.json { (shown(&html! {}, &Splitter { rest: text, nodes_left: NODES_MAX }.node(0), true)) } }
+}
+
+/// Shows the first members of a JSON object on one line, with the sizes of nested ones.
+pub fn line(text: &str) -> Markup {
+    let short = |node: &Node| match node {
+        Node::Value(text) => {
+            cut(text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text), PAIR_CHARS_MAX)
+        }
+        Node::Group { is_object, total, is_whole, .. } => {
+            html! { @if !is_whole { "at least " } (size(*is_object, *total)) }
+        }
+    };
+    match (Splitter { rest: text, nodes_left: NODES_MAX }).node(0) {
+        Node::Group { is_object: true, members, total, is_whole } => {
+            let all = members.iter().map(|(name, member)| (name.trim_matches('"'), short(member)));
+            pairs(all, !is_whole || total > members.len())
+        }
+        other => short(&other),
+    }
+}
+
+fn size(is_object: bool, total: usize) -> String {
+    count(total as u64, if is_object { "member" } else { "item" })
 }
 
 impl<'a> Splitter<'a> {
@@ -95,7 +119,7 @@ fn shown(label: &Markup, node: &Node, is_root: bool) -> Markup {
         Node::Value(text) => value(label, text),
         Node::Group { is_object, members, total, is_whole } => {
             let [open, close] = if *is_object { ["{", "}"] } else { ["[", "]"] };
-            let size = count(*total as u64, if *is_object { "member" } else { "item" });
+            let size = size(*is_object, *total);
             let body = html! {
                 div.members {
                     @for (name, member) in members {
@@ -157,10 +181,17 @@ mod tests {
     }
 
     #[test]
+    fn a_line_counts_what_is_nested_and_says_where_it_ends_early() {
+        let whole = line(r#"{"paid": "<b>", "lines": [1, 2]}"#).0;
+        assert!(whole.contains("&lt;b&gt;") && whole.contains("2 items") && !whole.contains('…'), "{whole}");
+        assert!(line(r#"{"paid": "ca"#).0.contains('…'));
+    }
+
+    #[test]
     fn markup_is_bounded() {
         let wide = format!("[{}]", vec![format!("[{}]", ["1"; 500].join(", ")); 500].join(", "));
         for json in [wide, "[".repeat(1_000_000), format!("\"{}\"", "x".repeat(1_000_000))] {
-            assert!(tree(&json).0.len() < 100_000);
+            assert!(tree(&json).0.len() < 100_000 && line(&json).0.len() < 1_000);
         }
     }
 }

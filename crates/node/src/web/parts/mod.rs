@@ -9,7 +9,11 @@ use gundb_core::health::Status;
 use maud::{Markup, html};
 
 use crate::error::{Error, Result};
-use crate::web::text::{advice, message};
+use crate::web::text::{advice, message, short_name};
+
+/// Maximum pairs of name and value on one line, and characters of such a value.
+const PAIRS_MAX: usize = 6;
+pub const PAIR_CHARS_MAX: usize = 40;
 
 /// Urgency of a state, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +95,22 @@ pub fn facts<'a>(all: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
     }
 }
 
+/// Shows the first names with their values on one line. `has_more` says that some are left out already.
+pub fn pairs<'a>(all: impl IntoIterator<Item = (&'a str, Markup)>, has_more: bool) -> Markup {
+    let mut all = all.into_iter();
+    html! {
+        span.pairs {
+            @for (name, value) in all.by_ref().take(PAIRS_MAX) { span { span.soft { (short_name(name)) } " " (value) } " " }
+            @if has_more || all.next().is_some() { "…" }
+        }
+    }
+}
+
+/// Shows the fields of a form that most people leave empty.
+pub fn optional(title: &str, fields: Markup) -> Markup {
+    html! { details.more { summary { (title) } div.fields { (fields) } } }
+}
+
 /// Shows the links to the pages above this one.
 pub fn crumbs(all: &[(&str, Markup)]) -> Markup {
     html! { p.crumbs { @for (address, title) in all { a href=(address) { (title) } } } }
@@ -129,7 +149,11 @@ pub fn faint(word: &str) -> Markup {
 /// Shows an error with its hint.
 pub fn error_text(error: &Error) -> Markup {
     html! {
-        p { (message(&error.message, 400)) }
+        @if error.sqlstate.as_deref() == Some("55P03") && error.message.ends_with("lock timeout") {
+            p { "Another transaction has locked a table, perhaps for a migration. Try again when it has ended." }
+        } @else {
+            p { (message(&error.message, 400)) }
+        }
         @if let Some(hint) = &error.hint { p { (advice(hint)) } }
     }
 }

@@ -92,8 +92,9 @@ impl Problem {
     }
 }
 
-/// Returns a message of a health check without the terms that only the SQL functions use.
+/// Returns a message of a health check in the words of the pages.
 pub fn reworded(message: &str) -> String {
+    let message = message.replace(", but one is expected within ", "; the limit is ");
     message.replace("Neither tracked nor skipped: ", "New tables that are not shared: ")
 }
 

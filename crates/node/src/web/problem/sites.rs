@@ -77,7 +77,7 @@ fn of_link(site: &OtherSite, now_ms: u64) -> Problem {
     let body = html! {
         @if let Some(reason) = site.reason() {
             // The title says since when it is silent.
-            @let expected = reason.split_once("but one is expected within ").map(|(_, rest)| format!("It is expected within {rest}"));
+            @let expected = reason.split_once("but one is expected within ").map(|(_, rest)| format!("The limit is {rest}"));
             p { (message(expected.as_deref().unwrap_or(reason), 2 * MESSAGE_MAX)) }
         }
         p {
