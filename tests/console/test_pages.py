@@ -219,7 +219,7 @@ def test_a_device_is_invited_revoked_and_taken_back(sites: Sites, browser: Brows
     until(lambda: any(tmp_path.glob("stick/hub--tablet/hello")), lambda: "the daemon has not written to the stick")
     run(PROGRAM, "--store", str(tmp_path / "tablet"), "join", code, "--address", f"file://{tmp_path}/stick")
 
-    browser.press("Manage", near="clinic")
+    browser.press("clinic")
     assert sites.clinic.sql("SELECT gundb.site_id()") in browser.run("Revoke")
     browser.shows("Revoke clinic", "Done")
     browser.press("Continue")
@@ -245,7 +245,7 @@ def test_a_code_is_withdrawn_and_a_device_replaced_and_retired(sites: Sites, bro
     browser.press("Continue")
     browser.shows("Withdrawn")
 
-    browser.press("Manage", near="tablet")
+    browser.press("tablet" if browser.is_plain else "Manage", near="tablet")
     browser.press("Replace")
     browser.fill("Address", stick)
     assert "revoke" in browser.run("Replace")

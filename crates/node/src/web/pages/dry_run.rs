@@ -14,7 +14,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, json, notice, optional, pairs, pill};
 use crate::web::plan::chosen_streams;
-use crate::web::text::{capitalized, count, cut, list, name, number, sentence, short_name};
+use crate::web::text::{capitalized, count, cut, list, name, number, plain, sentence, short_name};
 use crate::web::viewer::Viewer;
 
 /// Maximum lines on one page.
@@ -103,10 +103,10 @@ fn row(site: &dyn Inspect, tables: &[Table], line: &Reached) -> Vec<Markup> {
         key,
         content.unwrap_or_default(),
         html! { (line.events.map(number).unwrap_or_default()) },
-        if line.reason == "key" {
-            html! { "its own key" }
-        } else {
-            name(&line.reason)
+        match line.reason.split_once("key ") {
+            _ if line.reason == "key" => html! { "its own key" },
+            Some(("foreign ", constraint)) => html! { span title=(plain(constraint)) { "a reference" } },
+            _ => name(&line.reason),
         },
     ]
 }
@@ -123,7 +123,7 @@ fn narrow(key: &str, streams: &BTreeSet<&str>) -> Markup {
     html! {
         form.card.sheet.wide action="/forget" {
             input type="hidden" name="key" value=(key);
-            p { "Several streams have the key " (name(key)) ". In which of them is it this person's? Rows that refer to those are found again." }
+            p { "Several streams have the key " (name(key)) ". Choose those in which it means this person." }
             div.choices {
                 @for stream in streams { label { input type="checkbox" name={ (IN_STREAM) (stream) }; (name(stream)) } }
             }

@@ -94,7 +94,7 @@ fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str
         Column::Text("Stream"),
         Column::Text("Given"),
         Column::MinorText("At site"),
-        Column::Text("Destroyed at"),
+        Column::Text("Destroyed by"),
     ];
     let row = |order: &OrderSummary| {
         let is_restored = restored_ms(site, order).is_ok_and(|at_ms| at_ms.is_some());

@@ -101,7 +101,7 @@ impl Order {
             ("Given", self.fact(|order| time(order.ordered_ms))),
             ("At site", self.fact(|order| short_name(&order.ordered_by))),
             ("Fields kept", self.fact(kept)),
-            ("Destroyed at", progress(&self.states)),
+            ("Destroyed by", progress(&self.states)),
         ]
     }
 }
@@ -170,16 +170,16 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         div.card.settings {
             (setting("Receipt", "A page to print, without the key.", link_button("Show receipt", &format!("/receipt?id={id}"))))
             @if is_here(&["stopped", "unmatched"]) || is_named_by_health {
-                (setting("The order is right", "This site then destroys the content.", viewer.button(&Action::ApproveForgetting { id })))
+                (setting("If the order is right", "This site then destroys the content.", viewer.button(&Action::ApproveForgetting { id })))
             }
             @if order.states.contains_key("open") {
-                (setting("A site is gone for good", "The order waits even for a revoked site, until you retire it.", link_button("Open Devices", "/devices")))
+                (setting("If a site is gone for good", "The order waits even for a revoked site, until you retire it.", link_button("Open Devices", "/devices")))
             }
             @if is_here(&["open", "hidden"]) && !is_here(&["stopped"]) && !order.is_restored() {
-                (setting("The order may be wrong", "This site then destroys nothing until you decide.", viewer.button(&Action::StopForgetting { id })))
+                (setting("If you are in doubt", "This site then destroys nothing until you decide.", viewer.button(&Action::StopForgetting { id })))
             }
             @if is_here(&["open", "hidden", "stopped"]) && !order.is_restored() {
-                (setting("The order is wrong", "This site still has the content, and brings it back for all sites.", viewer.button(&Action::RestoreForgotten { id })))
+                (setting("If the order is wrong", "This site still has the content, and brings it back for all sites.", viewer.button(&Action::RestoreForgotten { id })))
             }
         }
     })
@@ -216,9 +216,9 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
             (facts(order.facts()))
             (sites(&order.lines))
             p.soft {
-                b { "Destroyed" } ": the site has removed the content from its database. "
-                b { "Hidden" } ": nobody can read it there, but it can still be restored. "
-                b { "Not confirmed" } ": the site may still show it."
+                span { b { "Destroyed" } ": the site has removed the content from its database." }
+                span { b { "Hidden" } ": readers no longer get it there, but it can still be restored." }
+                span { b { "Not confirmed" } ": the site may still show it." }
             }
             p.buttons { button #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
         }

@@ -47,6 +47,7 @@ fn content(viewer: &Viewer, query: &str) -> Markup {
     let is_hidden = !overview.has(Part::Pending) || entries.len() < overview.waiting.len();
     // Without the right to read the site's health, a role sees only what concerns its own streams.
     let is_partial = is_hidden || !overview.has(Part::Health);
+    let lacks_rights = overview.unreadable.iter().any(|part| part.error.sqlstate.as_deref() == Some("42501"));
     let heading = match entries.len() as u64 {
         0 if is_partial => "Pending events are unknown".to_owned(),
         0 => "Nothing is pending".to_owned(),
@@ -67,7 +68,7 @@ fn content(viewer: &Viewer, query: &str) -> Markup {
         (viewer.age.heading(&heading, entries.is_empty()))
         p.lead { "An event is pending if this site cannot apply it yet. Nothing is lost meanwhile." }
         (viewer.problems_of(Section::Pending))
-        @if is_hidden { (empty("A part cannot be read now", html! { "The page " a href="/" { "Sites" } " says why." })) }
+        @if is_hidden || is_partial && !lacks_rights { (empty("A part cannot be read now", html! { "The page " a href="/" { "Sites" } " says why." })) }
         @else if is_partial { (empty("You see only what concerns your role", html! { "Members of pg_monitor see everything." })) }
         @else if entries.is_empty() && !viewer.age.is_old() { (empty("No event waits", html! { "Every event that has arrived was applied." })) }
         @if !entries.is_empty() {

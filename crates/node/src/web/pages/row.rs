@@ -88,8 +88,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 input type="hidden" name="table" value=(shown.name);
                 input type="hidden" name="key" value=(key);
                 label.slider {
-                    "Through time, from change 1" input #at type="range" name="at" min="1" max=(steps.len()) value=(at);
-                    "to " (number(steps.len() as u64))
+                    "Through time" span { "1" } input #at type="range" name="at" min="1" max=(steps.len()) value=(at);
+                    span { (number(steps.len() as u64)) }
                 }
                 button { "Show" }
             }

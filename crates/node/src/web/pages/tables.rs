@@ -207,7 +207,7 @@ fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
 }
 
 fn view_row(view: &Table) -> Vec<Markup> {
-    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), html! {}]
+    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), faint("gundb computes its rows.")]
 }
 
 fn list(rows: Vec<Vec<Markup>>, query: &str) -> Markup {
