@@ -52,8 +52,11 @@ def features_of(seed: int, arguments: argparse.Namespace) -> set[str]:
 
 def outcome_of(life: Life, equipment: Equipment) -> Outcome:
     outcome = live(life, equipment)
-    # A worker that changes rows between a transaction and its twin makes them differ, but hardly twice.
-    return live(life, equipment) if outcome.finding and outcome.finding.cause == UNDISTURBED else outcome
+    # A worker that changes rows between a transaction and its twin makes them differ, but hardly three times.
+    for _ in range(2):
+        if outcome.finding and outcome.finding.cause == UNDISTURBED:
+            outcome = live(life, equipment)
+    return outcome
 
 
 def shrunk(life: Life, outcome: Outcome, equipment: Equipment, seconds: float) -> Outcome:

@@ -218,8 +218,12 @@ class World:
         site.note("-- exchanges bundles with a until it has keys")
 
         def has_keys() -> bool:
-            first.take(site)
-            site.take(first)
+            try:
+                first.take(site)
+                site.take(first)
+            except psycopg.errors.LockNotAvailable:
+                # The worker locks a history while its table joins.
+                return False
             return bool(site.admin.ask(HAS_KEYS))
 
         wait_until(has_keys, "a site that joins has keys")
