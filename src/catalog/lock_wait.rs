@@ -266,8 +266,9 @@ fn holder(row: Row) -> Holder {
     };
     let doing = row.text(6).map(|since| {
         let does = if row.bool(7) == Some(true) { "it runs" } else { "it is idle after" };
-        let statement = row.text(8).unwrap_or_default();
-        format!("the transaction began at {since}, and {does}: {statement}")
+        // A background worker has no statement.
+        let statement = row.text(8).filter(|text| !text.is_empty()).map(|text| format!(", and {does}: {text}"));
+        format!("the transaction began at {since}{}", statement.unwrap_or_default())
     });
     Holder { by, doing, pid }
 }
