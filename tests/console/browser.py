@@ -75,7 +75,8 @@ class Browser:
         def has_all() -> bool:
             if all(text in self.text() for text in texts):
                 return True
-            is_live = bool(self.driver.find_elements(By.CSS_SELECTOR, "#live, #step"))
+            # Of pages outside the console, none needs a reload.
+            is_live = bool(self.driver.find_elements(By.CSS_SELECTOR, "#live, #step, body:not(:has(.brand))"))
             if (self.is_plain or not is_live) and "/action" not in self.driver.current_url:
                 self.driver.refresh()
             return False

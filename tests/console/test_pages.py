@@ -265,7 +265,7 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
         browser.shows("The key reaches 1 event here", "phone 0151")
         browser.unfold("Keep some fields")
         browser.fill("Keep in patients", "visits")
-        assert "visits" in browser.run("Forget")
+        assert "visits" in browser.run("Review the order")
         browser.press("Continue")
 
     sites.hub.write(MARKUP, '{"phone": "0151", "visits": 2}')
@@ -284,7 +284,7 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     assert "restore" in browser.run("Restore")
     sites.clinic.answers("SELECT phone FROM patient", "0151")
     browser.press("Continue")
-    browser.shows("Restored", "the person is not forgotten")
+    browser.shows("Restored", "this order has no effect")
 
     order()
     browser.run("Stop here")
@@ -297,7 +297,7 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     browser.shows("Every site that is listed has destroyed the content")
     browser.go("Streams")
     browser.press("patients")
-    browser.shows("Order to forget", "Forgets 1 event, except visits", "Only this was kept")
+    browser.shows("Order to forget", "Forgets 1 event, and keeps visits", "Only this was kept")
 
 
 def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browser) -> None:

@@ -78,15 +78,12 @@ impl Plan {
                 plan(format!("Create the stream {}", plain(&stream)), note, Statement::Declare(stream))
             }
             Action::Revert { stream, id } => {
-                let (what, data) = source.inspect(|site| described(site, &stream, id))?;
                 let effect = "Views and tables at all sites will be as if it had not happened. You can bring it back.";
-                let notes = vec![format!("The event is {what}."), effect.to_owned()];
-                Plan { data, notes, ..plan("Revert an event".to_owned(), "", Statement::Revert { stream, id }) }
+                source.inspect(|site| revert(site, stream, [id, id], "Revert", effect))?
             }
             Action::BringBack { stream, id } => {
-                let (what, data) = source.inspect(|site| described(site, &stream, id))?;
-                let (note, id) = (format!("This will count again at all sites: {what}."), revert_id(&id));
-                Plan { data, ..plan("Bring an event back".to_owned(), &note, Statement::Revert { stream, id }) }
+                let effect = "The event will count again at all sites.";
+                source.inspect(|site| revert(site, stream, [id, revert_id(&id)], "Bring back", effect))?
             }
             Action::Settle { table, key, column, chosen, other } => {
                 let choice = settle::Choice { table, key, column, chosen, other };
@@ -200,9 +197,11 @@ fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> R
     let names = BTreeSet::from_iter(reached.iter().filter_map(|line| line.stream.as_deref().map(plain)));
     let names = Vec::from_iter(names).join(", ");
     let mut notes = vec![
-        format!("This covers {events} here, in {names}, and those that other sites write before they hear of the order."),
-        "Readers lose the content at once. Each site destroys it after its waiting time, by default 7 days. Until then \
-         you can restore it."
+        "The content will be destroyed at all sites.".to_owned(),
+        format!(
+            "This site has {events} of the key, in {names}. The order also covers those that other sites write before it reaches them."
+        ),
+        "Readers lose the content at once. You can restore it during a site's waiting time, by default 7 days."
             .to_owned(),
     ];
     let [deleted, unlinked] =
@@ -266,11 +265,30 @@ pub fn event(site: &dyn Inspect, stream: &str, id: Uuid, chars_max: usize) -> Re
     found.ok_or_else(|| Error::new(Kind::NotFound, format!("stream \"{stream}\" has no event with id {id}")))
 }
 
-/// Describes an event in a line. Also returns the beginning of its data, if it has any.
-pub fn described(site: &dyn Inspect, stream: &str, id: Uuid) -> Result<(String, Option<String>)> {
+/// Plans to revert the second of two events, and describes the first.
+fn revert(site: &dyn Inspect, stream: String, [shown, id]: [Uuid; 2], verb: &str, effect: &str) -> Result<Plan> {
+    let Described { name, origin, data } = described(site, &stream, shown)?;
+    let notes = vec![effect.to_owned(), format!("It was written to {} {origin}.", plain(&stream))];
+    let statement = Statement::Revert { stream, id };
+    Ok(Plan { title: format!("{verb} {name}"), notes, data, statement, basis: Vec::new() })
+}
+
+/// An event in words.
+pub struct Described {
+    /// Its type and key.
+    pub name: String,
+    /// Its site and time.
+    pub origin: String,
+    /// The beginning of its data, if it has any.
+    pub data: Option<String>,
+}
+
+pub fn described(site: &dyn Inspect, stream: &str, id: Uuid) -> Result<Described> {
     let event = event(site, stream, id, VALUE_CHARS_MAX)?;
-    let (kind, author, time) =
-        (plain(&event.kind), plain(&site.site_name(event.dot.site)?), moment(event.hlc.millis()));
     let key = event.key.as_deref().map(|key| format!(" {}", plain(key))).unwrap_or_default();
-    Ok((format!("{kind}{key} at {author}, {time}"), Some(event.data).filter(|data| data != "{}")))
+    Ok(Described {
+        name: plain(&event.kind) + &key,
+        origin: format!("at {}, {}", plain(&site.site_name(event.dot.site)?), moment(event.hlc.millis())),
+        data: Some(event.data).filter(|data| data != "{}"),
+    })
 }

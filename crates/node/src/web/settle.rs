@@ -16,7 +16,7 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, Side, Table};
 use crate::store::New;
 use crate::view::{View, shown};
-use crate::web::plan::{Plan, described, event};
+use crate::web::plan::{Described, Plan, described, event};
 use crate::web::statement::Statement;
 use crate::web::text::plain;
 
@@ -78,7 +78,8 @@ pub fn plan(site: &dyn Inspect, choice: &Choice, actor: &str) -> Result<Plan> {
             Plan { title, notes, data: None, statement, basis }
         }
         Err(why) => {
-            let (other, data) = described(site, &table.stream, choice.other)?;
+            let Described { name, origin, data } = described(site, &table.stream, choice.other)?;
+            let other = format!("{name} {origin}");
             let instead = format!("Instead, the other event is reverted, with all that it did: {other}.");
             let notes = vec![why, instead, "An earlier write that it had replaced may then show again.".to_owned()];
             Plan { title, notes, data, statement: Statement::Revert { stream: table.stream, id: choice.other }, basis }

@@ -148,7 +148,7 @@ impl<'a> OtherSite<'a> {
     }
 
     /// Returns the number of events that wait for it, here or at its hub.
-    pub fn to_send(&self) -> Option<u64> {
+    pub fn unsent(&self) -> Option<u64> {
         let Some(peer) = self.peer else { return self.status?.lacks };
         peer.to_send.or((peer.is_synced == Some(true) || peer.to_send_max == Some(0)).then_some(0))
     }
@@ -160,7 +160,7 @@ impl<'a> OtherSite<'a> {
         let to_receive =
             to_receive.filter(|events| *events > 0 || !matches!(self.state, State::Away | State::NoContact));
         let to_send_max = self.peer.and_then(|peer| peer.to_send_max).map(|max| format!("up to {}", number(max)));
-        [self.to_send().map(number).or(to_send_max), to_receive.map(number)]
+        [self.unsent().map(number).or(to_send_max), to_receive.map(number)]
             .map(|figure| figure.map_or_else(|| faint("unknown"), |figure| html! { (figure) }))
     }
 

@@ -28,7 +28,7 @@ impl Summariser {
 
     pub fn summarise(&self, overview: Overview) -> Summary {
         let (sites, has_peers) = (other_sites(&overview, false), overview.has(Part::Peers));
-        let lags: Vec<Option<u64>> = sites.iter().filter(|site| site.peer.is_some()).map(OtherSite::to_send).collect();
+        let lags: Vec<Option<u64>> = sites.iter().filter(|site| site.peer.is_some()).map(OtherSite::unsent).collect();
         let is_known = has_peers && (lags.is_empty() || lags.iter().any(Option::is_some));
         let figures = Figures {
             in_contact: has_peers.then(|| sites.iter().filter(|site| site.state.is_in_contact()).count() as u64),

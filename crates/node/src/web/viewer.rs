@@ -79,10 +79,14 @@ impl Viewer {
 
     /// Shows the button of a form that asks for an action like this one.
     pub fn submit(&self, action: &Action) -> Markup {
+        self.labelled_submit(action, action.label())
+    }
+
+    pub fn labelled_submit(&self, action: &Action, label: &str) -> Markup {
         let why = self.hindrance(action);
         html! {
             input type="hidden" name="do" value=(action.name());
-            button.danger[action.is_dangerous()] disabled[why.is_some()] title=[why] { (action.label()) }
+            button.danger[action.is_dangerous()] disabled[why.is_some()] title=[why] { (label) }
         }
     }
 

@@ -11,7 +11,7 @@ use crate::web::action::Action;
 use crate::web::form::field;
 use crate::web::login::Person;
 use crate::web::parts::json::{line, tree};
-use crate::web::parts::{Tone, copy_button, crumbs, link_button, notice, pill};
+use crate::web::parts::{Tone, accent_pill, copy_button, crumbs, link_button, notice, pill};
 use crate::web::plan::Plan;
 use crate::web::run::{self, Outcome};
 use crate::web::section::Section;
@@ -70,7 +70,7 @@ fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -
             @if seen.is_some() { (notice(Tone::Warning, &html! { "Nothing was written" }, &changed, &html! {})) }
             form.card.sheet method="post" action=(action.address()) {
                 div.notes.critical[action.is_dangerous()].accent[!action.is_dangerous()] { (paragraphs(&plan.notes)) }
-                @if let Some(data) = &plan.data { details.data { summary { (line(data)) } (tree(data)) } }
+                @if let Some(data) = &plan.data { h2 { "Its data" } details.data { summary { (line(data)) } (tree(data)) } }
                 h2 { "This " (kind) " will run" (copy_button(&text)) }
                 (statement(&text))
                 input type="hidden" name="seen" value=(plan.fingerprint());
@@ -86,15 +86,16 @@ fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -
     let onward = order.map_or_else(|| action.page(), |id| format!("/order?id={id}"));
     Ok(html! {
         (crumbs)
-        h1 { bdi { (plan.title) } " " (pill(Tone::Ok, "Done")) }
+        h1 { bdi { (plan.title) } " " @if code.is_some() { (accent_pill("○", "Waiting for the device")) } @else { (pill(Tone::Ok, "Done")) } }
         div.card.sheet {
             (paragraphs(&notes))
             @if let Some(code) = &code {
+                div.notes.warning { p { "Copy the code now. It is a secret, and is not shown again." } }
                 div.code {
                     div {
                         h2 { "The code" (copy_button(code)) }
                         pre #code.whole { (code) }
-                        p { "It is a secret, and is not shown again. At the device, run " code { "gundb join CODE" } "." }
+                        p { "At the device, run " code { "gundb join CODE" } ". The QR code has the same text." }
                     }
                     (qr_code(code))
                 }

@@ -158,7 +158,9 @@ fn advice(conflict: &Conflict) -> Option<&'static str> {
         "clash" if conflict.column.is_none() => {
             "Another row had this unique value first, so this row was deleted. Insert it again with another value."
         }
-        "clash" => "Another row had this unique value first. Give this row another one.",
+        "clash" => {
+            "Another row had this unique value first. Give this row another one in your application, or accept it without."
+        }
         "same" => {
             "Both changed this number to the same value. If each added to it, one addition is lost: correct the \
              number, and make the column a sum."

@@ -75,7 +75,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     })?;
     Ok(html! {
         h1 { "Devices" }
-        p.lead { "The sites and devices that are known here. Open one to replace, revoke or retire it." }
+        p.lead { "The sites and devices that are known here. Open one to revoke or retire it. One that has joined by a code can be replaced." }
         (viewer.problems_of(Section::Devices))
         div.card.settings {
             (setting("Add a device", "It joins with a secret code, once.", viewer.button_to(&any_invitation(""), "Invite a device", "/invite")))
@@ -161,7 +161,7 @@ fn revocations(viewer: &Viewer, all: &[Revocation], retired: &BTreeSet<String>, 
         Column::Text("Device"),
         Column::Text("Revoked"),
         Column::MinorText("At site"),
-        Column::Prose("Known to"),
+        Column::Prose("Details"),
         Column::Buttons,
     ];
     let row = |[device, by, time, counts, not_heard, site]: &Revocation| {
@@ -171,8 +171,8 @@ fn revocations(viewer: &Viewer, all: &[Revocation], retired: &BTreeSet<String>, 
             name(by),
             html! {
                 @if counts != "true" { (pill(Tone::Warning, "Does not count here")) " " }
-                @if not_heard.is_empty() { "All sites" }
-                @else { "All sites except " (list(&Vec::from_iter(not_heard.split(", ")), 3)) }
+                @if not_heard.is_empty() { "Known to all sites." }
+                @else { "Not yet known to " (list(&Vec::from_iter(not_heard.split(", ")), 3)) "." }
             },
             html! {
                 @if *by == overview.name { (viewer.button(&Action::TakeBack { site: site.clone() })) }

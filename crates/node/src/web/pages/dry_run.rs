@@ -31,10 +31,9 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         Column::Text("Key"),
         Column::Prose("Content"),
         Column::Figure("Events"),
-        Column::Note("Found by"),
+        Column::Text("Found by"),
     ];
     let tables = site.tables().unwrap_or_default();
-    let row = |line| row(site, &tables, line);
     let with_key: BTreeSet<&str> = reached
         .iter()
         .filter(|line| ["key", "former key"].contains(&line.reason.as_str()))
@@ -45,6 +44,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let events = reached.iter().filter_map(|line| line.events).sum();
     // A choice and an order are never on one page, where a changed choice would not count.
     let is_ambiguous = viewer.is_at_database() && streams.is_empty() && with_key.len() > 1;
+    let row = |line| row(site, &tables, line, is_ambiguous);
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
         h1 { "Dry run for " (name(&key)) }
@@ -75,8 +75,9 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     })
 }
 
-fn row(site: &dyn Inspect, tables: &[Table], line: &Reached) -> Vec<Markup> {
+fn row(site: &dyn Inspect, tables: &[Table], line: &Reached, is_ambiguous: bool) -> Vec<Markup> {
     let effect = match line.action.as_str() {
+        _ if is_ambiguous => html! {},
         "forget" => pill(Tone::Neutral, "To forget"),
         "delete" => pill(Tone::Warning, "To delete here"),
         _ => pill(Tone::Warning, "To unlink"),
@@ -123,7 +124,7 @@ fn narrow(key: &str, streams: &BTreeSet<&str>) -> Markup {
     html! {
         form.card.sheet.wide action="/forget" {
             input type="hidden" name="key" value=(key);
-            p { "Several streams have the key " (name(key)) ". Choose those in which it means this person." }
+            p { "Several streams have the key " (name(key)) ". Choose those in which it means this person. Rows that refer to the chosen ones come with them." }
             div.choices {
                 @for stream in streams { label { input type="checkbox" name={ (IN_STREAM) (stream) }; (name(stream)) } }
             }
@@ -140,7 +141,7 @@ fn order(viewer: &Viewer, key: &str, streams: &[String], ordered: &BTreeSet<&str
             @for stream in streams { input type="hidden" name={ (IN_STREAM) (stream) } value="on"; }
             p {
                 "The order removes this content from " (list(&Vec::from_iter(ordered.iter().copied()), 5))
-                " at all sites. You see its statement before it runs."
+                " at all sites."
             }
             (optional("Keep some fields", html! {
                 p.soft { "Name the properties or columns that may stay, such as " code { "sku, qty" } "." }
@@ -148,7 +149,7 @@ fn order(viewer: &Viewer, key: &str, streams: &[String], ordered: &BTreeSet<&str
                     label { span { "Keep in " (short_name(stream)) } input name={ (KEEP) (stream) } autocomplete="off"; }
                 }
             }))
-            p.buttons { (viewer.submit(&Action::Forget { key: String::new(), choices: BTreeMap::new() })) a href="/forgetting" { "Cancel" } }
+            p.buttons { (viewer.labelled_submit(&Action::Forget { key: String::new(), choices: BTreeMap::new() }, "Review the order")) a href="/forgetting" { "Cancel" } }
         }
     }
 }

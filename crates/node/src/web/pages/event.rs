@@ -118,7 +118,7 @@ fn of_order(order: &ReadEvent) -> Markup {
     html! {
         "Forgets "
         @match data["events"].as_object() { Some(events) => (count(events.len() as u64, "event")), None => "events" }
-        @if !kept.is_empty() { ", except " (list(&kept, 5)) } ". "
+        @if !kept.is_empty() { ", and keeps " (list(&kept, 5)) } ". "
         a href={ "/order?id=" (first.unwrap_or(order.id)) } { "Show the order" }
     }
 }

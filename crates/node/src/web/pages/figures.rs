@@ -37,7 +37,7 @@ pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     let all = sites.len() as u64;
     let in_contact = figures.in_contact.map(|sites| html! { @if all == 0 { span.soft { "No peers" } } @else { (number(sites)) small { " of " (number(all)) } } });
     let is_partial =
-        sites.iter().any(|site| site.peer.is_some() && site.state != State::Unused && site.to_send().is_none());
+        sites.iter().any(|site| site.peer.is_some() && site.state != State::Unused && site.unsent().is_none());
     let to_send = figures.to_send.map(|events| html! { @if is_partial { small { "at least " } } (number(events)) });
     let rate = plots.rate.map(|rate| html! { (number(rate)) });
     let rate = rate.or_else(|| figures.events.map(|_| html! { span.soft { "Measuring" } }));

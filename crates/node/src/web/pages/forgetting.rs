@@ -60,7 +60,8 @@ pub fn restored_ms(site: &dyn Inspect, order: &OrderSummary) -> Result<Option<u6
     let Some(event) = site.events(stream, &[order.id], ORDER_CHARS_MAX)?.pop() else { return Ok(None) };
     // The data may be cut, so it is not parsed. An order is restored as a whole, so its first ids tell.
     let ids = Vec::from_iter(event.data.split('"').filter_map(|text| text.parse().ok()).map(|id| restored_id(&id)));
-    Ok(site.events(stream, &ids, 0)?.iter().map(|event| event.hlc.millis()).min())
+    // Copies from before the order were restored after an earlier one.
+    Ok(site.events(stream, &ids, 0)?.iter().filter(|copy| copy.hlc > event.hlc).map(|copy| copy.hlc.millis()).min())
 }
 
 pub fn state_pill(states: &BTreeMap<String, u64>, is_restored: bool) -> Markup {
@@ -71,10 +72,16 @@ pub fn state_pill(states: &BTreeMap<String, u64>, is_restored: bool) -> Markup {
     }
 }
 
-/// Shows how many sites have destroyed the content.
+/// Shows how many sites have destroyed the content, and how many hide it.
 pub fn progress(states: &BTreeMap<String, u64>) -> Markup {
-    let (done, all) = (states.get("destroyed").copied().unwrap_or(0), states.values().sum());
-    html! { (bar(if done == all { Tone::Ok } else { Tone::Neutral }, done, all)) (number(done)) " of " (count(all, "site")) }
+    let [done, hidden] = ["destroyed", "hidden"].map(|state| states.get(state).copied().unwrap_or(0));
+    let all = states.values().sum();
+    html! {
+        (bar(if done == all { Tone::Ok } else { Tone::Neutral }, [done, done + hidden], all))
+        @if done > 0 || hidden == 0 { (number(done)) " destroyed" @if hidden > 0 { ", " } }
+        @if hidden > 0 { (number(hidden)) " hidden" }
+        " " span.soft.time { "of " (count(all, "site")) }
+    }
 }
 
 /// Shows the stream of an order, and counts the other orders of its call.
@@ -88,20 +95,18 @@ pub fn reach(order: &OrderSummary) -> Markup {
 fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str) -> Markup {
     let paging = Paging::of(query, all.len(), ORDERS_MAX);
     let columns = [
-        Column::Text("Order"),
+        Column::Text("Order for"),
         Column::State("State"),
-        Column::Text("Key"),
         Column::Text("Stream"),
         Column::Text("Given"),
         Column::MinorText("At site"),
-        Column::Text("Destroyed by"),
+        Column::Prose("Progress"),
     ];
     let row = |order: &OrderSummary| {
         let is_restored = restored_ms(site, order).is_ok_and(|at_ms| at_ms.is_some());
         vec![
-            html! { a href={ "/order?id=" (order.id) } { code { (short(order.id)) } } },
+            html! { a href={ "/order?id=" (order.id) } { @if let Some(key) = &order.key { (name(key)) } @else { code { (short(order.id)) } } } },
             state_pill(&order.states, is_restored),
-            order.key.as_deref().map_or_else(|| faint("not shown"), name),
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },
             name(&order.ordered_by),

@@ -20,7 +20,7 @@ use crate::web::parts::{
     Tone, accent_pill, copyable, crumbs, error_text, facts, faint, link_button, notice, pill, setting,
 };
 use crate::web::section::Section;
-use crate::web::text::{capitalized, count, list, name, number, parse_moment, sentence, short_name};
+use crate::web::text::{capitalized, count, list, message, name, number, parse_moment, short_name};
 use crate::web::viewer::Viewer;
 
 /// Maximum sites on one page of an order. The receipt has all.
@@ -62,7 +62,7 @@ impl Order {
             Ok(None) => html! {},
             Ok(Some(at_ms)) => {
                 let body = html! {
-                    p { "It was appended again on " (time(*at_ms)) ", so the person is not forgotten. The sites below destroy only the earlier copy." }
+                    p { "It was appended again on " (time(*at_ms)) ", so this order has no effect. The sites below destroy only the earlier copy." }
                 };
                 notice(Tone::Warning, &html! { "The content was restored" }, &body, &html! {})
             }
@@ -92,7 +92,7 @@ impl Order {
     }
 
     /// Returns the facts that say nothing about the person.
-    fn facts(&self) -> [(&'static str, Markup); 4] {
+    fn facts(&self) -> [(&'static str, Markup); 3] {
         let kept = |order: &OrderSummary| match order.keep.is_empty() {
             true => faint("none"),
             false => list(&Vec::from_iter(order.keep.iter().map(String::as_str).filter(|path| is_named(path))), 50),
@@ -101,7 +101,6 @@ impl Order {
             ("Given", self.fact(|order| time(order.ordered_ms))),
             ("At site", self.fact(|order| short_name(&order.ordered_by))),
             ("Fields kept", self.fact(kept)),
-            ("Destroyed by", progress(&self.states)),
         ]
     }
 }
@@ -115,7 +114,8 @@ fn tone_of(state: &str) -> Tone {
     }
 }
 
-fn sites(lines: &[[String; 5]]) -> Markup {
+/// Shows the states of sites. `more` adds to the reason of a site that has not confirmed.
+fn sites(lines: &[[String; 5]], more: impl Fn(&str) -> Markup) -> Markup {
     let columns = [
         Column::Text("Site"),
         Column::State("State"),
@@ -133,7 +133,7 @@ fn sites(lines: &[[String; 5]]) -> Markup {
             },
             html! { (events.parse().map(number).unwrap_or_default()) },
             parse_moment(destroyed).map(time).unwrap_or_default(),
-            html! { @if !reason.is_empty() { (sentence(&capitalized(reason))) } },
+            html! { @if !reason.is_empty() { (message(reason, 400)) } @if state == "open" { " " (more(site)) } },
         ]
     };
     table(&columns, lines.iter().map(row))
@@ -151,6 +151,11 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let advice = overview.check("forgotten").and_then(|finding| finding.what_to_do.as_deref());
     let mut ids = order.summary.iter().flat_map(|order| &order.parts).chain([&id]);
     let is_named_by_health = advice.is_some_and(|advice| ids.any(|id| advice.contains(&id.to_string())));
+    let others = viewer.other_sites();
+    let contact = |site: &str| match Vec::from_iter(others.iter().filter(|other| other.name == site))[..] {
+        [other] => html! { span.soft { "Last contact: " (other.last_contact(overview.now_ms)) "." } },
+        _ => html! {},
+    };
     let subject = [
         ("Key", order.fact(|order| order.key.as_deref().map(name).unwrap_or_default())),
         ("Stream", order.fact(reach)),
@@ -162,9 +167,9 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (order.restoration())
         @if is_named_by_health { (viewer.problems_of(Section::Forgetting)) }
         (facts(subject.into_iter().chain(order.facts())))
-        div.long { (facts([("Id, for your records", copyable(&id.to_string()))])) }
+        div.long { (facts([("Progress", progress(&order.states)), ("Id, for your records", copyable(&id.to_string()))])) }
         h2 { "Sites " small { "As of each site's last acknowledgement" } }
-        (sites(paging.entries(&order.lines)))
+        (sites(paging.entries(&order.lines), contact))
         (paging.links())
         h2 { "Manage" }
         div.card.settings {
@@ -176,7 +181,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 (setting("If a site is gone for good", "The order waits even for a revoked site, until you retire it.", link_button("Open Devices", "/devices")))
             }
             @if is_here(&["open", "hidden"]) && !is_here(&["stopped"]) && !order.is_restored() {
-                (setting("If you are in doubt", "This site then destroys nothing until you decide.", viewer.button(&Action::StopForgetting { id })))
+                (setting("If you are in doubt", "Keep this site from destroying the content until you decide.", viewer.button(&Action::StopForgetting { id })))
             }
             @if is_here(&["open", "hidden", "stopped"]) && !order.is_restored() {
                 (setting("If the order is wrong", "This site still has the content, and brings it back for all sites.", viewer.button(&Action::RestoreForgotten { id })))
@@ -214,7 +219,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
             @if !order.is_restored() { (result) }
             div.long { (facts(printed)) }
             (facts(order.facts()))
-            (sites(&order.lines))
+            (sites(&order.lines, |_| html! {}))
             p.soft {
                 span { b { "Destroyed" } ": the site has removed the content from its database." }
                 span { b { "Hidden" } ": readers no longer get it there, but it can still be restored." }

@@ -70,28 +70,30 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (heading)
         (deviation)
         @for conflict in &conflicts { (conflict.shown(viewer)) }
-        section #step {
-            h2 {
-                @if at < steps.len() { "After" } @else if deviation.0.is_empty() { "Now, after" } @else { "By its events, after" }
-                " change " (number(at as u64)) " of " (number(steps.len() as u64))
-            }
-            (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
-            @if let Some(event) = event_of(step) {
-                p.card.paging {
-                    span { (context.title(event)) " " (origin(event, viewer.overview())) }
-                    (undo(viewer, &shown.stream, event, context.is_reverted(event.id)))
+        div.steps {
+            @if steps.len() > 1 {
+                form.search.tools action="/row" {
+                    input type="hidden" name="table" value=(shown.name);
+                    input type="hidden" name="key" value=(key);
+                    label.slider {
+                        "Through time" span { "1" } input #at type="range" name="at" min="1" max=(steps.len()) value=(at);
+                        span { (number(steps.len() as u64)) }
+                    }
+                    button { "Show" }
                 }
             }
-        }
-        @if steps.len() > 1 {
-            form.search.tools action="/row" {
-                input type="hidden" name="table" value=(shown.name);
-                input type="hidden" name="key" value=(key);
-                label.slider {
-                    "Through time" span { "1" } input #at type="range" name="at" min="1" max=(steps.len()) value=(at);
-                    span { (number(steps.len() as u64)) }
+            section #step {
+                h2 {
+                    @if at < steps.len() { "After" } @else if deviation.0.is_empty() { "Now, after" } @else { "By its events, after" }
+                    " change " (number(at as u64)) " of " (number(steps.len() as u64))
                 }
-                button { "Show" }
+                (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
+                @if let Some(event) = event_of(step) {
+                    p.card.paging {
+                        span { (context.title(event)) " " (origin(event, viewer.overview())) }
+                        (undo(viewer, &shown.stream, event, context.is_reverted(event.id)))
+                    }
+                }
             }
         }
         h2 { "All changes" }

@@ -69,7 +69,12 @@ fn row(stream: &StreamSize, listed: &Listed) -> Vec<Markup> {
         stream_link(&stream.name),
         stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),
         size(stream.bytes),
-        size(stream.bytes_a_day),
+        // The first day says nothing about growth.
+        if stream.bytes_a_day.is_some() && stream.bytes_a_day >= stream.bytes {
+            faint("new")
+        } else {
+            size(stream.bytes_a_day)
+        },
         html! {
             @if listed.tables.is_none() { (faint("unknown")) }
             @for (at, table) in tables.enumerate() { @if at > 0 { ", " } (table_link(&table.name)) }

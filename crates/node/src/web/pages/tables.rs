@@ -173,7 +173,7 @@ fn clashes(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
     let is_complete = found.is_some_and(Found::is_complete);
     html! {
         @if !all.is_empty() {
-            @let title = html! { (count(all.len() as u64, "row")) " lost a clash of unique values" };
+            @let title = html! { (count(all.len() as u64, "row")) " gave way to another with the same unique value" };
             @let body = html! { p { "Give each row another value in your application, or accept it as it is." } };
             div.joined #clashes { (notice(Tone::Warning, &title, &body, &html! {})) (table(&columns, paging.entries(&all).iter().map(row))) }
             (paging.links())
@@ -207,7 +207,7 @@ fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
 }
 
 fn view_row(view: &Table) -> Vec<Markup> {
-    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), faint("gundb computes its rows.")]
+    vec![table_link(&view.name), accent_pill("≡", "View"), stream_link(&view.stream), html! {}]
 }
 
 fn list(rows: Vec<Vec<Markup>>, query: &str) -> Markup {
@@ -231,7 +231,7 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
         let supply = match block.left {
             _ if block.first == 0 => pill(Tone::Critical, "Waits for keys"),
             Some(0) => pill(Tone::Critical, "Used up"),
-            Some(left) => bar(Tone::Neutral, left, block.last.saturating_sub(block.first) + 1),
+            Some(left) => bar(Tone::Neutral, [left; 2], block.last.saturating_sub(block.first) + 1),
             None => html! {},
         };
         let left = block.left.map_or_else(|| faint("unknown"), |left| html! { (number(left)) });

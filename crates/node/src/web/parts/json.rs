@@ -48,7 +48,9 @@ pub fn line(text: &str) -> Markup {
             cut(text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text), PAIR_CHARS_MAX)
         }
         Node::Group { is_object, total, is_whole, .. } => {
-            html! { @if !is_whole { "at least " } (size(*is_object, *total)) }
+            html! {
+                (if *is_object { "{" } else { "[" }) @if !is_whole { "at least " } (size(*is_object, *total)) (if *is_object { "}" } else { "]" })
+            }
         }
     };
     match (Splitter { rest: text, nodes_left: NODES_MAX }).node(0) {
@@ -61,7 +63,7 @@ pub fn line(text: &str) -> Markup {
 }
 
 fn size(is_object: bool, total: usize) -> String {
-    count(total as u64, if is_object { "member" } else { "item" })
+    count(total as u64, if is_object { "field" } else { "item" })
 }
 
 impl<'a> Splitter<'a> {

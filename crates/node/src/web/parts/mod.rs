@@ -135,10 +135,15 @@ pub fn search(field: &str, label: &str, value: &str) -> Markup {
     }
 }
 
-/// Shows a part of a whole as a bar. It repeats a figure, so it is hidden from screen readers.
-pub fn bar(tone: Tone, part: u64, whole: u64) -> Markup {
-    let percent = (u128::from(part) * 100).checked_div(u128::from(whole)).unwrap_or(0).min(100);
-    html! { svg class={ "bar " (tone.class()) } aria-hidden="true" { rect width={ (percent) "%" } height="100%" {} } }
+/// Shows a part of a whole as a bar, and a larger part more lightly. It repeats figures, so screen readers skip it.
+pub fn bar(tone: Tone, [part, larger]: [u64; 2], whole: u64) -> Markup {
+    let percent = |part: u64| (u128::from(part) * 100).checked_div(u128::from(whole)).unwrap_or(0).min(100);
+    html! {
+        svg class={ "bar " (tone.class()) } aria-hidden="true" {
+            rect width={ (percent(larger)) "%" } height="100%" opacity=".45" {}
+            rect width={ (percent(part)) "%" } height="100%" {}
+        }
+    }
 }
 
 /// Shows a word in place of a missing value.

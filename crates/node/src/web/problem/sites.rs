@@ -81,7 +81,7 @@ fn of_link(site: &OtherSite, now_ms: u64) -> Problem {
             p { (message(expected.as_deref().unwrap_or(reason), 2 * MESSAGE_MAX)) }
         }
         p {
-            @if let Some(lacks) = site.to_send().filter(|lacks| *lacks > 0) { "It lacks " (count(lacks, "event")) ". " }
+            @if let Some(lacks) = site.unsent().filter(|lacks| *lacks > 0) { "It lacks " (count(lacks, "event")) ". " }
             (advice(what_to_do))
         }
     };
