@@ -70,7 +70,7 @@ def test_the_demo_is_photographed(tmp_path: Path) -> None:
             flights = f"SELECT type, tail, data FROM timetable ORDER BY n LIMIT {[2, 3, 7, 12, 9, 4, 1][step % 7]}"
             run("psql", "-X", jfk, "-c", f"INSERT INTO flights (type, key, data) {flights}")
             time.sleep(2)
-        browser.shows("lga is paused", "Equal")
+        browser.shows("1 problem needs", "lga is paused", "Equal")
         browser.look(1280, "light", 600)
         browser.photograph(Path(os.environ["GUNDB_SCREENSHOTS"], "demo.png"))
     finally:

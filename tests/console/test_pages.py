@@ -114,7 +114,7 @@ def test_a_tracked_table_is_settled_column_by_column(sites: Sites, browser: Brow
     sites.clinic.answers("SELECT who, since FROM bed", "Eva|2026-01-02")
     browser.go("Streams")
     browser.press("bed", near="bed")
-    browser.press("Updated")
+    browser.press('["A", 1]', near="Updated")
     browser.follow("its row", '//dd/a[. = "bed"]')
     browser.shows("by ana at hub")
     browser.press("bed")
@@ -148,7 +148,7 @@ def test_streams_are_live_and_rows_go_back_in_time(sites: Sites, browser: Browse
     browser.unfold("second")
     assert browser.driver.find_element(By.CSS_SELECTOR, "details[open] .json").text == '{\n"phone": "second"\n}'
 
-    browser.press("Updated", near="third")
+    browser.press(MARKUP, near="third")
     browser.press("patient")
     browser.shows("Now, after change 3 of 3", "phone second → third")
     browser.fill("Through time", Keys.LEFT)
@@ -320,7 +320,7 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
     browser.go("Tables")
     assert "self" in browser.run("Compare now")
     browser.press("Continue")
-    browser.shows("Last result: equal")
+    browser.shows("Last self-check: equal")
     if hub.is_edge:
         return
 

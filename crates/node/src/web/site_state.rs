@@ -50,11 +50,6 @@ impl State {
         }
     }
 
-    /// Returns true if events reach the site as they are written. On a busy line it is rarely up to date.
-    pub fn is_in_contact(self) -> bool {
-        self >= State::Exchanging
-    }
-
     fn of(peer: Option<&PeerStatus>, status: &SiteStatus) -> State {
         let lag = peer.map_or((status.lacks, None, None), |peer| (peer.to_send, peer.to_receive, peer.is_synced));
         match (status.state.as_str(), status.status) {
@@ -105,6 +100,12 @@ pub fn other_sites(overview: &Overview, is_old: bool) -> Vec<OtherSite<'_>> {
 impl<'a> OtherSite<'a> {
     pub fn id(&self) -> Option<SiteId> {
         self.status.and_then(|status| status.site).or(self.peer.and_then(|peer| peer.site))
+    }
+
+    /// Returns true if events reach the site as they are written. On a busy line it is rarely up to date.
+    pub fn is_in_contact(&self) -> bool {
+        let is_connected = self.status.is_some_and(|status| status.state == "connected");
+        self.state >= State::Exchanging || self.state == State::Troubled && is_connected
     }
 
     /// Returns the address of its page. A site chooses its own name, which may be that of another.

@@ -31,7 +31,7 @@ impl Summariser {
         let lags: Vec<Option<u64>> = sites.iter().filter(|site| site.peer.is_some()).map(OtherSite::unsent).collect();
         let is_known = has_peers && (lags.is_empty() || lags.iter().any(Option::is_some));
         let figures = Figures {
-            in_contact: has_peers.then(|| sites.iter().filter(|site| site.state.is_in_contact()).count() as u64),
+            in_contact: has_peers.then(|| sites.iter().filter(|site| site.is_in_contact()).count() as u64),
             to_send: is_known.then(|| lags.iter().flatten().fold(0, |sum: u64, lag| sum.saturating_add(*lag))),
             events: overview.events,
         };

@@ -77,7 +77,7 @@ impl Viewer {
         }
     }
 
-    /// Shows the button of a form that asks for an action like this one.
+    /// Shows the button of a form that leads to the question about an action like this one.
     pub fn submit(&self, action: &Action) -> Markup {
         self.labelled_submit(action, action.label())
     }
@@ -86,7 +86,7 @@ impl Viewer {
         let why = self.hindrance(action);
         html! {
             input type="hidden" name="do" value=(action.name());
-            button.danger[action.is_dangerous()] disabled[why.is_some()] title=[why] { (label) }
+            button.danger[action.is_dangerous() && label == action.label()] disabled[why.is_some()] title=[why] { (label) }
         }
     }
 

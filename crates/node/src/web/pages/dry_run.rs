@@ -78,8 +78,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
 fn row(site: &dyn Inspect, tables: &[Table], line: &Reached, is_ambiguous: bool) -> Vec<Markup> {
     let effect = match line.action.as_str() {
         _ if is_ambiguous => html! {},
-        "forget" => pill(Tone::Neutral, "To forget"),
-        "delete" => pill(Tone::Warning, "To delete here"),
+        "forget" => pill(Tone::Critical, "To forget"),
+        "delete" => pill(Tone::Critical, "To delete here"),
         _ => pill(Tone::Warning, "To unlink"),
     };
     let tracked = tables.iter().find(|table| Some(&table.name) == line.table.as_ref());

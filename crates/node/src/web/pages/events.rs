@@ -9,7 +9,7 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Inspect, Selection};
 use crate::web::form::{filled, required, with_field};
 use crate::web::pages::event::{Context, is_plain, undo};
-use crate::web::pages::{author, event_address};
+use crate::web::pages::{author, event_address, short};
 use crate::web::parts::json::{line, tree};
 use crate::web::parts::table::{Column, Row, table};
 use crate::web::parts::{copyable, crumbs, empty, link_button};
@@ -29,8 +29,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     // A lock on another stream hides the total, and nothing else.
     let total = site.clock().map(|clock| clock.iter().filter(|dot| dot.stream == id).map(|dot| dot.seq).sum());
     let columns = [
-        Column::Text("Type"),
-        Column::State("Key"),
+        Column::Text("Key"),
+        Column::State("Type"),
         Column::Prose("Data"),
         Column::Note("Written by"),
         Column::Note("Time (UTC)"),
@@ -40,10 +40,11 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let row = |event: &ReadEvent| {
         let (address, time) = (event_address(&stream, event.id), moment(event.hlc.millis()));
         let is_of_today = time.split(' ').next() == today.split(' ').next();
+        let key = event.key.as_deref().filter(|key| !key.is_empty());
         let cells = vec![
-            html! { a href=(address) { (context.title(event)) } },
-            html! { @if let Some(key) = &event.key { span.key { (name(key)) } } },
-            data(event, html! { (context.marks(event)) (context.words(event)) }, &address),
+            html! { a href=(address) { @if let Some(key) = key { (name(key)) } @else { code { (short(event.id)) } } } },
+            html! { span.type { (context.title(event)) } " " (context.marks(event)) },
+            data(event, context.words(event), &address),
             author(event, viewer.overview()),
             html! { (time.trim_end_matches(" UTC").split(' ').skip(usize::from(is_of_today)).collect::<Vec<_>>().join(" ")) },
             undo(viewer, &stream, event, context.is_reverted(event.id)),

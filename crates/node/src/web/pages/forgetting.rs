@@ -78,9 +78,9 @@ pub fn progress(states: &BTreeMap<String, u64>) -> Markup {
     let all = states.values().sum();
     html! {
         (bar(if done == all { Tone::Ok } else { Tone::Neutral }, [done, done + hidden], all))
-        @if done > 0 || hidden == 0 { (number(done)) " destroyed" @if hidden > 0 { ", " } }
-        @if hidden > 0 { (number(hidden)) " hidden" }
-        " " span.soft.time { "of " (count(all, "site")) }
+        @if done > 0 || hidden == 0 { "Destroyed at " (number(done)) @if hidden > 0 { ", hidden at " (number(hidden)) } }
+        @else { "Hidden at " (number(hidden)) }
+        " of " (count(all, "site"))
     }
 }
 
@@ -97,20 +97,20 @@ fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str
     let columns = [
         Column::Text("Order for"),
         Column::State("State"),
+        Column::Prose("Progress"),
         Column::Text("Stream"),
         Column::Text("Given"),
         Column::MinorText("At site"),
-        Column::Prose("Progress"),
     ];
     let row = |order: &OrderSummary| {
         let is_restored = restored_ms(site, order).is_ok_and(|at_ms| at_ms.is_some());
         vec![
             html! { a href={ "/order?id=" (order.id) } { @if let Some(key) = &order.key { (name(key)) } @else { code { (short(order.id)) } } } },
             state_pill(&order.states, is_restored),
+            html! { @if !is_restored { (progress(&order.states)) } },
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },
             name(&order.ordered_by),
-            html! { @if !is_restored { (progress(&order.states)) } },
         ]
     };
     let whose = html! { "Each order appears here with the state of every site, if your role may see it." };

@@ -99,7 +99,7 @@ impl Order {
         };
         [
             ("Given", self.fact(|order| time(order.ordered_ms))),
-            ("At site", self.fact(|order| short_name(&order.ordered_by))),
+            ("Given at site", self.fact(|order| short_name(&order.ordered_by))),
             ("Fields kept", self.fact(kept)),
         ]
     }
@@ -208,7 +208,8 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
     };
     let printed = [
         ("Order", html! { code { (order.id) } }),
-        ("Receipt made", html! { "at " (short_name(&viewer.overview().name)) ", " (time(site.now_ms()?)) }),
+        ("Receipt made", time(site.now_ms()?)),
+        ("Made at site", short_name(&viewer.overview().name)),
     ];
     let back = format!("/order?id={}", order.id);
     Ok(html! {
@@ -217,8 +218,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
         div.document {
             (order.restoration())
             @if !order.is_restored() { (result) }
-            div.long { (facts(printed)) }
-            (facts(order.facts()))
+            (facts(printed.into_iter().chain(order.facts())))
             (sites(&order.lines, |_| html! {}))
             p.soft {
                 span { b { "Destroyed" } ": the site has removed the content from its database." }

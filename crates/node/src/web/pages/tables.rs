@@ -66,6 +66,7 @@ fn sections(
             let row = |state| table_row(state, with_rows);
             list(others.into_iter().map(row).chain(views).chain(local.into_iter().map(row)).collect(), query)
         })?)
+        @if !with_rows.is_empty() { h2 { "Upkeep" } }
         (readable(site.key_blocks(), |mut all| {
             all.retain(|block| is_chosen(&block.sequence));
             key_blocks(&all, query)
@@ -200,7 +201,7 @@ fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
         @if let Some(site) = &state.begun_at { span.soft { "Shared first by " (short_name(site)) ". " } }
         @if let Some(why) = &state.why { (message(why, 400)) " " }
         @else if state.sharing == Sharing::Untracked { (faint("It is not tracked here.")) }
-        @if let Some(fix) = &state.fix { p { code { (sentence(fix)) } } }
+        @if let Some(fix) = &state.fix { pre { (sentence(fix)) } }
     };
     let stream = tracked.map(|table| stream_link(&table.stream)).unwrap_or_default();
     vec![if tracked.is_some() { table_link(&state.name) } else { name(&state.name) }, pill, stream, details]
@@ -243,9 +244,11 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
     let is_folded = all.iter().all(is_ample) && filled(query, "keys").is_none();
     html! {
         @if !all.is_empty() {
-            h2 #keys { "Blocks of keys " small { "Each site numbers new rows in a range of its own" } }
-            details.card.folded open[!is_folded] {
-                summary { (count(all.len() as u64, "sequence")) @if all.iter().all(is_ample) { ", with enough keys" } }
+            details #keys.card.folded open[!is_folded] {
+                summary {
+                    "Blocks of keys "
+                    span.soft { (count(all.len() as u64, "sequence")) @if all.iter().all(is_ample) { ", with enough keys" } }
+                }
                 (table(&columns, paging.entries(all).iter().map(row)))
                 (paging.links())
             }
@@ -260,5 +263,5 @@ fn self_check(viewer: &Viewer) -> Markup {
         "gundb compares all rows with their events every day. {detail}{}",
         if detail.is_empty() { "" } else { "." }
     );
-    html! { h2 { "Self-check" } div.card.settings { (setting(&format!("Last result: {}", result.to_lowercase()), &text, viewer.button(&Action::SelfCheck))) } }
+    html! { div.card.settings { (setting(&format!("Last self-check: {}", result.to_lowercase()), &text, viewer.button(&Action::SelfCheck))) } }
 }
