@@ -9,7 +9,7 @@ use crate::site::ReadEvent;
 use crate::site::inspect::{Inspect, Selection};
 use crate::web::form::{filled, required, with_field};
 use crate::web::pages::event::{Context, is_plain, undo};
-use crate::web::pages::{author, event_address, short};
+use crate::web::pages::{author, event_address};
 use crate::web::parts::json::{line, tree};
 use crate::web::parts::table::{Column, Row, table};
 use crate::web::parts::{copyable, crumbs, empty, link_button};
@@ -42,8 +42,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         let is_of_today = time.split(' ').next() == today.split(' ').next();
         let key = event.key.as_deref().filter(|key| !key.is_empty());
         let cells = vec![
-            html! { a href=(address) { @if let Some(key) = key { (name(key)) } @else { code { (short(event.id)) } } } },
-            html! { span.type { (context.title(event)) } " " (context.marks(event)) },
+            html! { a href=(address) { @if let Some(key) = key { (name(key)) } @else { i { "No key" } } } },
+            html! { span.type[is_plain(event)] { (context.title(event)) } " " (context.marks(event)) },
             data(event, context.words(event), &address),
             author(event, viewer.overview()),
             html! { (time.trim_end_matches(" UTC").split(' ').skip(usize::from(is_of_today)).collect::<Vec<_>>().join(" ")) },

@@ -206,8 +206,12 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
             &html! {},
         ),
     };
+    let [given, given_at, kept] = order.facts();
     let printed = [
         ("Order", html! { code { (order.id) } }),
+        kept,
+        given,
+        given_at,
         ("Receipt made", time(site.now_ms()?)),
         ("Made at site", short_name(&viewer.overview().name)),
     ];
@@ -218,7 +222,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
         div.document {
             (order.restoration())
             @if !order.is_restored() { (result) }
-            (facts(printed.into_iter().chain(order.facts())))
+            (facts(printed))
             (sites(&order.lines, |_| html! {}))
             p.soft {
                 span { b { "Destroyed" } ": the site has removed the content from its database." }

@@ -63,7 +63,7 @@ fn sections(
             all.sort_by_key(|table| table.sharing);
             let (local, others) = all.iter().filter(|table| is_chosen(&table.name)).partition::<Vec<_>, _>(|table| table.sharing == Sharing::Local);
             let views = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).map(view_row);
-            let row = |state| table_row(state, with_rows);
+            let row = |state| table_row(state, with_rows, &viewer.overview().name);
             list(others.into_iter().map(row).chain(views).chain(local.into_iter().map(row)).collect(), query)
         })?)
         @if !with_rows.is_empty() { h2 { "Upkeep" } }
@@ -98,7 +98,8 @@ fn problems(
     findings
         .retain(|finding| finding.status != Status::Ok && !(has_clashes && finding.message.starts_with("Clashes of")));
     for finding in findings.iter_mut().filter(|finding| finding.message.starts_with("Neither tracked nor skipped")) {
-        finding.what_to_do = finding.what_to_do.take().map(|next| format!("The list below says why. {next}"));
+        finding.what_to_do =
+            finding.what_to_do.take().map(|next| format!("First mend each table that is refused below. {next}"));
     }
     findings.sort_by_key(|finding| Tone::of(finding.status));
     let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
@@ -185,7 +186,7 @@ fn clashes(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
     }
 }
 
-fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
+fn table_row(state: &TableState, with_rows: &[Table], own_name: &str) -> Vec<Markup> {
     // Being tracked is no evidence that the rows are the same everywhere, so it is not green.
     let pill = match state.sharing {
         Sharing::Refused => pill(Tone::Warning, "Refused"),
@@ -198,7 +199,7 @@ fn table_row(state: &TableState, with_rows: &[Table]) -> Vec<Markup> {
     let details = html! {
         @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
         @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
-        @if let Some(site) = &state.begun_at { span.soft { "Shared first by " (short_name(site)) ". " } }
+        @if let Some(site) = state.begun_at.as_ref().filter(|site| *site != own_name) { span.soft { "Shared first by " (short_name(site)) ". " } }
         @if let Some(why) = &state.why { (message(why, 400)) " " }
         @else if state.sharing == Sharing::Untracked { (faint("It is not tracked here.")) }
         @if let Some(fix) = &state.fix { pre { (sentence(fix)) } }
@@ -215,7 +216,7 @@ fn list(rows: Vec<Vec<Markup>>, query: &str) -> Markup {
     let paging = Paging::named("tables", query, rows.len(), TABLES_MAX);
     let columns =
         [Column::Text("Name"), Column::State("State"), Column::MinorText("Its events"), Column::Prose("Details")];
-    html! { @if !rows.is_empty() { (table(&columns, paging.entries(&rows).iter().cloned())) (paging.links()) } }
+    html! { @if !rows.is_empty() { div.tables { (table(&columns, paging.entries(&rows).iter().cloned())) } (paging.links()) } }
 }
 
 fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
