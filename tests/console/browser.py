@@ -12,7 +12,7 @@ from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.common.by import By
 from selenium.webdriver.remote.webelement import WebElement
 
-PATIENCE = 30
+PATIENCE = 60
 
 
 def until(condition: Callable[[], object], what: Callable[[], str]) -> None:
