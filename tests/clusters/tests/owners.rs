@@ -5,11 +5,11 @@ use gundb_clusters::subject::Subject;
 
 #[tokio::test]
 async fn transaction_over_more_streams_than_the_lock_table_holds_fails_safely() {
-    // With the default settings, it takes about 40,000 streams to fill the lock table. With these, a few hundred are
-    // enough.
+    // With the default settings, it takes about 40,000 streams to fill the lock table. With these, 1,500 are enough, and
+    // the locks of CREATE EXTENSION still fit.
     let streams = seed::count("GUNDB_STREAMS", 1_500);
     let quick = [
-        ("max_locks_per_transaction", "40"),
+        ("max_locks_per_transaction", "48"),
         ("max_connections", "10"),
         ("max_wal_senders", "0"),
         ("max_worker_processes", "4"),
@@ -33,7 +33,7 @@ async fn transaction_over_more_streams_than_the_lock_table_holds_fails_safely() 
 #[tokio::test]
 async fn a_server_with_more_streams_than_the_lock_table_holds_is_writable_after_a_restart() {
     let settings = [
-        ("max_locks_per_transaction", "40"),
+        ("max_locks_per_transaction", "48"),
         ("max_connections", "10"),
         ("max_wal_senders", "0"),
         ("max_worker_processes", "4"),
