@@ -16,7 +16,7 @@ use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, accent_pill, bar, empty, faint, notice, pill, readable, search, setting};
 use crate::web::problem::Problem;
 use crate::web::section::Section;
-use crate::web::text::{capitalized, count, message, name, number, sentence, short_name, value};
+use crate::web::text::{advice, capitalized, count, message, name, number, sentence, short_name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page, and the number from which tables can be searched.
@@ -52,10 +52,11 @@ fn sections(
     let total = states.as_ref().map_or(0, Vec::len) + with_rows.iter().filter(|one| one.tracked_key.is_none()).count();
     let differences = site.differences();
     let has_differences = differences.as_ref().is_ok_and(|all| !all.is_empty());
+    let refused = states.as_deref().ok().and_then(refused);
     let has_clashes = conflicts.is_some_and(|found| found.clashes().next().is_some());
     Ok(html! {
         (readable(differences, |all| self::differences(viewer, &all, with_rows))?)
-        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, has_clashes, query))?)
+        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, has_clashes, refused.as_ref(), query))?)
         @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (clashes(viewer, conflicts, query)) }
         @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
@@ -87,6 +88,7 @@ fn problems(
     mut findings: Vec<Finding>,
     has_differences: bool,
     has_clashes: bool,
+    refused: Option<&TableState>,
     query: &str,
 ) -> Markup {
     let is_shown = |finding: &&Finding| match finding.check.as_str() {
@@ -97,16 +99,38 @@ fn problems(
     findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
     findings
         .retain(|finding| finding.status != Status::Ok && !(has_clashes && finding.message.starts_with("Clashes of")));
-    for finding in findings.iter_mut().filter(|finding| finding.message.starts_with("Neither tracked nor skipped")) {
-        finding.what_to_do =
-            finding.what_to_do.take().map(|next| format!("First mend each table that is refused below. {next}"));
-    }
     findings.sort_by_key(|finding| Tone::of(finding.status));
     let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
     html! {
-        div.stack { @for finding in paging.entries(&findings) { (viewer.problem(&Problem::of_finding(finding), Some(Section::Tables))) } }
+        div.stack {
+            @for finding in paging.entries(&findings) {
+                @match refused.filter(|_| finding.message.starts_with("Neither tracked nor skipped")) {
+                    Some(table) => (refusal(table, finding)),
+                    None => (viewer.problem(&Problem::of_finding(finding), Some(Section::Tables))),
+                }
+            }
+        }
         (paging.links())
     }
+}
+
+/// Returns the refused table, if it is the only one that waits to be shared.
+fn refused(all: &[TableState]) -> Option<TableState> {
+    match Vec::from_iter(all.iter().filter(|table| ![Sharing::Shared, Sharing::Local].contains(&table.sharing)))[..] {
+        [table] if table.sharing == Sharing::Refused => Some(table.clone()),
+        _ => None,
+    }
+}
+
+/// Shows why a table is not shared, and the two steps that share it.
+fn refusal(table: &TableState, finding: &Finding) -> Markup {
+    let body = html! {
+        ol.remedy {
+            li { (message(table.why.as_deref().unwrap_or_default(), 400)) " " (advice(table.fix.as_deref().unwrap_or_default())) }
+            @if let Some(what_to_do) = &finding.what_to_do { li { (advice(what_to_do)) } }
+        }
+    };
+    notice(Tone::Warning, &html! { (name(&table.name)) " is not shared" }, &body, &html! {})
 }
 
 fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Markup {
