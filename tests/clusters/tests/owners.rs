@@ -5,8 +5,8 @@ use gundb_clusters::subject::Subject;
 
 #[tokio::test]
 async fn transaction_over_more_streams_than_the_lock_table_holds_fails_safely() {
-    // With the default settings, it takes about 40,000 streams to fill the lock table. With these, 1,500 are enough, and
-    // the locks of CREATE EXTENSION still fit.
+    // With the default settings, it takes about 40,000 streams to fill the lock table. With these, 1,500 are enough,
+    // and the locks of CREATE EXTENSION still fit.
     let streams = seed::count("GUNDB_STREAMS", 1_500);
     let quick = [
         ("max_locks_per_transaction", "48"),
