@@ -284,7 +284,7 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     assert "restore" in browser.run("Restore")
     sites.clinic.answers("SELECT phone FROM patient", "0151")
     browser.press("Continue")
-    browser.shows("Restored", "this order has no effect")
+    browser.shows("Restored", "this order is no proof that it is gone")
 
     order()
     browser.run("Stop here")

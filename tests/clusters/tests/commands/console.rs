@@ -298,7 +298,7 @@ async fn streams_are_chosen_before_an_order_and_a_restored_order_is_no_proof() {
     assert!(browser.page("/forgetting", &cookie).contains("Restored"));
     for page in ["order", "receipt"] {
         let page = browser.page(&format!("/{page}?id={id}"), &cookie);
-        assert!(page.contains("this order has no effect") && !page.contains("do=restore"), "{page}");
+        assert!(page.contains("this order is no proof that it is gone") && !page.contains("do=restore"), "{page}");
     }
 }
 

@@ -64,9 +64,10 @@ pub fn restored_ms(site: &dyn Inspect, order: &OrderSummary) -> Result<Option<u6
     Ok(site.events(stream, &ids, 0)?.iter().filter(|copy| copy.hlc > event.hlc).map(|copy| copy.hlc.millis()).min())
 }
 
-pub fn state_pill(states: &BTreeMap<String, u64>, is_restored: bool) -> Markup {
+pub fn state_pill(states: &BTreeMap<String, u64>, restored_ms: &Result<Option<u64>>) -> Markup {
     match overall(states) {
-        _ if is_restored => pill(Tone::Neutral, "Restored"),
+        _ if matches!(restored_ms, Ok(Some(_))) => pill(Tone::Neutral, "Restored"),
+        (Tone::Ok, _) if restored_ms.is_err() => pill(Tone::Unknown, "Destroyed, unless restored"),
         (Tone::Neutral, word) => accent_pill("◐", word),
         (tone, word) => pill(tone, word),
     }
@@ -103,10 +104,11 @@ fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str
         Column::MinorText("At site"),
     ];
     let row = |order: &OrderSummary| {
-        let is_restored = restored_ms(site, order).is_ok_and(|at_ms| at_ms.is_some());
+        let restored_ms = restored_ms(site, order);
+        let is_restored = matches!(restored_ms, Ok(Some(_)));
         vec![
             html! { a href={ "/order?id=" (order.id) } { @if let Some(key) = &order.key { (name(key)) } @else { code { (short(order.id)) } } } },
-            state_pill(&order.states, is_restored),
+            state_pill(&order.states, &restored_ms),
             html! { @if !is_restored { (progress(&order.states)) } },
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },

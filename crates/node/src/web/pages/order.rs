@@ -62,7 +62,7 @@ impl Order {
             Ok(None) => html! {},
             Ok(Some(at_ms)) => {
                 let body = html! {
-                    p { "It was appended again on " (time(*at_ms)) ", so this order has no effect. The sites below destroy only the earlier copy." }
+                    p { "It was appended again on " (time(*at_ms)) ", so this order is no proof that it is gone. The sites below destroy only the earlier copy." }
                 };
                 notice(Tone::Warning, &html! { "The content was restored" }, &body, &html! {})
             }
@@ -162,7 +162,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     ];
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
-        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states, order.is_restored())) }
+        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states, &order.restored_ms)) }
         @if !order.is_restored() { p.lead { (order.progress()) } }
         (order.restoration())
         @if is_named_by_health { (viewer.problems_of(Section::Forgetting)) }
