@@ -117,7 +117,8 @@ COMMENT ON COLUMN gundb.forgotten.ordered_by IS 'Site at which it was given.';
 COMMENT ON COLUMN gundb.forgotten.site IS 'Site whose state the row shows.';
 COMMENT ON COLUMN gundb.forgotten.state IS
     'open: the site may still show content. hidden: it will destroy the content. stopped: it waits for its owner. '
-    'destroyed: it has none left. unmatched: no event had the key. retired: nobody waits for it.';
+    'destroyed: it has none left. restored: a site has appended the content again. unmatched: no event had the key. '
+    'retired: nobody waits for it.';
 COMMENT ON COLUMN gundb.forgotten.reason IS 'Explanation of the state.';
 COMMENT ON COLUMN gundb.forgotten.acknowledged IS 'Time of the site''s last acknowledgement; NULL for this site.';
 GRANT SELECT ON gundb.forgotten TO PUBLIC;

@@ -32,13 +32,15 @@ COMMENT ON FUNCTION gundb.forget_all(text, text[], json) IS
     'stream has the key, or if tracked tables have it that do not refer to each other.';
 
 CREATE FUNCTION gundb.forget_receipt(id uuid)
-    RETURNS TABLE (site text, state text, events bigint, destroyed timestamptz, reason text)
+    RETURNS TABLE (site text, state text, events bigint, destroyed timestamptz, reason text, restored timestamptz,
+                   site_id uuid)
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_forget_receipt';
 COMMENT ON FUNCTION gundb.forget_receipt(uuid) IS
     'Returns a row for each site about all orders that one call of gundb.forget or gundb.forget_all has caused: the '
     'state of the one that is furthest behind, and once all are destroyed, the number of their events at that site '
     'and the time of destruction by its clock. A site before 0.4.0 tells no number, and the time is that of its '
-    'acknowledgement. For owners of the streams, and members of pg_monitor.';
+    'acknowledgement. If a site has restored any of the content, all rows have that time, and none has a time of '
+    'destruction. The UUID tells sites of one name apart. For owners of the streams, and members of pg_monitor.';
 
 CREATE FUNCTION gundb.forget_parts() RETURNS TABLE (id uuid, part_of uuid)
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_forget_parts';

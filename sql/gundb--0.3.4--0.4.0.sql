@@ -221,7 +221,8 @@ ANALYZE pg_catalog.pg_user_mapping;
 
 COMMENT ON COLUMN gundb.forgotten.state IS
     'open: the site may still show content. hidden: it will destroy the content. stopped: it waits for its owner. '
-    'destroyed: it has none left. unmatched: no event had the key. retired: nobody waits for it.';
+    'destroyed: it has none left. restored: a site has appended the content again. unmatched: no event had the key. '
+    'retired: nobody waits for it.';
 
 -- Keys whose only conflicts are of the kinds same and twice have no notes, so the worker must search again.
 DELETE FROM gundb.contested_search WHERE view = 0;

@@ -3,6 +3,7 @@
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::forget::referring;
+use crate::forget::restored::{restored_ms, state_and_reason};
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -115,10 +116,16 @@ sql_function! {
                 Entry::Vacant(entry) => entry.insert(ret::text(&catalog::name_of_site(&site)?)),
             }))
         };
+        let _limited = short_lock_timeout();
         for request in &requests(&log, &members)? {
             let (first, Some(table)) = (&request.first, log.table(request.first.dot.stream)) else { continue };
             let is_owner = catalog::may_own(table.table)?;
-            for (site, standing, acknowledged) in members.standings(request).filter(|_| is_owner || sees_all) {
+            if !is_owner && !sees_all {
+                continue;
+            }
+            let is_restored = restored_ms(&log, [request])?.is_some();
+            for (site, standing, acknowledged) in members.standings(request) {
+                let (state, reason) = state_and_reason(&standing, is_restored);
                 rows.push(&[
                     Some(ret::uuid(first.request.as_bytes())),
                     Some(ret::text(&table.name)),
@@ -127,8 +134,8 @@ sql_function! {
                     Some(ret::hlc(first.hlc)),
                     name(first.dot.site)?,
                     name(site)?,
-                    Some(ret::text(standing.state())),
-                    standing.reason().as_deref().map(ret::text),
+                    Some(ret::text(state)),
+                    reason.as_deref().map(ret::text),
                     acknowledged.map(ret::hlc),
                 ]);
             }
@@ -169,15 +176,19 @@ sql_function! {
             let mut tables = requests.iter().filter_map(|request| log.table(request.first.dot.stream));
             tables.try_for_each(|stream| tracking::refusal::refuse_stranger(stream.table))?;
         }
-        let rows = call.rows();
+        let _limited = short_lock_timeout();
+        let (rows, restored_ms) = (call.rows(), restored_ms(&log, &requests)?);
         for line in members.receipt(&log, &requests)? {
+            let (state, reason) = state_and_reason(&line.standing, restored_ms.is_some());
             let time = |ms: u64| ret::int8((ms.min(gundb_core::Hlc::MAX.millis()) as i64 - POSTGRES_EPOCH_MS) * 1_000);
             rows.push(&[
                 Some(ret::text(&catalog::name_of_site(&line.site)?)),
-                Some(ret::text(line.standing.state())),
+                Some(ret::text(state)),
                 line.events.map(|events| ret::int8(i64::try_from(events).unwrap_or(i64::MAX))),
-                line.destroyed_ms.map(time),
-                line.standing.reason().as_deref().map(ret::text),
+                line.destroyed_ms.filter(|_| restored_ms.is_none()).map(time),
+                reason.as_deref().map(ret::text),
+                restored_ms.map(time),
+                Some(ret::uuid(line.site.0.as_bytes())),
             ]);
         }
         Ok(rows.done())

@@ -15,6 +15,7 @@ use crate::site::admin::{
     Admin, Admission, Code, Consumer, Difference, ORDER_STATES, OrderSummary, Preview, Reached, SITE_ADMITTED,
 };
 use crate::site::forgetting::Forgetting;
+use crate::site::restored::{restored_ms, state_and_reason};
 use crate::site::trust::Trust;
 use crate::store::Edge;
 
@@ -73,10 +74,12 @@ impl Admin for Edge {
                 continue;
             };
             let (mut furthest, mut states) = (BTreeMap::new(), BTreeMap::new());
+            let is_restored = restored_ms(&log, all.iter().copied())?.is_some();
             for (site, standing, _) in all.iter().flat_map(|request| members.standings(request)) {
                 let rank = |state: &&str| ORDER_STATES.iter().position(|one| one == state);
-                let state = furthest.entry(site).or_insert(standing.state());
-                *state = std::cmp::max_by_key(*state, standing.state(), rank);
+                let (own, _) = state_and_reason(&standing, is_restored);
+                let state = furthest.entry(site).or_insert(own);
+                *state = std::cmp::max_by_key(*state, own, rank);
             }
             furthest.into_values().for_each(|state| *states.entry(state.to_owned()).or_default() += 1);
             orders.push(OrderSummary {

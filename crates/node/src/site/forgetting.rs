@@ -9,13 +9,14 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::postgres::connection::{Connection, Record, Value};
+use crate::site::restored::{restored_ms, state_and_reason};
 use crate::store::Edge;
 
 /// Columns of [`Forgetting::orders`], as in `gundb.forgotten`.
 pub const ORDER_COLUMNS: [&str; 7] = ["id", "stream", "key", "ordered_by", "site", "state", "reason"];
 
 /// Columns of [`Forgetting::receipt`], as in `gundb.forget_receipt`.
-pub const RECEIPT_COLUMNS: [&str; 5] = ["site", "state", "events", "destroyed", "reason"];
+pub const RECEIPT_COLUMNS: [&str; 7] = ["site", "state", "events", "destroyed", "reason", "restored", "site_id"];
 
 /// An order that was given.
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -61,15 +62,17 @@ impl Forgetting for Edge {
         let members = log.members()?;
         for request in log.requests(&members)? {
             let (first, from) = (&request.first, rows.len());
+            let is_restored = restored_ms(&log, [&request])?.is_some();
             rows.extend(members.standings(&request).map(|(site, standing, _)| {
+                let (state, reason) = state_and_reason(&standing, is_restored);
                 vec![
                     Some(first.request.to_string()),
                     definitions.name(first.dot.stream).map(str::to_owned),
                     first.key.clone(),
                     Some(definitions.site_name(first.dot.site)),
                     Some(definitions.site_name(site)),
-                    Some(standing.state().to_owned()),
-                    standing.reason(),
+                    Some(state.to_owned()),
+                    reason,
                 ]
             }));
             rows[from..].sort();
@@ -84,9 +87,18 @@ impl Forgetting for Edge {
         if requests.is_empty() {
             return Err(ForgetError::NoRequest(id).into());
         }
+        let restored_ms = restored_ms(&log, &requests)?;
         let row = |ReceiptLine { site, standing, events, destroyed_ms }| {
-            let (site, state) = (Some(definitions.site_name(site)), Some(standing.state().to_owned()));
-            vec![site, state, events.map(|events| events.to_string()), destroyed_ms.and_then(time), standing.reason()]
+            let (state, reason) = state_and_reason(&standing, restored_ms.is_some());
+            vec![
+                Some(definitions.site_name(site)),
+                Some(state.to_owned()),
+                events.map(|events| events.to_string()),
+                destroyed_ms.filter(|_| restored_ms.is_none()).and_then(time),
+                reason,
+                restored_ms.and_then(time),
+                Some(site.to_string()),
+            ]
         };
         let mut rows: Vec<_> = members.receipt(&log, &requests)?.into_iter().map(row).collect();
         rows.sort();
@@ -138,12 +150,13 @@ impl Forgetting for Connection {
 
     fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>> {
         let statement =
-            "SELECT site, state, events::text, (pg_catalog.date_part('epoch', destroyed) * 1000)::bigint::text, reason
-                           FROM gundb.forget_receipt($1::uuid) ORDER BY site COLLATE \"C\"";
+            "SELECT site, state, events::text, (pg_catalog.date_part('epoch', destroyed) * 1000)::bigint::text, reason,
+                    (pg_catalog.date_part('epoch', restored) * 1000)::bigint::text, site_id::text
+               FROM gundb.forget_receipt($1::uuid) ORDER BY site COLLATE \"C\", site_id";
         let row = |row: &Record| {
             let text = |at| Ok::<_, Error>(row.optional(at)?.map(str::to_owned));
-            let destroyed = row.optional(3)?.and_then(|ms| time(ms.parse().ok()?));
-            Ok(vec![text(0)?, text(1)?, text(2)?, destroyed, text(4)?])
+            let moment = |at| Ok::<_, Error>(row.optional(at)?.and_then(|ms| time(ms.parse().ok()?)));
+            Ok(vec![text(0)?, text(1)?, text(2)?, moment(3)?, text(4)?, moment(5)?, text(6)?])
         };
         self.rows(statement, &[Value::Text(&id.to_string())])?.iter().map(row).collect()
     }

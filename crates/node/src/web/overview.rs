@@ -138,6 +138,10 @@ impl Overview {
         states.filter(move |(at, status)| status.state != "here" && !peers.contains(at)).map(|(_, status)| status)
     }
 
+    pub fn own_site(&self) -> Option<SiteId> {
+        self.known.iter().find(|known| known.is_own).map(|known| known.id)
+    }
+
     /// Returns the name of a site, or its UUID.
     pub fn site_name(&self, site: SiteId) -> String {
         self.known.iter().find(|known| known.id == site).map_or_else(|| site.to_string(), |known| known.name.clone())

@@ -39,3 +39,21 @@ fn order_that_drops_a_moved_value_is_reported_until_it_is_restored() {
         assert!(!health(&van).contains(WARNING) && van.says(&["read", "moves"]).contains("77"), "{rule}");
     }
 }
+
+#[test]
+fn restored_order_is_not_listed_as_destroyed() {
+    let root = TempDir::new().unwrap();
+    let van = Site::new(root.path(), "van", &["moves"]);
+    van.says(&["append", "moves", "Sold", "--key", "c7", "--data", r#"{"name": "Ann"}"#]);
+    let forget = || van.says(&["forget", "moves", "--key", "c7"]).split_whitespace().last().unwrap().to_owned();
+    let states = |command: &[&str]| -> Vec<serde_json::Value> {
+        let lines = van.says(&[&["--json", "forgotten"], command].concat());
+        lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["state"].clone()).collect()
+    };
+    let wrong = forget();
+    van.says(&["forgotten", "restore", &wrong]);
+    van.says(&["forgotten", "after", "0s"]);
+    assert_eq!(states(&["receipt", &wrong]), ["restored"]);
+    forget();
+    assert_eq!(states(&[]), ["restored", "destroyed"]);
+}

@@ -3,6 +3,7 @@
 #[path = "../../../../crates/node/tests/processes/browser.rs"]
 mod browser;
 mod console;
+mod console_warnings;
 mod files;
 mod postgres;
 mod script;

@@ -89,7 +89,7 @@ async fn forgetting_by_a_stolen_device_hides_but_the_hub_keeps_the_content() {
 
     let restore = "SELECT gundb.restore_forgotten(id) FROM gundb.forgotten WHERE site = 'hub' AND state = 'stopped'";
     assert_eq!(hub.number(restore).await, 2);
-    until(&hub, &format!("SELECT ({states}) = 'destroyed destroyed'")).await;
+    until(&hub, &format!("SELECT ({states}) = 'restored destroyed'")).await;
     carry(&hub, &behind).await;
     assert_eq!(behind.rows("TABLE v").await, [["ann", "10"]]);
 }

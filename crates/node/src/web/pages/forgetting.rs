@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::forget::restored_id;
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -18,8 +17,6 @@ use crate::web::viewer::Viewer;
 
 /// Maximum orders on one page.
 const ORDERS_MAX: usize = 20;
-/// Maximum characters that are read of an order, to find ids of its events.
-const ORDER_CHARS_MAX: usize = 20_000;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     Ok(html! {
@@ -36,7 +33,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
         }
         h2 { "Orders" }
-        (readable(site.order_summaries(), |all| orders(viewer, site, &all, query))?)
+        (readable(site.order_summaries(), |all| orders(viewer, &all, query))?)
     })
 }
 
@@ -46,6 +43,7 @@ pub fn overall(states: &BTreeMap<String, u64>) -> (Tone, &'static str) {
     match () {
         () if has("unmatched") => (Tone::Warning, "No event had the key"),
         () if has("stopped") => (Tone::Warning, "Stopped"),
+        () if has("restored") => (Tone::Neutral, "Restored"),
         () if has("open") => (Tone::Neutral, "Under way"),
         () if has("hidden") => (Tone::Neutral, "Hidden"),
         () if has("retired") => (Tone::Warning, "Not at retired sites"),
@@ -54,27 +52,18 @@ pub fn overall(states: &BTreeMap<String, u64>) -> (Tone, &'static str) {
     }
 }
 
-/// Returns the time at which any site has restored the content of an order. Its states then concern only the originals.
-pub fn restored_ms(site: &dyn Inspect, order: &OrderSummary) -> Result<Option<u64>> {
-    let Some(stream) = &order.stream else { return Ok(None) };
-    let Some(event) = site.events(stream, &[order.id], ORDER_CHARS_MAX)?.pop() else { return Ok(None) };
-    // The data may be cut, so it is not parsed. An order is restored as a whole, so its first ids tell.
-    let ids = Vec::from_iter(event.data.split('"').filter_map(|text| text.parse().ok()).map(|id| restored_id(&id)));
-    // Copies from before the order were restored after an earlier one.
-    Ok(site.events(stream, &ids, 0)?.iter().filter(|copy| copy.hlc > event.hlc).map(|copy| copy.hlc.millis()).min())
-}
-
-pub fn state_pill(states: &BTreeMap<String, u64>, restored_ms: &Result<Option<u64>>) -> Markup {
+pub fn state_pill(states: &BTreeMap<String, u64>) -> Markup {
     match overall(states) {
-        _ if matches!(restored_ms, Ok(Some(_))) => pill(Tone::Neutral, "Restored"),
-        (Tone::Ok, _) if restored_ms.is_err() => pill(Tone::Unknown, "Destroyed, unless restored"),
-        (Tone::Neutral, word) => accent_pill("◐", word),
+        (Tone::Neutral, word) if !states.contains_key("restored") => accent_pill("◐", word),
         (tone, word) => pill(tone, word),
     }
 }
 
 /// Shows how many sites have destroyed the content, and how many hide it.
 pub fn progress(states: &BTreeMap<String, u64>) -> Markup {
+    if states.contains_key("restored") {
+        return faint("The content was appended again");
+    }
     let [done, hidden] = ["destroyed", "hidden"].map(|state| states.get(state).copied().unwrap_or(0));
     let all = states.values().sum();
     html! {
@@ -93,7 +82,7 @@ pub fn reach(order: &OrderSummary) -> Markup {
     }
 }
 
-fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str) -> Markup {
+fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
     let paging = Paging::of(query, all.len(), ORDERS_MAX);
     let columns = [
         Column::Text("Order for"),
@@ -104,12 +93,10 @@ fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str
         Column::MinorText("At site"),
     ];
     let row = |order: &OrderSummary| {
-        let restored_ms = restored_ms(site, order);
-        let is_restored = matches!(restored_ms, Ok(Some(_)));
         vec![
             html! { a href={ "/order?id=" (order.id) } { @if let Some(key) = &order.key { (name(key)) } @else { code { (short(order.id)) } } } },
-            state_pill(&order.states, &restored_ms),
-            html! { @if !is_restored { (progress(&order.states)) } },
+            state_pill(&order.states),
+            progress(&order.states),
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },
             name(&order.ordered_by),

@@ -8,34 +8,39 @@ use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::error::Result;
-use crate::site::admin::OrderSummary;
+use crate::site::admin::{Admission, OrderSummary};
 use crate::site::inspect::Inspect;
 use crate::web::action::Action;
 use crate::web::pages::event::is_named;
-use crate::web::pages::forgetting::{overall, progress, reach, restored_ms, state_pill};
-use crate::web::pages::{id_in, texts, time};
+use crate::web::pages::forgetting::{overall, progress, reach, state_pill};
+use crate::web::pages::{id_in, short, texts, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{
-    Tone, accent_pill, copyable, crumbs, error_text, facts, faint, link_button, notice, pill, setting,
+    Tone, accent_pill, copyable, crumbs, facts, faint, link_button, notice, pill, setting,
 };
 use crate::web::section::Section;
-use crate::web::text::{capitalized, count, list, message, name, number, parse_moment, short_name};
+use crate::web::text::{capitalized, count, list, message, name, natural_order, number, parse_moment, short_name};
 use crate::web::viewer::Viewer;
 
 /// Maximum sites on one page of an order. The receipt has all.
 const SITES_MAX: usize = 10;
 
+/// A row of `gundb.forget_receipt`: site, state, events, destroyed, reason, restored, UUID.
+type Line = [String; 7];
+
 /// An order with all that its call has caused.
 struct Order {
     id: Uuid,
     summary: Option<OrderSummary>,
-    /// The rows of `gundb.forget_receipt`, the sites that are furthest behind first.
-    lines: Vec<[String; 5]>,
+    /// The sites, those that are furthest behind first.
+    lines: Vec<Line>,
     /// Number of sites by state.
     states: BTreeMap<String, u64>,
-    /// The time at which its content was restored, or the error that hides that.
-    restored_ms: Result<Option<u64>>,
+    /// The time at which its content was restored.
+    restored_ms: Option<u64>,
+    /// Empty if the role may not read them.
+    admissions: Vec<Admission>,
 }
 
 impl Order {
@@ -45,33 +50,40 @@ impl Order {
         let summary =
             site.order_summaries()?.into_iter().find(|order| order.id == asked || order.parts.contains(&asked));
         let id = summary.as_ref().map_or(asked, |order| order.id);
-        let (mut lines, mut states) = (texts::<5>(site.forgetting().receipt(id)?), BTreeMap::new());
-        lines.sort_by_key(|[_, state, ..]| tone_of(state));
+        let (mut lines, mut states) = (texts::<7>(site.forgetting().receipt(id)?), BTreeMap::new());
+        lines.sort_by(|a, b| (tone_of(&a[1]), natural_order(&a[0])).cmp(&(tone_of(&b[1]), natural_order(&b[0]))));
         lines.iter().for_each(|[_, state, ..]| *states.entry(state.clone()).or_default() += 1);
-        let restored_ms = summary.as_ref().map_or(Ok(None), |order| restored_ms(site, order));
-        Ok(Order { id, summary, lines, states, restored_ms })
+        let restored_ms = lines.iter().find_map(|[.., restored, _]| parse_moment(restored));
+        Ok(Order { id, summary, lines, states, restored_ms, admissions: site.admissions().unwrap_or_default() })
     }
 
     fn is_restored(&self) -> bool {
-        matches!(self.restored_ms, Ok(Some(_)))
+        self.restored_ms.is_some()
     }
 
-    /// Warns that the content is back, or that it may be.
+    /// Warns that the content is back.
     fn restoration(&self) -> Markup {
-        match &self.restored_ms {
-            Ok(None) => html! {},
-            Ok(Some(at_ms)) => {
-                let body = html! {
-                    p { "It was appended again on " (time(*at_ms)) ", so this order is no proof that it is gone. The sites below destroy only the earlier copy." }
-                };
-                notice(Tone::Warning, &html! { "The content was restored" }, &body, &html! {})
+        let Some(at_ms) = self.restored_ms else { return html! {} };
+        let body = html! {
+            p { "It was appended again on " (time(at_ms)) ", so this order is no proof that it is gone. The sites below destroy only the earlier copy." }
+        };
+        notice(Tone::Warning, &html! { "The content was restored" }, &body, &html! {})
+    }
+
+    /// Shows the name of a site, and tells it from others of that name, such as the device that it has replaced.
+    fn site(&self, [site, .., id]: &Line) -> Markup {
+        let namesakes = Vec::from_iter(self.lines.iter().filter(|[other, ..]| other == site).map(|[.., id]| id));
+        if namesakes.len() == 1 {
+            return name(site);
+        }
+        let joined = |id: &String| self.admissions.iter().position(|one| id.parse() == Ok(one.site));
+        let last = namesakes.into_iter().map(joined).collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
+        html! {
+            (name(site))
+            small title=(id) {
+                @if last.is_some() { @if joined(id) == last { "Newest device, " } @else { "Earlier device, " } }
+                (id.parse().map(short).unwrap_or_default())
             }
-            Err(error) => notice(
-                Tone::Unknown,
-                &html! { "It is not known whether the content was restored" },
-                &error_text(error),
-                &html! {},
-            ),
         }
     }
 
@@ -108,14 +120,14 @@ impl Order {
 fn tone_of(state: &str) -> Tone {
     match state {
         "destroyed" => Tone::Ok,
-        "hidden" => Tone::Neutral,
+        "hidden" | "restored" => Tone::Neutral,
         "open" | "stopped" | "unmatched" | "retired" => Tone::Warning,
         _ => Tone::Unknown,
     }
 }
 
-/// Shows the states of sites. `more` adds to the reason of a site that has not confirmed.
-fn sites(lines: &[[String; 5]], more: impl Fn(&str) -> Markup) -> Markup {
+/// Shows the states of sites. `more` adds to the reason of a site that has not confirmed, given its UUID.
+fn sites(order: &Order, lines: &[Line], more: impl Fn(&str) -> Markup) -> Markup {
     let columns = [
         Column::Text("Site"),
         Column::State("State"),
@@ -123,9 +135,9 @@ fn sites(lines: &[[String; 5]], more: impl Fn(&str) -> Markup) -> Markup {
         Column::Text("Destroyed"),
         Column::Prose("Reason"),
     ];
-    let row = |[site, state, events, destroyed, reason]: &[String; 5]| {
+    let row = |line @ [_, state, events, destroyed, reason, _, id]: &Line| {
         vec![
-            name(site),
+            order.site(line),
             match state.as_str() {
                 "hidden" => accent_pill("◐", "Hidden"),
                 "open" => pill(Tone::Warning, "Not confirmed"),
@@ -133,7 +145,7 @@ fn sites(lines: &[[String; 5]], more: impl Fn(&str) -> Markup) -> Markup {
             },
             html! { (events.parse().map(number).unwrap_or_default()) },
             parse_moment(destroyed).map(time).unwrap_or_default(),
-            html! { @if !reason.is_empty() { (message(reason, 400)) } @if state == "open" { " " (more(site)) } },
+            html! { @if !reason.is_empty() { (message(reason, 400)) } @if state == "open" { " " (more(id)) } },
         ]
     };
     table(&columns, lines.iter().map(row))
@@ -143,18 +155,17 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let order = Order::read(site, query)?;
     let (id, overview) = (order.id, viewer.overview());
     let paging = Paging::of(query, order.lines.len(), SITES_MAX);
-    // Another site may have this one's name.
+    let own = overview.own_site().map(|site| site.to_string());
     let is_here = |states: &[&str]| {
-        let is_own = |[site, state, ..]: &[String; 5]| *site == overview.name && states.contains(&state.as_str());
-        order.lines.iter().any(is_own)
+        order.lines.iter().any(|[_, state, .., id]| Some(id) == own.as_ref() && states.contains(&state.as_str()))
     };
     let advice = overview.check("forgotten").and_then(|finding| finding.what_to_do.as_deref());
     let mut ids = order.summary.iter().flat_map(|order| &order.parts).chain([&id]);
     let is_named_by_health = advice.is_some_and(|advice| ids.any(|id| advice.contains(&id.to_string())));
     let others = viewer.other_sites();
-    let contact = |site: &str| match Vec::from_iter(others.iter().filter(|other| other.name == site))[..] {
-        [other] => html! { span.soft { "Last contact: " (other.last_contact(overview.now_ms)) "." } },
-        _ => html! {},
+    let contact = |id: &str| match others.iter().find(|other| other.id().is_some_and(|site| id.parse() == Ok(site))) {
+        Some(other) => html! { span.soft { "Last contact: " (other.last_contact(overview.now_ms)) "." } },
+        None => html! {},
     };
     let subject = [
         ("Key", order.fact(|order| order.key.as_deref().map(name).unwrap_or_default())),
@@ -162,14 +173,14 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     ];
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
-        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states, &order.restored_ms)) }
+        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states)) }
         @if !order.is_restored() { p.lead { (order.progress()) } }
         (order.restoration())
         @if is_named_by_health { (viewer.problems_of(Section::Forgetting)) }
         (facts(subject.into_iter().chain(order.facts())))
         div.long { (facts([("Progress", progress(&order.states)), ("Id, for your records", copyable(&id.to_string()))])) }
         h2 { "Sites " small { "As of each site's last acknowledgement" } }
-        (sites(paging.entries(&order.lines), contact))
+        (sites(&order, paging.entries(&order.lines), contact))
         (paging.links())
         h2 { "Manage" }
         div.card.settings {
@@ -223,7 +234,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
             (order.restoration())
             @if !order.is_restored() { (result) }
             (facts(printed))
-            (sites(&order.lines, |_| html! {}))
+            (sites(&order, &order.lines, |_| html! {}))
             p.soft {
                 span { b { "Destroyed" } ": the site has removed the content from its database." }
                 span { b { "Hidden" } ": readers no longer get it there, but it can still be restored." }

@@ -1,0 +1,41 @@
+//! The console shows nothing as done or equal that may not be.
+
+use super::Store;
+use super::console::log_in;
+use gundb_clusters::sites::url;
+use gundb_clusters::{Cluster, Postgres};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restoring_a_later_order_of_a_call_marks_the_whole_call() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let shop = cluster.database("shop").await;
+    shop.run("SELECT gundb.create_stream('visits'), gundb.create_stream('bills')").await;
+    shop.run("SELECT gundb.append(s, 'Noted', '{}', 'k') FROM unnest('{visits, bills}'::text[]) s").await;
+    let id = shop.value("SELECT id FROM gundb.forget_all('k')").await;
+    shop.run("SELECT gundb.restore_forgotten(id) FROM gundb.forget_parts()").await;
+    // This role may not read the streams.
+    shop.run("CREATE ROLE watcher LOGIN IN ROLE pg_monitor").await;
+    let (_web, browser, cookie) = log_in(&cluster, "watcher");
+    assert!(browser.page("/forgetting", &cookie).contains("Restored"));
+    assert!(browser.page(&format!("/receipt?id={id}"), &cookie).contains("this order is no proof"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn receipt_tells_a_replaced_device_from_its_successor() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let shop = cluster.database("shop").await;
+    shop.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device'), gundb.create_stream('visits')").await;
+    let invite = format!("SELECT gundb.invite('till', '{}')", url(cluster.home(), "device", "shop"));
+    let [old, new] = ["old", "new"].map(|name| Store { at: directory.path().join(name).display().to_string() });
+    old.says(&["join", &shop.value(&invite).await]);
+    shop.run("SELECT gundb.retire_site('till'), gundb.revoke_site('till')").await;
+    new.says(&["join", &shop.value(&invite).await]);
+    shop.run("SELECT gundb.append('visits', 'Noted', '{}', 'k')").await;
+    let id = shop.value("SELECT id FROM gundb.forget('visits', 'k')").await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let receipt = browser.page(&format!("/receipt?id={id}"), &cookie);
+    for (state, words) in [("retired", "Earlier device"), ("open", "Newest device")] {
+        let end = format!("SELECT right(site_id::text, 8) FROM gundb.forget_receipt('{id}') WHERE state = '{state}'");
+        assert!(receipt.contains(&format!("{words}, …{}", shop.value(&end).await)), "{receipt}");
+    }
+}
