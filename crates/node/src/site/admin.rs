@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
 use gundb_core::health::Finding;
+use gundb_core::sync::filter::Filter;
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -68,6 +69,8 @@ pub struct Admission {
     pub name: String,
     /// Fingerprint of the code.
     pub code: String,
+    /// The streams that it may send; None if the code only gave it a key.
+    pub push: Option<Filter>,
     /// True if this site has admitted it.
     pub is_own: bool,
 }
@@ -80,9 +83,18 @@ impl Admission {
             site: String,
             name: String,
             invitation: String,
+            push: Vec<String>,
+            pull: Vec<String>,
         }
-        let Data { site, name, invitation } = serde_json::from_str(data).ok()?;
-        Some(Admission { site: site.parse().ok()?, name, code: invitation, is_own })
+        let Data { site, name, invitation, push, pull } = serde_json::from_str(data).ok()?;
+        let push = Filter::parse(&push).ok().filter(|push| !push.is_empty() || !pull.is_empty());
+        Some(Admission { site: site.parse().ok()?, name, code: invitation, push, is_own })
+    }
+
+    /// Returns true if the last code by which this site has joined another does not let it send a stream.
+    pub fn forbids_sending(all: &[Admission], own: SiteId, stream: &str) -> bool {
+        let last = all.iter().rfind(|one| one.site == own && !one.is_own);
+        last.and_then(|last| last.push.as_ref()).is_some_and(|push| !push.matches(stream))
     }
 }
 

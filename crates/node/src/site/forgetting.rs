@@ -8,6 +8,7 @@ use gundb_core::timestamp::Micros;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
+use crate::site::admin::{Admin, Admission};
 use crate::site::postgres::connection::{Connection, Record, Value};
 use crate::site::restored::{restored_ms, state_and_reason};
 use crate::store::Edge;
@@ -43,9 +44,12 @@ pub trait Forgetting {
 
 impl Forgetting for Edge {
     fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
+        let stays = Admission::forbids_sending(&self.admissions()?, self.site(), stream).then(|| {
+            format!("the order stays at this device, which may not send stream \"{stream}\"; give it at the hub too")
+        });
         let forgotten = Edge::forget(self, stream, target, keep)?;
         let warnings =
-            forgotten.warnings().into_iter().map(|(message, _)| message).chain(forgotten.notices()).collect();
+            forgotten.warnings().into_iter().map(|(message, _)| message).chain(forgotten.notices()).chain(stays).collect();
         Ok(Ordered { id: forgotten.id, events: forgotten.events, warnings })
     }
 

@@ -8,6 +8,7 @@ use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
 
 use crate::error::{Error, Result};
+use crate::site::admin::Admission;
 use crate::site::inspect::Inspect;
 use crate::site::{KnownSite, PeerStatus, Pending};
 
@@ -140,6 +141,11 @@ impl Overview {
 
     pub fn own_site(&self) -> Option<SiteId> {
         self.known.iter().find(|known| known.is_own).map(|known| known.id)
+    }
+
+    /// Returns true if this site is a device whose code does not let it send a stream.
+    pub fn may_not_send(&self, admissions: &[Admission], stream: &str) -> bool {
+        self.own_site().is_some_and(|own| Admission::forbids_sending(admissions, own, stream))
     }
 
     /// Returns the name of a site, or its UUID.

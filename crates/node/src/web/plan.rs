@@ -123,7 +123,7 @@ impl Plan {
                 let note = "The consumer never gets this event. It stays in its stream.";
                 plan(title, note, Statement::Unpark { consumer, id: Some(id), discard: true })
             }
-            Action::Forget { key, choices } => forget(source, key, &choices)?,
+            Action::Forget { key, choices } => forget(source, overview, key, &choices)?,
             Action::StopForgetting { id } => {
                 let note = "This site keeps the content hidden until you approve or restore it. Other sites go on.";
                 plan("Stop destroying the content here".to_owned(), note, Statement::Decide(id, Decision::Stop))
@@ -184,7 +184,7 @@ pub fn chosen_streams<'a>(fields: impl IntoIterator<Item = &'a String>) -> Vec<S
     fields.into_iter().filter_map(|name| name.strip_prefix(IN_STREAM)).map(str::to_owned).collect()
 }
 
-fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> Result<Plan> {
+fn forget(source: &Source, overview: &Overview, key: String, choices: &BTreeMap<String, String>) -> Result<Plan> {
     let streams = chosen_streams(choices.keys());
     let paths = |(name, paths): (&String, &String)| Some((name.strip_prefix(KEEP)?.to_owned(), patterns(paths)?));
     let keep: BTreeMap<String, Vec<String>> = choices.iter().filter_map(paths).collect();
@@ -195,9 +195,14 @@ fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> R
     let lines = |action: &str| reached.iter().filter(|line| line.action == action).count() as u64;
     let events = count(reached.iter().filter_map(|line| line.events).sum(), "event");
     let names = BTreeSet::from_iter(reached.iter().filter_map(|line| line.stream.as_deref().map(plain)));
+    let admissions = source.inspect(|site| site.admissions()).unwrap_or_default();
+    let unsent = names.iter().find(|stream| overview.may_not_send(&admissions, stream)).cloned();
     let names = Vec::from_iter(names).join(", ");
     let mut notes = vec![
-        "The content will be destroyed at all sites.".to_owned(),
+        match &unsent {
+            Some(stream) => format!("The order stays at this device, which may not send {stream}. Give it at the hub too."),
+            None => "The content will be destroyed at all sites.".to_owned(),
+        },
         format!(
             "This site has {events} of the key, in {names}. The order also covers those that other sites write before it reaches them."
         ),
@@ -209,7 +214,7 @@ fn forget(source: &Source, key: String, choices: &BTreeMap<String, String>) -> R
     notes
         .extend(deleted.map(|rows| format!("It also deletes {rows} of untracked tables here. That cannot be undone.")));
     notes.extend(unlinked.map(|rows| format!("It also removes the reference from {rows}. That cannot be undone.")));
-    if !source.is_database() {
+    if !source.is_database() && unsent.is_none() {
         let note = "The order is an event of this stream. If this device may only read the stream, no other site hears \
                     of it. Then give the order at the hub.";
         notes.push(note.to_owned());

@@ -13,8 +13,11 @@ use std::time::Duration;
 
 /// Starts `gundb web` as a role, and logs in. Returns the cookie too.
 pub fn log_in(cluster: &Cluster, role: &str) -> (Going, Browser, String) {
-    let store = Store { at: url(cluster.home(), role, "shop") };
-    let web = Going::begin(&store, &["--json", "web", "--listen", "127.0.0.1:0"]);
+    log_in_at(&Store { at: url(cluster.home(), role, "shop") })
+}
+
+pub fn log_in_at(store: &Store) -> (Going, Browser, String) {
+    let web = Going::begin(store, &["--json", "web", "--listen", "127.0.0.1:0"]);
     let link = web.next()["url"].as_str().expect("a link").to_owned();
     let (address, path) = link.trim_start_matches("http://").split_once('/').expect("a path");
     let browser = Browser { address: address.to_owned() };

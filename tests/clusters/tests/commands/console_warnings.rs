@@ -1,7 +1,8 @@
 //! The console shows nothing as done or equal that may not be.
 
 use super::Store;
-use super::console::log_in;
+use super::browser::button;
+use super::console::{log_in, log_in_at};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 
@@ -37,5 +38,32 @@ async fn receipt_tells_a_replaced_device_from_its_successor() {
     for (state, words) in [("retired", "Earlier device"), ("open", "Newest device")] {
         let end = format!("SELECT right(site_id::text, 8) FROM gundb.forget_receipt('{id}') WHERE state = '{state}'");
         assert!(receipt.contains(&format!("{words}, …{}", shop.value(&end).await)), "{receipt}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_of_a_device_that_may_not_send_the_stream_is_shown_as_staying_there() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let shop = cluster.database("shop").await;
+    shop.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device')").await;
+    shop.run("SELECT gundb.create_stream('visits'), gundb.create_stream('bills')").await;
+    shop.run("SELECT gundb.append(s, 'Noted', '{}', 'k') FROM unnest('{visits, bills}'::text[]) s").await;
+    let invite = format!("SELECT gundb.invite('till', '{}', push => '{{bills}}')", url(cluster.home(), "device", "shop"));
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    till.says(&["join", &shop.value(&invite).await]);
+    till.says(&["sync", "--once"]);
+    let (_web, browser, cookie) = log_in_at(&till);
+    for (stream, stays) in [("bills", false), ("visits", true)] {
+        let dry_run = browser.page(&format!("/forget?key=k&stream%3A{stream}=on"), &cookie);
+        assert_eq!(dry_run.contains("only at this device"), stays, "{dry_run}");
+        let forget = format!("/action?do=forget&key=k&stream%3A{stream}=on");
+        let (question, done) = (browser.page(&forget, &cookie), browser.run(&forget, &cookie).body);
+        let order = browser.page(&button(&done, "Continue"), &cookie);
+        for page in [browser.page(&button(&order, "Show receipt"), &cookie), question, done, order] {
+            assert_eq!(page.contains("order stays at this device"), stays, "{page}");
+        }
+        assert_eq!(browser.page("/forgetting", &cookie).contains("Only at this device"), stays);
+        till.says(&["sync", "--once"]);
+        assert_eq!(shop.number(&format!("SELECT count(key) FROM {stream}")).await == 1, stays);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 
 use crate::error::Result;
-use crate::site::admin::{Preview, Reached};
+use crate::site::admin::{Admission, Preview, Reached};
 use crate::site::inspect::{Cells, Inspect, Selection, Table};
 use crate::web::action::{Action, IN_STREAM, KEEP};
 use crate::web::form::{address, fields, required};
@@ -34,6 +34,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         Column::Text("Found by"),
     ];
     let tables = site.tables().unwrap_or_default();
+    let admissions = site.admissions().unwrap_or_default();
     let with_key: BTreeSet<&str> = reached
         .iter()
         .filter(|line| ["key", "former key"].contains(&line.reason.as_str()))
@@ -66,10 +67,10 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 (narrow(&key, &with_key))
             } @else if viewer.is_at_database() {
                 h2 { "Give the order" }
-                (order(viewer, &key, &streams, &ordered))
+                (order(viewer, &admissions, &key, &streams, &ordered))
             } @else {
                 h2 { "Give an order for each stream " small { "An edge node does not find rows that refer to the key. Forget rows of shared tables at a PostgreSQL site" } }
-                @for stream in ordered.iter().take(LINES_MAX) { (order(viewer, &key, &[(*stream).to_owned()], &[*stream].into())) }
+                @for stream in ordered.iter().take(LINES_MAX) { (order(viewer, &admissions, &key, &[(*stream).to_owned()], &[*stream].into())) }
             }
         }
     })
@@ -134,14 +135,16 @@ fn narrow(key: &str, streams: &BTreeSet<&str>) -> Markup {
 }
 
 /// Shows the form for an order. The key is looked for in `streams`, or in all, and leads to the streams `ordered`.
-fn order(viewer: &Viewer, key: &str, streams: &[String], ordered: &BTreeSet<&str>) -> Markup {
+fn order(viewer: &Viewer, admissions: &[Admission], key: &str, streams: &[String], ordered: &BTreeSet<&str>) -> Markup {
+    let unsent = ordered.iter().find(|stream| viewer.overview().may_not_send(admissions, stream));
     html! {
         form.card.sheet.fields.wide action="/action" {
             input type="hidden" name="key" value=(key);
             @for stream in streams { input type="hidden" name={ (IN_STREAM) (stream) } value="on"; }
             p {
                 "The order removes this content from " (list(&Vec::from_iter(ordered.iter().copied()), 5))
-                " at all sites."
+                @if let Some(stream) = unsent { " " b { "only at this device" } ", which may not send " (short_name(stream)) "." }
+                @else { " at all sites." }
             }
             (optional("Keep some fields", html! {
                 p.soft { "Name the properties or columns that may stay, such as " code { "sku, qty" } "." }

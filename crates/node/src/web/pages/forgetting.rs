@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use crate::error::Result;
-use crate::site::admin::OrderSummary;
+use crate::site::admin::{Admission, OrderSummary};
 use crate::site::inspect::Inspect;
+use crate::web::overview::Overview;
 use crate::web::pages::{short, stream_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
@@ -33,7 +34,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
         }
         h2 { "Orders" }
-        (readable(site.order_summaries(), |all| orders(viewer, &all, query))?)
+        (readable(site.order_summaries(), |all| orders(viewer, site, &all, query))?)
     })
 }
 
@@ -52,8 +53,17 @@ pub fn overall(states: &BTreeMap<String, u64>) -> (Tone, &'static str) {
     }
 }
 
-pub fn state_pill(states: &BTreeMap<String, u64>) -> Markup {
+/// Returns true if an order waits for other sites, and this device cannot send it.
+pub fn stays_here(order: &OrderSummary, overview: &Overview, admissions: &[Admission]) -> bool {
+    order.ordered_by == overview.name
+        && order.states.contains_key("open")
+        && !order.states.contains_key("restored")
+        && order.stream.as_ref().is_some_and(|stream| overview.may_not_send(admissions, stream))
+}
+
+pub fn state_pill(states: &BTreeMap<String, u64>, stays_here: bool) -> Markup {
     match overall(states) {
+        (Tone::Neutral, _) if stays_here => pill(Tone::Warning, "Only at this device"),
         (Tone::Neutral, word) if !states.contains_key("restored") => accent_pill("◐", word),
         (tone, word) => pill(tone, word),
     }
@@ -82,7 +92,7 @@ pub fn reach(order: &OrderSummary) -> Markup {
     }
 }
 
-fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
+fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str) -> Markup {
     let paging = Paging::of(query, all.len(), ORDERS_MAX);
     let columns = [
         Column::Text("Order for"),
@@ -92,10 +102,11 @@ fn orders(viewer: &Viewer, all: &[OrderSummary], query: &str) -> Markup {
         Column::Text("Given"),
         Column::MinorText("At site"),
     ];
+    let admissions = site.admissions().unwrap_or_default();
     let row = |order: &OrderSummary| {
         vec![
             html! { a href={ "/order?id=" (order.id) } { @if let Some(key) = &order.key { (name(key)) } @else { code { (short(order.id)) } } } },
-            state_pill(&order.states),
+            state_pill(&order.states, stays_here(order, viewer.overview(), &admissions)),
             progress(&order.states),
             reach(order),
             html! { (ago(viewer.overview().now_ms, order.ordered_ms)) },

@@ -12,7 +12,7 @@ use crate::site::admin::{Admission, OrderSummary};
 use crate::site::inspect::Inspect;
 use crate::web::action::Action;
 use crate::web::pages::event::is_named;
-use crate::web::pages::forgetting::{overall, progress, reach, state_pill};
+use crate::web::pages::forgetting::{overall, progress, reach, state_pill, stays_here};
 use crate::web::pages::{id_in, short, texts, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
@@ -41,10 +41,12 @@ struct Order {
     restored_ms: Option<u64>,
     /// Empty if the role may not read them.
     admissions: Vec<Admission>,
+    /// True if this device cannot send the order.
+    stays_here: bool,
 }
 
 impl Order {
-    fn read(site: &dyn Inspect, query: &str) -> Result<Order> {
+    fn read(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Order> {
         let asked = id_in(query)?;
         // Only the id of a call's first order stands for all of them.
         let summary =
@@ -54,15 +56,21 @@ impl Order {
         lines.sort_by(|a, b| (tone_of(&a[1]), natural_order(&a[0])).cmp(&(tone_of(&b[1]), natural_order(&b[0]))));
         lines.iter().for_each(|[_, state, ..]| *states.entry(state.clone()).or_default() += 1);
         let restored_ms = lines.iter().find_map(|[.., restored, _]| parse_moment(restored));
-        Ok(Order { id, summary, lines, states, restored_ms, admissions: site.admissions().unwrap_or_default() })
+        let admissions = site.admissions().unwrap_or_default();
+        let stays_here = summary.as_ref().is_some_and(|order| stays_here(order, viewer.overview(), &admissions));
+        Ok(Order { id, summary, lines, states, restored_ms, admissions, stays_here })
     }
 
     fn is_restored(&self) -> bool {
         self.restored_ms.is_some()
     }
 
-    /// Warns that the content is back.
-    fn restoration(&self) -> Markup {
+    /// Warns that the content is back, or that the order cannot leave this device.
+    fn warning(&self) -> Markup {
+        if self.stays_here && !self.is_restored() {
+            let body = html! { p { "This device may not send the stream, so its hub keeps the content. Give the order at the hub too." } };
+            return notice(Tone::Warning, &html! { "The order stays at this device" }, &body, &html! {});
+        }
         let Some(at_ms) = self.restored_ms else { return html! {} };
         let body = html! {
             p { "It was appended again on " (time(at_ms)) ", so this order is no proof that it is gone. The sites below destroy only the earlier copy." }
@@ -99,7 +107,7 @@ impl Order {
         html! {
             @if destroyed > 0 || hidden == 0 { "The content is destroyed at " (number(destroyed)) " of " (all) ". " }
             @if hidden > 0 { (number(hidden)) " of " (all) " hide the content, and will destroy it after their waiting time. " }
-            @if having("open") > 0 { "The order waits for " (list(&Vec::from_iter(open), 3)) "." }
+            @if having("open") > 0 && !self.stays_here { "The order waits for " (list(&Vec::from_iter(open), 3)) "." }
         }
     }
 
@@ -152,7 +160,7 @@ fn sites(order: &Order, lines: &[Line], more: impl Fn(&str) -> Markup) -> Markup
 }
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
-    let order = Order::read(site, query)?;
+    let order = Order::read(viewer, site, query)?;
     let (id, overview) = (order.id, viewer.overview());
     let paging = Paging::of(query, order.lines.len(), SITES_MAX);
     let own = overview.own_site().map(|site| site.to_string());
@@ -173,9 +181,9 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     ];
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" })]))
-        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states)) }
+        h1 { "Order to forget " (order.fact(|order| order.key.as_deref().map(short_name).unwrap_or_default())) " " (state_pill(&order.states, order.stays_here)) }
         @if !order.is_restored() { p.lead { (order.progress()) } }
-        (order.restoration())
+        (order.warning())
         @if is_named_by_health { (viewer.problems_of(Section::Forgetting)) }
         (facts(subject.into_iter().chain(order.facts())))
         div.long { (facts([("Progress", progress(&order.states)), ("Id, for your records", copyable(&id.to_string()))])) }
@@ -188,7 +196,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             @if is_here(&["stopped", "unmatched"]) || is_named_by_health {
                 (setting("If the order is right", "This site then destroys the content.", viewer.button(&Action::ApproveForgetting { id })))
             }
-            @if order.states.contains_key("open") {
+            @if order.states.contains_key("open") && !order.stays_here {
                 (setting("If a site is gone for good", "The order waits even for a revoked site, until you retire it.", link_button("Open Devices", "/devices")))
             }
             @if is_here(&["open", "hidden"]) && !is_here(&["stopped"]) && !order.is_restored() {
@@ -202,7 +210,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
 }
 
 pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
-    let order = Order::read(site, query)?;
+    let order = Order::read(viewer, site, query)?;
     let result = match overall(&order.states).0 {
         Tone::Ok => {
             let title = html! { "Every site that is listed has destroyed the content" };
@@ -231,7 +239,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
         (crumbs(&[("/forgetting", html! { "Forgetting" }), (&back, html! { "Order" })]))
         h1 { "Receipt for an order to forget" }
         div.document {
-            (order.restoration())
+            (order.warning())
             @if !order.is_restored() { (result) }
             (facts(printed))
             (sites(&order, &order.lines, |_| html! {}))
