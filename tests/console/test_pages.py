@@ -150,7 +150,7 @@ def test_streams_are_live_and_rows_go_back_in_time(sites: Sites, browser: Browse
 
     browser.press(MARKUP, near="third")
     browser.press("patient")
-    browser.shows("Now, after change 3 of 3", "phone second → third")
+    browser.shows("After change 3 of 3", "phone second → third")
     browser.fill("Through time", Keys.LEFT)
     if browser.is_plain:
         browser.press("Show")
@@ -334,7 +334,7 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
         browser.go("Tables")
         browser.shows("bed differs from its events", ward)
         browser.press("1", near=ward)
-        browser.shows("The row in the table differs", f"Its ward is {ward}", "By its events, after")
+        browser.shows("The row in the table differs", f"Its ward is {ward}", "As its events give it")
         browser.press("Open Tables")
         assert "mend" in browser.run(button)
         for site in [hub, clinic]:

@@ -67,3 +67,15 @@ async fn order_of_a_device_that_may_not_send_the_stream_is_shown_as_staying_ther
         assert_eq!(shop.number(&format!("SELECT count(key) FROM {stream}")).await == 1, stays);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn page_of_a_row_says_when_differences_cannot_be_read() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let shop = cluster.database("shop").await;
+    shop.run("CREATE TABLE bed (id int PRIMARY KEY); INSERT INTO bed VALUES (1); SELECT gundb.track_schema()").await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let is_unknown = || browser.page("/row?table=bed&key=1", &cookie).contains("It is not known whether the row");
+    assert!(!is_unknown());
+    shop.run("BEGIN; LOCK gundb.difference").await;
+    assert!(is_unknown());
+}

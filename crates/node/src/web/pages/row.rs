@@ -12,7 +12,7 @@ use crate::web::pages::event::{Context, undo};
 use crate::web::pages::{author, event_address, origin, row_address, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, faint, link_button, notice, pairs};
+use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, error_text, faint, link_button, notice, pairs};
 use crate::web::text::{cut, message, name, number, short_name, value};
 use crate::web::viewer::Viewer;
 
@@ -84,8 +84,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
             section #step {
                 h2 {
-                    @if at < steps.len() { "After" } @else if deviation.0.is_empty() { "Now, after" } @else { "By its events, after" }
-                    " change " (number(at as u64)) " of " (number(steps.len() as u64))
+                    "After change " (number(at as u64)) " of " (number(steps.len() as u64))
+                    " " small { "As its events give it" }
                 }
                 (state(step.row.as_ref(), before.last().and_then(|before| before.row.as_ref())))
                 @if let Some(event) = event_of(step) {
@@ -102,13 +102,22 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     })
 }
 
-/// Warns if the table is known to have another row than its events give.
+/// Warns if the table has another row than its events give, or if that cannot be found out.
 fn deviation(viewer: &Viewer, site: &dyn Inspect, shown: &Table, key: &str) -> Markup {
-    let mut differences = site.differences().unwrap_or_default();
+    let (mut differences, error) = site.differences().map_or_else(|error| (Vec::new(), Some(error)), |all| (all, None));
+    // An edge node knows only the view that differs.
+    let may_differ = differences.iter().any(|one| one.table == shown.name && one.key.is_none());
     differences.retain(|one| one.table == shown.name && one.key.as_deref() == Some(key));
     let is_its = |one: &&Waiting| one.stream.as_ref() == Some(&shown.stream) && one.pending.key.as_deref() == Some(key);
     let is_of_table = |one: &&Waiting| shown.tracked_key.is_some() || one.pending.view.as_ref() == Some(&shown.name);
     html! {
+        @if let Some(error) = &error {
+            (notice(Tone::Unknown, &html! { "It is not known whether the row in the table differs" }, &error_text(error), &html! {}))
+        }
+        @if may_differ {
+            @let body = html! { p { "The last self-check has found differences in this view." } };
+            (notice(Tone::Warning, &html! { "The row in the view may differ from its events" }, &body, &link_button("Open Tables", "/tables")))
+        }
         @if !differences.is_empty() {
             @let body = html! {
                 @for one in differences.iter().take(CHANGES_MAX) {
