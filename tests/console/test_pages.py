@@ -300,6 +300,12 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     browser.shows("Order to forget", "Forgets 1 event, and keeps visits", "Only this was kept")
 
 
+def counts_its_warnings(browser: Browser, expected: int) -> None:
+    browser.press("Refresh")
+    badge = browser.driver.find_element(By.CSS_SELECTOR, "nav [aria-current] .pill").get_attribute("textContent")
+    assert (badge, len(browser.driver.find_elements(By.CSS_SELECTOR, ".page .notice"))) == (str(expected), expected)
+
+
 def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browser) -> None:
     hub, clinic = sites.hub, sites.clinic
     if not hub.is_edge:
@@ -325,6 +331,7 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
         return
 
     browser.shows("Shared", "Refused", "primary key", "It holds login sessions", 'bed lacks "since"')
+    counts_its_warnings(browser, 3)
     browser.unfold("1 sequence, with enough keys")
     assert "bed_id_seq" in browser.text()
     assert "close_conflicts" in browser.run("Accept row")
@@ -333,6 +340,7 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
         change_unseen(hub, "bed", f"UPDATE bed SET ward = '{ward}' WHERE tag = 'B-1'")
         browser.go("Tables")
         browser.shows("bed differs from its events", ward)
+        counts_its_warnings(browser, 3)
         browser.press("1", near=ward)
         browser.shows("The row in the table differs", f"Its ward is {ward}", "As its events give it")
         browser.press("Open Tables")

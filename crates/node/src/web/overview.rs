@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::health::Finding;
+use gundb_core::health::{Finding, Status};
 use gundb_core::report::{Report, SiteStatus, survey};
 use gundb_core::{SiteId, StreamId};
 use serde_json::Value;
@@ -29,6 +29,8 @@ pub struct Overview {
     pub places: Vec<Option<usize>>,
     /// Results of all health checks.
     pub checks: Vec<Finding>,
+    /// The single findings of the check `tables`, if it warns and they can be read.
+    pub table_problems: Vec<Finding>,
     /// Number of all events, unless a lock hides it.
     pub events: Option<u64>,
     pub waiting: Vec<Waiting>,
@@ -86,6 +88,8 @@ impl Overview {
         let peers = optional(Part::Peers, peers, &mut unreadable)?;
         let mut peers = PeerStatus::all(&peers);
         let checks = optional(Part::Health, site.health(&peers), &mut unreadable)?;
+        let warns = |one: &Finding| one.check == "tables" && matches!(one.status, Status::Warning | Status::Critical);
+        let table_problems = if checks.iter().any(warns) { site.table_problems().unwrap_or_default() } else { Vec::new() };
         let events = site.clock().ok().map(|clock| clock.iter().map(|dot| dot.seq).sum());
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
@@ -124,7 +128,7 @@ impl Overview {
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview { now_ms, name, access, known, peers, states, places, checks, events, waiting, unreadable })
+        Ok(Overview { now_ms, name, access, known, peers, states, places, checks, table_problems, events, waiting, unreadable })
     }
 
     /// Returns the peers with the states of their sites.

@@ -14,7 +14,7 @@ use crate::web::pages::{row_address, stream_link, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, accent_pill, bar, empty, faint, notice, pill, readable, search, setting};
-use crate::web::problem::Problem;
+use crate::web::problem::{Problem, is_about_clashes};
 use crate::web::section::Section;
 use crate::web::text::{advice, capitalized, count, message, name, number, sentence, short_name, value};
 use crate::web::viewer::Viewer;
@@ -98,7 +98,7 @@ fn problems(
     };
     findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
     findings
-        .retain(|finding| finding.status != Status::Ok && !(has_clashes && finding.message.starts_with("Clashes of")));
+        .retain(|finding| finding.status != Status::Ok && !(has_clashes && is_about_clashes(finding)));
     findings.sort_by_key(|finding| Tone::of(finding.status));
     let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
     html! {

@@ -98,6 +98,25 @@ pub fn reworded(message: &str) -> String {
     message.replace("Neither tracked nor skipped: ", "New tables that are not shared: ")
 }
 
+/// Returns true for the finding about a table whose rows gave way in clashes. One card lists those of all tables.
+pub fn is_about_clashes(finding: &Finding) -> bool {
+    finding.message.starts_with("Clashes of")
+}
+
+/// Returns the number of warnings on the page Tables, where one health check can have several.
+pub fn table_warnings(overview: &Overview) -> usize {
+    let findings = overview.table_problems.iter().filter(|finding| finding.status != Status::Ok);
+    let (clashes, others): (Vec<_>, Vec<_>) = findings.partition(|finding| is_about_clashes(finding));
+    let warnings = |finding: &Finding| match finding.check.as_str() {
+        _ if finding.status == Status::Ok || hidden::is_by_lock(finding) => 0,
+        "tables" => (others.len() + clashes.len().min(1)).max(1),
+        // Reading the differences would fold their rows again at each reading.
+        "self_check" => finding.message.matches(" differed from its events in ").count().max(1),
+        check => usize::from(Section::of_check(check) == Section::Tables),
+    };
+    overview.checks.iter().map(warnings).sum()
+}
+
 /// Returns everything that needs a person, the worst and oldest first.
 pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
     let (of_sites, of_pending) = (sites::problems(overview, sites), pending::problems(overview));
