@@ -17,7 +17,8 @@ use crate::site::postgres::consumers::ParkedEvent;
 use crate::site::trust::Trust;
 
 /// The states of `gundb.forgotten`, from done to furthest behind.
-pub(super) const ORDER_STATES: [&str; 7] = ["destroyed", "unmatched", "retired", "hidden", "restored", "stopped", "open"];
+pub(super) const ORDER_STATES: [&str; 7] =
+    ["destroyed", "unmatched", "retired", "hidden", "restored", "stopped", "open"];
 /// Type of the definition that admits a device.
 pub(super) const SITE_ADMITTED: &str = "SiteAdmitted";
 

@@ -48,8 +48,13 @@ impl Forgetting for Edge {
             format!("the order stays at this device, which may not send stream \"{stream}\"; give it at the hub too")
         });
         let forgotten = Edge::forget(self, stream, target, keep)?;
-        let warnings =
-            forgotten.warnings().into_iter().map(|(message, _)| message).chain(forgotten.notices()).chain(stays).collect();
+        let warnings = forgotten
+            .warnings()
+            .into_iter()
+            .map(|(message, _)| message)
+            .chain(forgotten.notices())
+            .chain(stays)
+            .collect();
         Ok(Ordered { id: forgotten.id, events: forgotten.events, warnings })
     }
 

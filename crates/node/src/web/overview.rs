@@ -89,7 +89,8 @@ impl Overview {
         let mut peers = PeerStatus::all(&peers);
         let checks = optional(Part::Health, site.health(&peers), &mut unreadable)?;
         let warns = |one: &Finding| one.check == "tables" && matches!(one.status, Status::Warning | Status::Critical);
-        let table_problems = if checks.iter().any(warns) { site.table_problems().unwrap_or_default() } else { Vec::new() };
+        let table_problems =
+            if checks.iter().any(warns) { site.table_problems().unwrap_or_default() } else { Vec::new() };
         let events = site.clock().ok().map(|clock| clock.iter().map(|dot| dot.seq).sum());
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
@@ -128,7 +129,20 @@ impl Overview {
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview { now_ms, name, access, known, peers, states, places, checks, table_problems, events, waiting, unreadable })
+        Ok(Overview {
+            now_ms,
+            name,
+            access,
+            known,
+            peers,
+            states,
+            places,
+            checks,
+            table_problems,
+            events,
+            waiting,
+            unreadable,
+        })
     }
 
     /// Returns the peers with the states of their sites.

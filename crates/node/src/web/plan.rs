@@ -200,7 +200,9 @@ fn forget(source: &Source, overview: &Overview, key: String, choices: &BTreeMap<
     let names = Vec::from_iter(names).join(", ");
     let mut notes = vec![
         match &unsent {
-            Some(stream) => format!("The order stays at this device, which may not send {stream}. Give it at the hub too."),
+            Some(stream) => {
+                format!("The order stays at this device, which may not send {stream}. Give it at the hub too.")
+            }
             None => "The content will be destroyed at all sites.".to_owned(),
         },
         format!(

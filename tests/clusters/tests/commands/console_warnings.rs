@@ -45,10 +45,11 @@ async fn receipt_tells_a_replaced_device_from_its_successor() {
 async fn order_of_a_device_that_may_not_send_the_stream_is_shown_as_staying_there() {
     let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
     let shop = cluster.database("shop").await;
-    shop.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device')").await;
     shop.run("SELECT gundb.create_stream('visits'), gundb.create_stream('bills')").await;
     shop.run("SELECT gundb.append(s, 'Noted', '{}', 'k') FROM unnest('{visits, bills}'::text[]) s").await;
-    let invite = format!("SELECT gundb.invite('till', '{}', push => '{{bills}}')", url(cluster.home(), "device", "shop"));
+    // Without a role in the address, the code alone gives the device its rights.
+    let address = url(cluster.home(), "", "shop").replace("//@", "//");
+    let invite = format!("SELECT gundb.invite('till', '{address}', push => '{{bills}}')");
     let till = Store { at: directory.path().join("till").display().to_string() };
     till.says(&["join", &shop.value(&invite).await]);
     till.says(&["sync", "--once"]);
