@@ -297,7 +297,7 @@ def test_a_person_is_forgotten_restored_and_forgotten_for_good(sites: Sites, bro
     browser.shows("Every site that is listed has destroyed the content")
     browser.go("Streams")
     browser.press("patients")
-    browser.shows("Order to forget", "Forgets 1 event, and keeps visits", "Only this was kept")
+    browser.shows("Order to forget", "Forgets 1 event, and keeps visits", "All other fields were removed")
 
 
 def counts_its_warnings(browser: Browser, expected: int) -> None:
@@ -374,7 +374,11 @@ def test_parked_events_are_retried_and_discarded(sites: Sites, browser: Browser)
 def test_who_may_only_look_has_no_buttons(sites: Sites, browser: Browser) -> None:
     sites.connect()
     sites.log_in("look")
+    browser.shows("Up to date")
+    assert "Some buttons are off" not in browser.text()
+    first_page = browser.driver.current_url
+    browser.press("clinic")
     browser.shows("Some buttons are off")
     assert not browser.driver.find_elements(By.CSS_SELECTOR, "a[href^='/action']")
-    browser.driver.get(browser.driver.current_url + "action?do=pause&peer=clinic")
+    browser.driver.get(first_page + "action?do=pause&peer=clinic")
     browser.shows("Your rights do not include this action")

@@ -20,6 +20,8 @@ use crate::web::text::{capitalized, cut, plain, statement};
 use crate::web::viewer::Viewer;
 use crate::web::{layout, public};
 
+/// Bytes from which a title gets smaller letters.
+const LONG_TITLE_FROM: usize = 60;
 /// Maximum characters of a note, which may quote an event.
 const NOTE_CHARS_MAX: usize = 1_200;
 /// Modules of white around a QR code, which readers need.
@@ -66,7 +68,7 @@ fn step(viewer: &Viewer, source: &Source, action: &Action, seen: Option<&str>) -
         let changed = html! { p { "The site has changed since you looked. This is what would be done now." } };
         return Ok(html! {
             (crumbs)
-            h1 { bdi { (plan.title) } }
+            h1.lengthy[plan.title.len() > LONG_TITLE_FROM] { bdi { (plan.title) } }
             @if seen.is_some() { (notice(Tone::Warning, &html! { "Nothing was written" }, &changed, &html! {})) }
             form.card.sheet method="post" action=(action.address()) {
                 div.notes.critical[action.is_dangerous()].accent[!action.is_dangerous()] { (paragraphs(&plan.notes)) }

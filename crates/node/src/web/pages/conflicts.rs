@@ -13,7 +13,7 @@ use crate::web::action::Action;
 use crate::web::age::Age;
 use crate::web::pages::{origin, row_address, table_link};
 use crate::web::paging::Paging;
-use crate::web::parts::{Tone, empty, notice};
+use crate::web::parts::{PAIR_CHARS_MAX, Tone, empty, notice};
 use crate::web::text::{brief, count, sentence, short_name, value};
 use crate::web::viewer::Viewer;
 
@@ -126,7 +126,8 @@ impl Listed {
                 div {
                     div {
                         h3 { (title) }
-                        @if has_value { b { @match this.value.as_deref() { Some(text) => (brief(text)), None => (value(None)) } } }
+                        @let is_long = [this, that].iter().any(|side| side.value.as_ref().is_some_and(|text| text.len() > PAIR_CHARS_MAX));
+                        @if has_value { b.passage[is_long] { @match this.value.as_deref() { Some(text) => (brief(text)), None => (value(None)) } } }
                         @if let Some(event) = event { p { @if event.kind == "gundb.Yielded" { "Cleared" } @else { (short_name(&event.kind)) } " " (origin(event, viewer.overview())) } }
                     }
                     @if let Some(label) = label { (viewer.labelled_button(&settle, label)) }

@@ -12,7 +12,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, empty, faint, pill, readable};
 use crate::web::section::Section;
-use crate::web::text::{age, ago, brief, count, name, number, parse_moment};
+use crate::web::text::{age, ago, brief, count, name, natural_order, number, parse_moment};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page.
@@ -20,6 +20,7 @@ const ENTRIES_MAX: usize = 10;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let mut consumers = site.consumers()?;
+    consumers.sort_by(|a, b| natural_order(&a.name).cmp(&natural_order(&b.name)));
     consumers.sort_by_key(|consumer| state(viewer, consumer).0);
     let paging = Paging::of(query, consumers.len(), ENTRIES_MAX);
     let columns = [

@@ -69,7 +69,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 h2 { "Give the order" }
                 (order(viewer, &admissions, &key, &streams, &ordered))
             } @else {
-                h2 { "Give an order for each stream " small { "An edge node does not find rows that refer to the key. Forget rows of shared tables at a PostgreSQL site" } }
+                h2 { "Give an order for each stream" }
+                p.lead { "An edge node does not find rows that refer to the key. Forget rows of shared tables at a PostgreSQL site." }
                 @for stream in ordered.iter().take(LINES_MAX) { (order(viewer, &admissions, &key, &[(*stream).to_owned()], &[*stream].into())) }
             }
         }
@@ -125,7 +126,7 @@ fn narrow(key: &str, streams: &BTreeSet<&str>) -> Markup {
     html! {
         form.card.sheet.wide action="/forget" {
             input type="hidden" name="key" value=(key);
-            p { "Several streams have the key " (name(key)) ". Choose those in which it means this person. Rows that refer to the chosen ones come with them." }
+            p { "Several streams have this key. Choose those in which it means this person. Rows that refer to the chosen ones come with them." }
             div.choices {
                 @for stream in streams { label { input type="checkbox" name={ (IN_STREAM) (stream) }; (name(stream)) } }
             }

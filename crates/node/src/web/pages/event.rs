@@ -67,7 +67,7 @@ impl<'a> Context<'a> {
             REVERTED => html! { span.system { "Revert" } },
             FORGOTTEN => html! { span.system { "Order to forget" } },
             "gundb.Yielded" => html! { span.system { "Cleared after a clash" } },
-            kind => name(kind),
+            kind => short_name(kind),
         }
     }
 
@@ -86,18 +86,31 @@ impl<'a> Context<'a> {
             FORGOTTEN => of_order(event),
             _ if !is_forgotten(event) => html! {},
             _ if event.data == "{}" => html! { span.soft { "An order has removed its data." } },
-            _ => html! { span.soft { "Only this was kept:" } },
+            _ => html! { span.soft { "All other fields were removed." } },
         }
     }
 
+    /// Shows the key that an event is about. A revert has that of its target, and an order the one that it forgets.
+    pub fn key(&self, event: &ReadEvent) -> Markup {
+        let subject = self.target(event).unwrap_or(event);
+        let ordered = || document(&event.data)["key"].as_str().filter(|_| event.kind == FORGOTTEN).map(str::to_owned);
+        match subject.key.clone().or_else(ordered).filter(|key| !key.is_empty()) {
+            Some(key) => name(&key),
+            None => html! { span.keyless { @if is_forgotten(subject) { "Removed" } @else { "No key" } } },
+        }
+    }
+
+    fn target(&self, revert: &ReadEvent) -> Option<&ReadEvent> {
+        target_of(revert).and_then(|id| self.targets.iter().find(|target| target.id == id))
+    }
+
     fn of_revert(&self, revert: &ReadEvent) -> Markup {
-        let target = target_of(revert).and_then(|id| self.targets.iter().find(|target| target.id == id));
-        let Some(target) = target else { return html! { "Reverts an event that is not here." } };
+        let Some(target) = self.target(revert) else { return html! { "Reverts an event that is not here." } };
         let address = event_address(self.stream, target.id);
         html! {
             @if target.kind == REVERTED { "Takes back " a href=(address) { "an earlier revert" } "." }
             @else {
-                "Reverts " a href=(address) { (name(&target.kind)) @if let Some(key) = &target.key { " " (name(key)) } }
+                "Reverts " a href=(address) { (short_name(&target.kind)) @if let Some(key) = &target.key { " " (name(key)) } }
                 " at all sites."
             }
         }
@@ -117,9 +130,10 @@ fn of_order(order: &ReadEvent) -> Markup {
         data["keep"].as_array().into_iter().flatten().filter_map(Value::as_str).filter(|path| is_named(path)).collect();
     html! {
         "Forgets "
-        @match data["events"].as_object() { Some(events) => (count(events.len() as u64, "event")), None => "events" }
-        @if !kept.is_empty() { ", and keeps " (list(&kept, 5)) } ". "
-        a href={ "/order?id=" (first.unwrap_or(order.id)) } { "Show the order" }
+        a href={ "/order?id=" (first.unwrap_or(order.id)) } title="Show the order" {
+            @match data["events"].as_object() { Some(events) => (count(events.len() as u64, "event")), None => "events" }
+        }
+        @if !kept.is_empty() { ", and keeps " (list(&kept, 5)) } "."
     }
 }
 
@@ -145,6 +159,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let (events, words) = (address("/events", &[("stream", &stream)]), context.words(&event));
     let of_key = |show: &dyn Fn(&str) -> Markup| event.key.as_deref().map(show).unwrap_or_default();
     let details = [
+        // The heading has only the beginning of a long type.
+        ("Type", name(&event.kind)),
         (
             "Key",
             of_key(&|key| html! { a href=(address("/events", &[("stream", &stream), ("key", key)])) { (name(key)) } }),

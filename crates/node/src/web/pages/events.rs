@@ -40,9 +40,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let row = |event: &ReadEvent| {
         let (address, time) = (event_address(&stream, event.id), moment(event.hlc.millis()));
         let is_of_today = time.split(' ').next() == today.split(' ').next();
-        let key = event.key.as_deref().filter(|key| !key.is_empty());
         let cells = vec![
-            html! { a href=(address) { @if let Some(key) = key { (name(key)) } @else { i { "No key" } } } },
+            html! { a href=(address) { (context.key(event)) } },
             html! { span.type[is_plain(event)] { (context.title(event)) } " " (context.marks(event)) },
             data(event, context.words(event), &address),
             author(event, viewer.overview()),
@@ -90,9 +89,9 @@ fn selection(query: &str) -> Result<Selection> {
 fn data(event: &ReadEvent, words: Markup, address: &str) -> Markup {
     let is_cut = serde_json::from_str::<serde::de::IgnoredAny>(&event.data).is_err();
     html! {
-        @if event.data == "{}" || !is_plain(event) { (words) } @else {
+        @if event.data == "{}" || !is_plain(event) { @if !words.0.is_empty() { div.words { (words) } } } @else {
             details.data id=(Uuid::simple(event.id)) {
-                summary { (words) " " (line(&event.data)) }
+                summary { (line(&event.data)) " " (words) }
                 (tree(&event.data))
                 p.soft { "Id " (copyable(&event.id.to_string())) }
                 @if is_cut { p { a href=(address) { "Show the whole event" } } }

@@ -20,9 +20,9 @@ pub struct Comparison {
 pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     let (figures, plots, is_old) = (viewer.summary.figures, &viewer.summary.plots, viewer.age.is_old());
     let span = match plots.span_ms {
-        0..1_000 => "no history yet".to_owned(),
-        3_500_000.. => "last hour".to_owned(),
-        span_ms => format!("last {}", age(span_ms, 0)),
+        0..1_000 => "No history yet".to_owned(),
+        3_500_000.. => "Last hour".to_owned(),
+        span_ms => format!("Last {}", age(span_ms, 0)),
     };
     let tile = |title: &str, figure: Option<Markup>, series: &Series, full: u64| {
         html! {

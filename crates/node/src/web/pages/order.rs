@@ -16,10 +16,9 @@ use crate::web::pages::forgetting::{overall, progress, reach, state_pill, stays_
 use crate::web::pages::{id_in, short, texts, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{
-    Tone, accent_pill, copyable, crumbs, facts, faint, link_button, notice, pill, setting,
-};
+use crate::web::parts::{Tone, accent_pill, copyable, crumbs, facts, faint, link_button, notice, pill, setting};
 use crate::web::section::Section;
+use crate::web::site_state::OtherSite;
 use crate::web::text::{capitalized, count, list, message, name, natural_order, number, parse_moment, short_name};
 use crate::web::viewer::Viewer;
 
@@ -53,6 +52,13 @@ impl Order {
             site.order_summaries()?.into_iter().find(|order| order.id == asked || order.parts.contains(&asked));
         let id = summary.as_ref().map_or(asked, |order| order.id);
         let (mut lines, mut states) = (texts::<7>(site.forgetting().receipt(id)?), BTreeMap::new());
+        // A peer whose events have not come yet has a name only on its link.
+        let others = viewer.other_sites();
+        for [name, .., id] in lines.iter_mut().filter(|[name, .., id]| id.get(..8) == Some(name.as_str())) {
+            if let Some(other) = find_site(&others, id) {
+                other.name.clone_into(name);
+            }
+        }
         lines.sort_by(|a, b| (tone_of(&a[1]), natural_order(&a[0])).cmp(&(tone_of(&b[1]), natural_order(&b[0]))));
         lines.iter().for_each(|[_, state, ..]| *states.entry(state.clone()).or_default() += 1);
         let restored_ms = lines.iter().find_map(|[.., restored, _]| parse_moment(restored));
@@ -106,7 +112,7 @@ impl Order {
         let open = self.lines.iter().filter(|[_, state, ..]| state == "open").map(|[site, ..]| site.as_str());
         html! {
             @if destroyed > 0 || hidden == 0 { "The content is destroyed at " (number(destroyed)) " of " (all) ". " }
-            @if hidden > 0 { (number(hidden)) " of " (all) " hide the content, and will destroy it after their waiting time. " }
+            @if hidden > 0 { "The content is hidden at " (number(hidden)) " of " (all) ", and will be destroyed there after the waiting time. " }
             @if having("open") > 0 && !self.stays_here { "The order waits for " (list(&Vec::from_iter(open), 3)) "." }
         }
     }
@@ -119,10 +125,15 @@ impl Order {
         };
         [
             ("Given", self.fact(|order| time(order.ordered_ms))),
-            ("Given at site", self.fact(|order| short_name(&order.ordered_by))),
+            ("Given at site", self.fact(|order| name(&order.ordered_by))),
             ("Fields kept", self.fact(kept)),
         ]
     }
+}
+
+fn find_site<'a>(all: &'a [OtherSite<'a>], id: &str) -> Option<&'a OtherSite<'a>> {
+    let id = id.parse().ok()?;
+    all.iter().find(|other| other.id() == Some(id))
 }
 
 fn tone_of(state: &str) -> Tone {
@@ -171,7 +182,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let mut ids = order.summary.iter().flat_map(|order| &order.parts).chain([&id]);
     let is_named_by_health = advice.is_some_and(|advice| ids.any(|id| advice.contains(&id.to_string())));
     let others = viewer.other_sites();
-    let contact = |id: &str| match others.iter().find(|other| other.id().is_some_and(|site| id.parse() == Ok(site))) {
+    let contact = |id: &str| match find_site(&others, id) {
         Some(other) => html! { span.soft { "Last contact: " (other.last_contact(overview.now_ms)) "." } },
         None => html! {},
     };
@@ -232,7 +243,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
         given,
         given_at,
         ("Receipt made", time(site.now_ms()?)),
-        ("Made at site", short_name(&viewer.overview().name)),
+        ("Made at site", name(&viewer.overview().name)),
     ];
     let back = format!("/order?id={}", order.id);
     Ok(html! {

@@ -29,7 +29,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let rows = address("/rows", &[("table", &shown.name)]);
     let heading = html! {
         (crumbs(&[("/tables", html! { "Tables" }), (&rows, name(&shown.name))]))
-        h1 { (short_name(&shown.name)) " " (short_name(&key)) @if key.is_empty() { small { "with an empty key" } } }
+        h1 { "Row " (name(&key)) @if key.is_empty() { small { "with an empty key" } } }
     };
     let deviation = deviation(viewer, site, &shown, &key);
     let Some((step, before)) = steps.get(..at).and_then(<[Step]>::split_last) else {

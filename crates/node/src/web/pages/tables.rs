@@ -16,7 +16,7 @@ use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, accent_pill, bar, empty, faint, notice, pill, readable, search, setting};
 use crate::web::problem::{Problem, is_about_clashes};
 use crate::web::section::Section;
-use crate::web::text::{advice, capitalized, count, message, name, number, sentence, short_name, value};
+use crate::web::text::{advice, capitalized, count, message, name, natural_order, number, sentence, short_name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page, and the number from which tables can be searched.
@@ -61,7 +61,7 @@ fn sections(
         @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
         (readable(states, |mut all| {
-            all.sort_by_key(|table| table.sharing);
+            all.sort_by(|a, b| (a.sharing, natural_order(&a.name)).cmp(&(b.sharing, natural_order(&b.name))));
             let (local, others) = all.iter().filter(|table| is_chosen(&table.name)).partition::<Vec<_>, _>(|table| table.sharing == Sharing::Local);
             let views = with_rows.iter().filter(|one| one.tracked_key.is_none() && is_chosen(&one.name)).map(view_row);
             let row = |state| table_row(state, with_rows, &viewer.overview().name);
@@ -97,8 +97,7 @@ fn problems(
         check => Section::of_check(check) == Section::Tables,
     };
     findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
-    findings
-        .retain(|finding| finding.status != Status::Ok && !(has_clashes && is_about_clashes(finding)));
+    findings.retain(|finding| finding.status != Status::Ok && !(has_clashes && is_about_clashes(finding)));
     findings.sort_by_key(|finding| Tone::of(finding.status));
     let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
     html! {
@@ -150,7 +149,7 @@ fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Mark
             one.column.as_deref().map(name).unwrap_or_default(),
             of_column(&one.value_here),
             of_column(&one.value_by_events),
-            sentence(&capitalized(&one.problem)),
+            html! { @if one.column.is_none() { (sentence(&capitalized(&one.problem))) } },
         ]
     };
     let card = |first: &Difference, all: &[Difference]| {

@@ -45,7 +45,7 @@ pub fn tree(text: &str) -> Markup {
 pub fn line(text: &str) -> Markup {
     let short = |node: &Node| match node {
         Node::Value(text) => {
-            cut(text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text), PAIR_CHARS_MAX)
+            cut(text.strip_prefix('"').map_or(*text, |text| text.strip_suffix('"').unwrap_or(text)), PAIR_CHARS_MAX)
         }
         Node::Group { is_object, total, is_whole, .. } => {
             html! {

@@ -101,7 +101,7 @@ pub fn pairs<'a>(all: impl IntoIterator<Item = (&'a str, Markup)>, has_more: boo
     html! {
         span.pairs {
             @for (name, value) in all.by_ref().take(PAIRS_MAX) { span { span.soft { (short_name(name)) } " " (value) } " " }
-            @if has_more || all.next().is_some() { "…" }
+            @if has_more || all.next().is_some() { small.soft { "more…" } }
         }
     }
 }
