@@ -312,6 +312,22 @@ async fn role_settings_do_not_affect_the_connection() {
 }
 
 #[tokio::test]
+async fn comparison_is_not_overtaken_by_a_later_call() {
+    let peer = Peer::start(&[], "").await;
+    let compare = "CREATE FUNCTION gundb.session_compare(bytea) RETURNS bytea RETURN gundb.session_pull($1)";
+    peer.session.run(&format!("CREATE SEQUENCE gundb.turn; {compare}")).await;
+    let mut dialled = Dialled::new(&peer.url("postgres", ""), None, None);
+    dialled.connected().await.expect("a connection");
+    // The server is busy while both calls are made.
+    dialled.call(Function::Pull, "SELECT 0 FROM pg_sleep(0.2)");
+    dialled.call(Function::Compare, "SELECT nextval('gundb.turn')");
+    dialled.call(Function::Pull, "SELECT nextval('gundb.turn')");
+    for turn in ["0", "1", "2"] {
+        assert_eq!(dialled.reply().await.expect("an answer"), turn);
+    }
+}
+
+#[tokio::test]
 async fn a_killed_backend_closes_the_link_and_says_why() {
     let peer = Peer::start(&[], "").await;
     let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'gundb'";

@@ -57,7 +57,7 @@ const PINNED: [(&str, &str); 9] = [
     ("default_transaction_deferrable", "off"),
 ];
 
-/// Functions whose statements are prepared for each session. Others are prepared at each call.
+/// Functions whose statements are prepared for each session. Others are parsed at each call.
 const PREPARED: [Function; 3] = [Function::Hello, Function::Push, Function::Pull];
 
 /// Returns the statement that calls a function.
@@ -121,13 +121,13 @@ impl session::Caller for Caller {
     async fn call(&self, function: Function, argument: Option<Vec<u8>>) -> Result<Option<Vec<u8>>, Fault> {
         let answered = match self.statements.get(function as usize) {
             Some(statement) => self.client.query_one(statement, &[&argument]).await,
-            None => match self.client.prepare_typed(statement(function), &[Type::BYTEA]).await {
-                Ok(statement) => self.client.query_one(&statement, &[&argument]).await,
+            // Parsed and run in one request: later calls would overtake one that waits for its statement.
+            None => match self.client.query_typed_one(statement(function), &[(&argument, Type::BYTEA)]).await {
                 // gundb 0.2 does not have this function.
                 Err(error) if function == Function::OtherRun && error.code() == Some(&SqlState::UNDEFINED_FUNCTION) => {
                     return Ok(None);
                 }
-                Err(error) => Err(error),
+                answered => answered,
             },
         };
         answered
