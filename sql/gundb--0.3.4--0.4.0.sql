@@ -206,6 +206,8 @@ COMMENT ON FUNCTION gundb.courier_addressing(text) IS
     'go, withholding if that is because this site has lost events, invited if the peer has not used its code yet. '
     'denial: why nothing can go. For roles that may call gundb.session_greet.';
 
+-- include 705-tls.sql
+
 -- include 710-lost-events.sql
 
 -- include 720-secrets.sql

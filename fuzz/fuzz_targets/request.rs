@@ -3,7 +3,7 @@
 
 use gundb_core::SiteId;
 use gundb_core::bundle::{Kind, WireLimits, frame_sealed, with_credentials};
-use gundb_trust::{OwnKeys, Secret, line};
+use gundb_trust::{OwnKeys, Secret, legacy};
 use libfuzzer_sys::fuzz_target;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 
@@ -16,9 +16,9 @@ fuzz_target!(|bytes: &[u8]| {
     };
     let offers = [with_credentials(&hello, |_| bytes.to_vec()).unwrap(), with_credentials(&hello, sign).unwrap()];
     for offer in offers.into_iter().chain([frame_sealed(Kind::Hello, bytes)]) {
-        if let Ok(Some(signer)) = line::verify_offer(&offer, &WireLimits::for_events_of(1 << 20)) {
+        if let Ok(Some(signer)) = legacy::verify_offer(&offer, &WireLimits::for_events_of(1 << 20)) {
             let _ = signer.proof(SiteId(uuid::Uuid::max()));
-            let _ = line::answer(&OwnKeys::new(Secret::new([2; 32]), [3; 32]), &offer, &signer, &hello);
+            let _ = legacy::answer(&OwnKeys::new(Secret::new([2; 32]), [3; 32]), &offer, &signer, &hello);
         }
     }
 });

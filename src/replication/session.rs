@@ -4,7 +4,7 @@
 //! Must hold: each call first checks the session user's role, or that there was a greeting, which only privileged roles
 //! may call; a role without a grant gets in only with the key of an invited site. The session lasts only as long as all
 //! its answers are valid: an error or a rollback ends it, and the other end starts again with a hello. Nothing is
-//! recorded of a session whose hello may be a replay.
+//! recorded about a caller before its TLS handshake has ended.
 //!
 //! Unsafe: reads the session user.
 
@@ -28,6 +28,7 @@ use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Run, SiteId};
 use gundb_replication::session::abridgement::Hellos;
 use gundb_replication::session::handshake::{Arrival, Dialled, Guard};
+use gundb_replication::session::negotiation::{Accepted, Acceptor, Caller, Offer};
 use gundb_replication::{LinkConfiguration, ServerSession, SessionError};
 use gundb_trust::{AuthMethod, Expected, Terms};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -74,8 +75,6 @@ struct PeerSession {
     listening: Option<Listening>,
     /// Key of the parts of transactions that the peer sends.
     buffer_owner: String,
-    /// True once the session's start is recorded.
-    is_recorded: bool,
     note: PeerStatusUpdate,
     noted_ms: u64,
     /// Time of the last pull that found no events left, in microseconds since 2000.
@@ -85,12 +84,14 @@ struct PeerSession {
 thread_local! {
     static SESSION: RefCell<Option<PeerSession>> = const { RefCell::new(None) };
     static GREETING: RefCell<Option<Greeting>> = const { RefCell::new(None) };
+    static ACCEPTOR: RefCell<Acceptor> = RefCell::default();
 }
 
 /// Ends the session, if there is one. Calls no PostgreSQL function.
 pub fn discard() {
     SESSION.take();
     GREETING.take();
+    ACCEPTOR.take();
 }
 
 /// Returns whether the session user has a grant. Raises an error if it has none, and no invited site could need none.
@@ -141,19 +142,17 @@ fn anew(why: &str) -> Error {
 
 impl PeerSession {
     /// Begins a session with a site that connected, by the role's grant or by its key alone. Returns the answer.
-    fn inbound(hello: &[u8], has_grant: bool) -> Result<(PeerSession, Vec<u8>)> {
+    fn inbound(caller: Box<Caller>, has_grant: bool) -> Result<(PeerSession, Vec<u8>)> {
         // SAFETY: reads who has connected.
         let role = unsafe { pg_sys::GetSessionUserId() };
         let (role_name, grant) = (catalog::role_name(role)?, has_grant.then(granted).transpose()?.map(|found| found.2));
-        copy_detection::refuse_held()?;
         let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
-        as_owner(catalog::ensure_system_table)?;
         let way = if has_grant { AuthMethod::Grant(role_name.clone()) } else { AuthMethod::Key };
         let accept = if grant.as_ref().is_some_and(|grant| grant.accepts_any) { Accept::Any } else { Accept::Own };
-        let arrival = Arrival::new(&Database::default(), hello, (way, Some(&role_name)), accept, &incoming::limits());
+        let arrival = Arrival::new(&Database::default(), caller, (way, Some(&role_name)), accept);
         let arrival = arrival.map_err(|why| failure("hello", why))?;
         let of_terms = |Terms { push, pull, accepts_any, .. }| Grant { push, pull, accepts_any };
-        let (theirs, invited) = (&arrival.hello, arrival.terms().cloned().map(of_terms));
+        let (theirs, invited) = (arrival.hello(), arrival.terms().cloned().map(of_terms));
         let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
@@ -189,27 +188,17 @@ impl PeerSession {
         session.secure(guard).map(|()| session)
     }
 
+    /// Gives the session its guard, and records its start.
     fn secure(&mut self, guard: Guard) -> Result<()> {
         *self.server.guard() = guard;
-        self.record_start()
-    }
-
-    /// Records the start of the session, once its hello is known to be no replay.
-    fn record_start(&mut self) -> Result<()> {
-        if self.is_recorded || self.server.guard().is_unconfirmed() {
-            return Ok(());
-        }
-        self.is_recorded = true;
         if let (PeerKind::Inbound(role, _), Some(theirs)) = (&self.kind, self.server.peer()) {
             catalog::supersede(&self.note.name, role, &theirs.name)?;
         }
         if self.server.configuration().accept == Accept::Any {
             catalog::add_definers(&[self.theirs])?;
         }
-        // Parts of a transaction from an earlier session are sent again. A push may have brought the first of them.
-        if self.note.bytes_received == 0 {
-            catalog::delete_buffered_of(&self.buffer_owner)?;
-        }
+        // Parts of a transaction from an earlier session are sent again.
+        catalog::delete_buffered_of(&self.buffer_owner)?;
         self.note(true)
     }
 
@@ -254,7 +243,6 @@ impl PeerSession {
             server,
             listening,
             buffer_owner,
-            is_recorded: false,
             note,
             noted_ms: 0,
             emptied_at: said_at,
@@ -321,10 +309,7 @@ impl PeerSession {
     }
 
     /// Reports a protocol violation of the peer. The worker records it, since this transaction may be rolled back.
-    fn report_violation(&mut self, why: &str) -> Result<()> {
-        if self.server.guard().is_unconfirmed() {
-            return Ok(());
-        }
+    fn report_violation(&self, why: &str) -> Result<()> {
         let role = match self.kind {
             PeerKind::Inbound(..) => self.role,
             PeerKind::Gateway(_) => Oid::INVALID,
@@ -355,7 +340,7 @@ impl PeerSession {
     /// Records the session's status, at most once per interval unless `at_once` is set.
     fn note(&mut self, at_once: bool) -> Result<()> {
         let now_ms = run::now_ms();
-        if !self.is_recorded || !at_once && now_ms < self.noted_ms + NOTE_EVERY_MS {
+        if !at_once && now_ms < self.noted_ms + NOTE_EVERY_MS {
             return Ok(());
         }
         // Right after the hello, `holds` is already set from it.
@@ -429,7 +414,6 @@ fn with_session<T>(f: impl FnOnce(&mut PeerSession) -> Result<T>) -> Result<T> {
     monitoring::ensure_exchangeable()?;
     transaction::with(|t| t.in_session = true);
     let value = f(&mut session)?;
-    session.record_start()?;
     session.note(false)?;
     SESSION.set(Some(session));
     Ok(value)
@@ -443,8 +427,12 @@ fn given<'a>(call: Call, name: &str) -> Result<&'a [u8]> {
     call.required(call.bytes(0), name)
 }
 
-/// Returns this site's hello for a peer that `gundb run` serves.
-fn greet(call: Call, is_signed: bool) -> Result<Datum> {
+/// Makes this site's hello for a peer that `gundb run` serves. `offer` gets the peer's name and the hello, and returns
+/// the result.
+fn greet<T>(
+    call: Call,
+    offer: impl FnOnce(&str, Vec<u8>) -> core::result::Result<(T, Option<Offer>), SessionError<Failure>>,
+) -> Result<T> {
     discard();
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
     settings::pin();
@@ -455,51 +443,94 @@ fn greet(call: Call, is_signed: bool) -> Result<Datum> {
     })?;
     let mine = configuration.hello(&Database::default(), run::now_ms())?;
     let (mine, mut dialled) = Dialled::greet(&Database::default(), &peer.name, mine)?;
-    let bytes = match is_signed {
-        true => dialled.sign(&Database::default(), encode_hello(&mine)).map_err(|why| failure("hello", why))?,
-        false => encode_hello(&mine),
-    };
+    let result;
+    (result, dialled.offer) = offer(&peer.name, encode_hello(&mine)).map_err(|why| failure("hello", why))?;
     // SAFETY: reads who has connected.
     let role = unsafe { pg_sys::GetSessionUserId() };
     transaction::with(|t| t.in_session = true);
     let (said_at, keys) = (asked_at(), Some((dialled, Options::parse(&peer.options)?.key)));
     GREETING.set(Some(Greeting { said_at, role, generation, removals, peer: peer.name, configuration, mine, keys }));
-    Ok(bytea(&bytes))
+    Ok(result)
 }
 
-/// Begins the session that `begin` makes of the hello in the first argument, and returns what `begin` returns with it.
-fn start<T>(call: Call, begin: impl FnOnce(&[u8]) -> Result<(PeerSession, T)>) -> Result<T> {
+/// Begins the session that `begin` makes of the hello in the first argument, if it makes one. Returns the value that
+/// `begin` returns with it.
+fn start<T>(call: Call, begin: impl FnOnce(&[u8]) -> Result<(Option<PeerSession>, T)>) -> Result<T> {
     settings::pin();
     monitoring::ensure_exchangeable()?;
     let (session, value) = begin(given(call, "hello")?)?;
     transaction::with(|t| t.in_session = true);
-    SESSION.set(Some(session));
+    SESSION.set(session);
     Ok(value)
+}
+
+/// Answers a site that has connected. The first call of a TLS handshake begins no session.
+fn accept(mut acceptor: Acceptor, bytes: &[u8], has_grant: bool) -> Result<(Option<PeerSession>, Vec<u8>)> {
+    copy_detection::refuse_held()?;
+    as_owner(catalog::ensure_system_table)?;
+    match acceptor.accept(&Database::default(), bytes, &incoming::limits()).map_err(|why| failure("hello", why))? {
+        Accepted::Flight(flight) => {
+            ACCEPTOR.set(acceptor);
+            Ok((None, flight))
+        }
+        Accepted::Hello(caller) => {
+            PeerSession::inbound(caller, has_grant).map(|(session, answer)| (Some(session), answer))
+        }
+    }
 }
 
 sql_function! {
     /// `session_greet(peer)`
-    fn gundb_session_greet(call) { greet(call, false) }
+    fn gundb_session_greet(call) { Ok(bytea(&greet(call, |_, hello| Ok((hello, None)))?)) }
 }
 
 sql_function! {
     /// `session_offer(peer)`
-    fn gundb_session_offer(call) { gateway::refuse_others().and_then(|()| greet(call, true)) }
+    fn gundb_session_offer(call) {
+        gateway::refuse_others()?;
+        Ok(bytea(&greet(call, |peer, hello| Offer::without_tls(&Database::default(), peer, hello))?))
+    }
+}
+
+sql_function! {
+    /// `session_handshake(peer, client_hello)`
+    fn gundb_session_handshake(call) {
+        gateway::refuse_others()?;
+        let client_hello = call.required(call.bytes(1), "client_hello")?;
+        let delegation = greet(call, |peer, hello| {
+            let (delegation, offer) = Offer::delegate(&Database::default(), peer, &hello, client_hello)?;
+            Ok((delegation, Some(offer)))
+        })?;
+        call.row(&[Some(bytea(&delegation.offer)), Some(bytea(&delegation.hello)), Some(bytea(&delegation.key.0))])
+    }
+}
+
+sql_function! {
+    /// `session_sign(content)`
+    fn gundb_session_sign(call) {
+        gateway::refuse_others()?;
+        let content = given(call, "content")?;
+        let signature = GREETING.with_borrow_mut(|greeting| {
+            let offer = greeting.as_mut().and_then(|greeting| greeting.keys.as_mut()?.0.offer.as_mut());
+            offer.map_or(Ok(None), |offer| offer.sign_handshake(content))
+        })?;
+        Ok(bytea(&signature.ok_or_else(|| anew("no handshake waits for a signature in this connection"))?))
+    }
 }
 
 sql_function! {
     /// `session_hello(hello)`
     fn gundb_session_hello(call) {
-        let greeting = GREETING.take();
+        let (greeting, acceptor) = (GREETING.take(), ACCEPTOR.take());
         discard();
         let has_grant = greeting.is_some() || has_grant()?;
         let answer = start(call, |hello| match greeting {
             Some(greeting) => {
                 let mine = greeting.mine.clone();
                 let session = PeerSession::of_peer(greeting, hello)?;
-                session.server.answer_hello(&Database::default(), mine).map(|answer| (session, answer))
+                session.server.answer_hello(&Database::default(), mine).map(|answer| (Some(session), answer))
             }
-            None => PeerSession::inbound(hello, has_grant).map_err(|failure| match failure {
+            None => accept(acceptor, hello, has_grant).map_err(|failure| match failure {
                 Failure::Own(error) if !has_grant && is_denial(&error) => {
                     error.detail("The role has no grant from gundb.grant_peer, so only invited sites can use it.").into()
                 }
@@ -523,7 +554,7 @@ sql_function! {
         let secret = start(call, |hello| {
             let mut session = PeerSession::of_peer(greeting, hello)?;
             let secret = session.server.guard().hand_over();
-            Ok((session, secret))
+            Ok((Some(session), secret))
         })?;
         Ok(secret.map_or_else(|| call.null(), |secret| bytea(&secret.reveal())))
     }
@@ -532,11 +563,12 @@ sql_function! {
 sql_function! {
     /// `session_admit(hello)`
     fn gundb_session_admit(call) {
+        let acceptor = ACCEPTOR.take();
         discard();
         if !catalog::has_invited()? {
             return Err(Error::new(state::PRIVILEGE, "this is not the site that made the code: it has invited nobody").into());
         }
-        Ok(bytea(&start(call, |hello| PeerSession::inbound(hello, false))?))
+        Ok(bytea(&start(call, |hello| accept(acceptor, hello, false))?))
     }
 }
 
@@ -563,12 +595,12 @@ sql_function! {
     fn gundb_session_compare(call) {
         let bytes = given(call, "question")?;
         let answer = with_session(|session| {
-            let question = session.server.guard().open(bytes.to_vec());
+            let question = session.server.guard().channel.open(bytes);
             let question = question.and_then(|bytes| decode_question(&bytes, &incoming::limits()));
             let question = question.map_err(|why| malformed("question", &why))?;
             session.server.guard().check(&Database::default()).map_err(|why| failure("question", why))?;
             let answer = encode_answer(&compare::answer(session.server.configuration(), &question)?);
-            Ok(session.server.guard().seal(answer))
+            Ok(session.server.guard().channel.seal(answer))
         })?;
         Ok(bytea(&answer))
     }

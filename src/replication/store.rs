@@ -19,6 +19,8 @@ use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
+use gundb_tls::Rustls;
+use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 use pgrx::PgMemoryContexts;
 use std::cell::{Cell, RefCell};
@@ -116,6 +118,14 @@ impl Store for Database {
             catalog::name_site(&named.site, &named.name)?;
         }
         Ok(Some(own))
+    }
+
+    fn tls(&self) -> Option<&dyn Provider> {
+        Some(&Rustls)
+    }
+
+    fn speaks_tls(&self, peer: &str) -> Result<bool> {
+        keyring::read(|keys| gundb_trust::speaks_tls(keys, peer))
     }
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<core::result::Result<Admitted, Denial>> {

@@ -24,7 +24,7 @@ sql_function! {
     /// `export_sealed_bundle(receiver, streams, since)`
     fn gundb_export_sealed_bundle(call) {
         let (receiver, rows) = (key_of(call, "receiver")?, call.values());
-        let seal = |bundle: Vec<u8>| Ok(parcel::seal(&decide(gundb_trust::own_keys)?, &receiver, &bundle)?);
+        let seal = |bundle: Vec<u8>| Ok(parcel::seal(decide(gundb_trust::own_keys)?, &receiver, &bundle)?);
         courier::put(&mut courier::export(call, 1)?, &rows, u64::MAX, seal)?;
         Ok(rows.done())
     }

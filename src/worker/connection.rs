@@ -16,13 +16,13 @@ use crate::worker::store::Transactions;
 use crate::worker::transaction::{TransactionError, transaction};
 use crate::worker::violations;
 use gundb_core::SiteId;
-use gundb_core::bundle::decode_hello;
 use gundb_core::copy_detection::Answer;
 use gundb_core::sync::message::Hello;
 use gundb_replication::session::client::CallId;
-use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, SessionError};
+use gundb_replication::{ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError};
 use gundb_transport::postgres::{Fault, Function, Link, Network, Target};
 use gundb_transport::supervisor::{Redial, Settle, Violations};
+use gundb_trust::tls;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -290,7 +290,7 @@ impl PeerConnection {
         let call = match self.asked.pop_front() {
             Some(Asked::Session(call)) => call,
             Some(Asked::Comparison) => {
-                let opened = bytes.map(|bytes| self.session.guard().open(bytes)).transpose();
+                let opened = self.session.guard().channel.open_optional(bytes);
                 let opened = opened.map_err(|why| format!("invalid answer from the peer: {why}"));
                 return match opened
                     .and_then(|bytes| self.comparisons.answered(self.session.configuration(), bytes.as_deref()))
@@ -306,31 +306,32 @@ impl PeerConnection {
             None => return self.failed(network, "the peer sent an unexpected answer".to_owned(), now),
         };
         let size = bytes.as_ref().map_or(0, Vec::len) as u64;
-        let (time_ms, mut hello) = (now_ms(), None);
+        let time_ms = now_ms();
         let response = match (function, bytes) {
             (Function::Hello, Some(bytes)) => {
-                self.violations.begin_session();
-                hello =
-                    decode_hello(&bytes, &replication::limits()).ok().filter(|_| self.session.client().awaits(call));
+                if !tls::begins_handshake(&bytes) {
+                    self.violations.begin_session();
+                }
                 Response::Hello(bytes)
             }
             (Function::Push, Some(bytes)) => Response::Receipt(bytes),
             (Function::Pull, bytes) => Response::Bundle(bytes),
             _ => return self.failed(network, "the peer sent an empty answer".to_owned(), now),
         };
-        if let Err(why) = self.session.receive(&Transactions::default(), call, response, time_ms) {
-            return self.session_failed(network, why, now);
-        }
-        if let Some(hello) = hello {
-            self.greeted(&hello, took, time_ms);
+        let received = match self.session.receive(&Transactions::default(), call, response, time_ms) {
+            Ok(received) => received,
+            Err(why) => return self.session_failed(network, why, now),
+        };
+        if let Received::Hello(hello) = &received {
+            self.greeted(hello, took, time_ms);
             self.first_password = None;
-            if let Err(trouble) = transaction(|| begin(&self.peer, &hello)) {
+            if let Err(trouble) = transaction(|| begin(&self.peer, hello)) {
                 return self.transaction_failed(network, trouble, now);
             }
         }
         let exchanged = self.session.take_exchanged();
         let note = self.noted();
-        note.is_contact = true;
+        note.is_contact |= received != Received::Unproven;
         note.bytes_received += size;
         note.events_received += exchanged.received;
         if let Some(refused) = exchanged.refused_there.first() {
@@ -400,7 +401,7 @@ impl PeerConnection {
         if self.session.peer().is_some()
             && let Some(question) = self.comparisons.question()
         {
-            let question = self.session.guard().seal(question);
+            let question = self.session.guard().channel.seal(question);
             return self.ask(network, Asked::Comparison, Function::Compare, Some(question), now).map(|()| true);
         }
         if self.is_quiet && self.settle.take_due(now) {

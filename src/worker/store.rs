@@ -12,6 +12,8 @@ use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Identity, Origin, Store, StoreError};
+use gundb_tls::Rustls;
+use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, Key, OwnKeys, PeerIdentity, Recovery};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -82,6 +84,14 @@ impl Store for Transactions {
 
     fn own_keys(&self) -> Result<Option<OwnKeys>, TransactionError> {
         with_keys(|| Database::default().own_keys())
+    }
+
+    fn tls(&self) -> Option<&dyn Provider> {
+        Some(&Rustls)
+    }
+
+    fn speaks_tls(&self, peer: &str) -> Result<bool, TransactionError> {
+        transaction(|| Database::default().speaks_tls(peer))
     }
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, TransactionError> {

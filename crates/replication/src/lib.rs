@@ -45,7 +45,7 @@ pub use courier::export::Export;
 pub use courier::import::{Buffered, BundleBuffer, BundleId, Counts, import_bundle, open_buffered};
 pub use link_configuration::{LinkConfiguration, SessionError};
 pub use page_reader::read;
-pub use session::client_session::{ClientSession, Next, Request, Response};
+pub use session::client_session::{ClientSession, Next, Received, Request, Response};
 pub use session::server_session::{Exchanged, ServerSession};
 pub use snapshot::{Coordinates, Snapshot};
 pub use store::{Cause, Identity, Links, Listener, NodeStore, Origin, SharedStore, Store, StoreError};

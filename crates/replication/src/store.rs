@@ -14,7 +14,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
-use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery};
+use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, tls};
 
 /// The site that a store belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,6 +88,16 @@ pub trait Store {
     /// Returns the keys for one hello or one parcel ([`gundb_trust::own_keys`]); None if the store keeps no keys.
     fn own_keys(&self) -> Result<Option<OwnKeys>, Self::Error> {
         Ok(None)
+    }
+
+    /// Returns the implementation of TLS. A store that has keys and returns None speaks as release 0.3.4 does.
+    fn tls(&self) -> Option<&dyn tls::Provider> {
+        None
+    }
+
+    /// Returns true if a peer has spoken TLS before ([`gundb_trust::speaks_tls`]).
+    fn speaks_tls(&self, _peer: &str) -> Result<bool, Self::Error> {
+        Ok(false)
     }
 
     /// Decides whether a site is let in, and notes its key ([`gundb_trust::admit`]).

@@ -2,7 +2,8 @@
 //!
 //! Invariants: a site's first key is pinned. It is replaced only by a key for which it vouches, by an admission, or by
 //! the peer's configuration. Nothing is taken from a site that has a key here and does not prove it. Such a site is
-//! sent events only if it has logged in as a role of its own: to answer at an address proves nothing.
+//! sent events only if it has logged in as a role of its own: to answer at an address proves nothing. A site that has
+//! proven its key by TLS has no session without TLS again.
 
 use gundb_core::limits::is_name;
 use gundb_core::{Clock, SiteId};
@@ -29,6 +30,8 @@ pub struct PeerIdentity {
     pub claim: Claim,
     /// The way by which the message has come.
     pub way: AuthMethod,
+    /// True if the message has come inside a TLS connection with the site.
+    pub is_over_tls: bool,
     /// True if that way has accept = any.
     pub accepts_any: bool,
     /// The key that the peer's configuration demands.
@@ -101,6 +104,10 @@ impl AuthMethod {
         }
     }
 
+    fn is_session(&self) -> bool {
+        matches!(self, AuthMethod::Grant(_) | AuthMethod::Key | AuthMethod::Dialled(_))
+    }
+
     fn peer(&self) -> Option<&str> {
         match self {
             AuthMethod::Dialled(peer) | AuthMethod::Courier(peer) => Some(peer),
@@ -141,6 +148,14 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<
         Ok(admitted) => admitted,
         denied => return Ok((denied, Vec::new())),
     };
+    if visitor.way.is_session() {
+        if before.speaks_tls == Some(true) && !visitor.is_over_tls {
+            return Ok((Err(Denial::needs_tls(&case.name)), Vec::new()));
+        }
+        if matches!(visitor.claim, Claim::Proven(_)) {
+            case.known.speaks_tls = Some(visitor.is_over_tls);
+        }
+    }
     let lost = match admitted.only_receives {
         true => Lost::read(keyring)?,
         false => Lost::with_hello(keyring, visitor.site, &visitor.holds)?,

@@ -7,6 +7,7 @@
 use data_encoding::BASE64_NOPAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use ring::{hkdf, hmac};
+use zeroize::Zeroizing;
 
 use crate::key::{agree, share_of};
 
@@ -36,15 +37,15 @@ pub enum AgeError {
 /// has a low order.
 pub fn seal(pieces: &[&[u8]], recipients: &[[u8; 32]], random: &[u8; 32]) -> Option<Vec<u8>> {
     let mut randomness = blake3::Hasher::new_derive_key("gundb age").update(random).finalize_xof();
-    let (mut file_key, mut nonce) = ([0; 16], [0; 16]);
+    let (mut file_key, mut nonce) = (Zeroizing::new(vec![0; 16]), [0; 16]);
     randomness.fill(&mut file_key);
     randomness.fill(&mut nonce);
     let mut header = format!("{INTRO}\n");
     for recipient in recipients {
-        let mut ephemeral = [0; 32];
-        randomness.fill(&mut ephemeral);
-        let (share, mut body) = (share_of(ephemeral), file_key.to_vec());
-        let key = wrapping_key(&agree(ephemeral, *recipient)?, &share, recipient);
+        let mut ephemeral = Zeroizing::new([0; 32]);
+        randomness.fill(&mut *ephemeral);
+        let (share, mut body) = (share_of(*ephemeral), file_key.to_vec());
+        let key = wrapping_key(&agree(*ephemeral, *recipient)?, &share, recipient);
         key.seal_in_place_append_tag(Nonce::assume_unique_for_key([0; 12]), Aad::empty(), &mut body).ok()?;
         header += &format!("-> X25519 {}\n{}\n", BASE64_NOPAD.encode(&share), BASE64_NOPAD.encode(&body));
     }
@@ -73,7 +74,7 @@ pub fn seal(pieces: &[&[u8]], recipients: &[[u8; 32]], random: &[u8; 32]) -> Opt
 /// Decrypts a file with one of these secret X25519 keys.
 pub fn open(file: &[u8], secrets: &[[u8; 32]]) -> Result<Vec<u8>, AgeError> {
     let header = Header::parse(file)?;
-    let file_key = header.file_key(secrets)?;
+    let file_key = Zeroizing::new(header.file_key(secrets)?);
     hmac::verify(&header_key(&file_key), header.authenticated, &header.mac).map_err(|_| AgeError::Altered)?;
     let (nonce, payload) = header.payload.split_first_chunk::<16>().ok_or(AgeError::Altered)?;
     let (key, chunks) = (aead_key(&file_key, nonce, b"payload"), payload.chunks(CHUNK_BYTES + TAG_BYTES));

@@ -11,6 +11,7 @@ use data_encoding::{BASE64URL_NOPAD, Encoding, Specification};
 use gundb_core::SiteId;
 use gundb_core::limits::is_name;
 use uuid::Uuid;
+use zeroize::Zeroizing;
 
 use crate::{Denial, Fingerprint, Secret};
 
@@ -56,18 +57,18 @@ pub struct Invite {
     pub address: Option<String>,
     /// True if the role in the address has a password that follows from the code.
     pub has_password: bool,
-    pub(crate) seed: [u8; 16],
+    pub(crate) seed: Zeroizing<[u8; 16]>,
 }
 
 impl Invite {
     /// Returns the key that signs the request to join, and opens the first parcels.
     pub fn one_time(&self) -> Secret {
-        Secret(blake3::derive_key("gundb one-time key", &self.seed))
+        Secret(blake3::derive_key("gundb one-time key", &*self.seed))
     }
 
     /// Returns the password of the role until the device has joined.
     pub fn password(&self) -> String {
-        BASE64URL_NOPAD.encode(&blake3::derive_key("gundb first password", &self.seed))
+        BASE64URL_NOPAD.encode(&blake3::derive_key("gundb first password", &*self.seed))
     }
 
     /// Returns the password that replaces the first one, for the device with this key.
@@ -106,7 +107,7 @@ impl Code {
                 let kind = if invite.has_password { INVITE_WITH_PASSWORD } else { INVITE };
                 let texts = [&invite.name, &invite.inviter_name].into_iter().chain(&invite.address);
                 let texts = texts.map(String::as_str).collect::<Vec<_>>().join("\n");
-                [&[kind][..], &invite.inviter.0, &invite.seed, texts.as_bytes()].concat()
+                [&[kind][..], &invite.inviter.0, &*invite.seed, texts.as_bytes()].concat()
             }
             Code::Recovery(site, secret) => [&[RECOVERY][..], site.0.as_bytes(), &secret.0].concat(),
         };
@@ -129,7 +130,7 @@ impl Code {
             inviter: Fingerprint(*first),
             address: texts.next(),
             has_password: *kind == INVITE_WITH_PASSWORD,
-            seed: *seed,
+            seed: Zeroizing::new(*seed),
         }))
     }
 }

@@ -14,9 +14,13 @@ const BYTES_MAX: usize = 4 << 10;
 /// Kinds of signed messages.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Purpose {
-    /// The hello of the site that dials.
+    /// The hello of the site that dials, inside TLS.
+    TlsHello,
+    /// The hello that answers the one with this hash, inside TLS.
+    TlsAnswer([u8; 32]),
+    /// The hello of the site that dials, outside TLS.
     Offer,
-    /// The hello that answers the one with this hash.
+    /// The hello that answers the one with this hash, outside TLS.
     Answer([u8; 32]),
     /// A parcel in clear, whose receiver has no known key.
     Clear,
@@ -31,14 +35,14 @@ struct Body {
     /// Empty if the site has lost its key.
     #[prost(bytes = "vec", tag = "1")]
     key: Vec<u8>,
-    /// The public X25519 key for one session.
+    /// The public X25519 key for one session; inside TLS, a nonce.
     #[prost(bytes = "vec", tag = "2")]
     ephemeral: Vec<u8>,
     #[prost(message, repeated, tag = "3")]
     vouchers: Vec<Voucher>,
-    /// In an offer: the site's next call has an encrypted message.
-    #[prost(bool, tag = "4")]
-    confirms: bool,
+    /// In an offer, the start of a TLS handshake.
+    #[prost(bytes = "vec", tag = "4")]
+    client_hello: Vec<u8>,
 }
 
 /// One key's statement that another belongs to a site. An earlier key of the site vouches for the next; the one-time
@@ -62,8 +66,8 @@ pub(crate) struct Voucher {
 pub struct Signer {
     /// The key that has signed; None if the site has lost its key.
     pub key: Option<Key>,
-    /// True if the site will show with its next call that its hello was no replay. Releases before 0.4.0 do not.
-    pub confirms: bool,
+    /// The start of a TLS handshake, if the message is the offer of a site that speaks TLS; otherwise empty.
+    pub client_hello: Vec<u8>,
     pub(crate) ephemeral: Option<[u8; 32]>,
     vouchers: Vec<Voucher>,
 }
@@ -115,6 +119,8 @@ impl Voucher {
 impl Purpose {
     fn statement(self, digest: &[u8; 32], body: &[u8]) -> Vec<u8> {
         let (purpose, context): (&[u8], _) = match self {
+            Purpose::TlsHello => (b"gundb tls hello\0", [0; 32]),
+            Purpose::TlsAnswer(hello) => (b"gundb tls answer\0", hello),
             Purpose::Offer => (b"gundb offer\0", [0; 32]),
             Purpose::Answer(offer) => (b"gundb answer\0", offer),
             Purpose::Clear => (b"gundb clear\0", [0; 32]),
@@ -126,13 +132,13 @@ impl Purpose {
 
     /// Returns the credentials for the message with this hash. Only hellos need vouchers.
     pub fn sign(self, own: &OwnKeys, digest: &[u8; 32], ephemeral: Option<[u8; 32]>, is_hello: bool) -> Vec<u8> {
-        let body = Body {
-            key: own.key().map(|key| key.0.to_vec()).unwrap_or_default(),
-            ephemeral: ephemeral.map(Vec::from).unwrap_or_default(),
-            vouchers: if is_hello { own.vouchers.clone() } else { Vec::new() },
-            confirms: matches!(self, Purpose::Offer),
-        }
-        .encode_to_vec();
+        let ephemeral = ephemeral.map(Vec::from).unwrap_or_default();
+        let vouchers = if is_hello { own.vouchers.clone() } else { Vec::new() };
+        self.sign_body(own, digest, Body { ephemeral, vouchers, ..Body::default() })
+    }
+
+    fn sign_body(self, own: &OwnKeys, digest: &[u8; 32], body: Body) -> Vec<u8> {
+        let body = Body { key: own.key().map(|key| key.0.to_vec()).unwrap_or_default(), ..body }.encode_to_vec();
         let signature = own.secret.as_ref().map(|secret| secret.sign(&self.statement(digest, &body)));
         [signature.unwrap_or_else(|| vec![0; SIGNATURE_BYTES]), body].concat()
     }
@@ -142,14 +148,20 @@ impl Purpose {
         let malformed = || Denial::damaged("the signature is malformed");
         let parts = credentials.split_at_checked(SIGNATURE_BYTES).filter(|_| credentials.len() <= BYTES_MAX);
         let (signature, bytes) = parts.ok_or_else(malformed)?;
-        let Body { key, ephemeral, vouchers, confirms } = Body::decode(bytes).map_err(|_| malformed())?;
+        let Body { key, ephemeral, vouchers, client_hello } = Body::decode(bytes).map_err(|_| malformed())?;
         let optional = |bytes: Vec<u8>| (!bytes.is_empty()).then(|| bytes.try_into().map_err(|_| malformed()));
         let (key, ephemeral) = (optional(key).transpose()?.map(Key), optional(ephemeral).transpose()?);
         if key.is_some_and(|key| !key.verifies(&self.statement(digest, bytes), signature)) {
             return Err(Denial::denied("the signature is not valid: the message was altered, or is not from that key"));
         }
-        Ok(Signer { key, confirms, ephemeral, vouchers })
+        Ok(Signer { key, client_hello, ephemeral, vouchers })
     }
+}
+
+/// Returns the credentials for the offer with this hash.
+pub(crate) fn sign_offer(own: &OwnKeys, digest: &[u8; 32], ephemeral: [u8; 32], client_hello: Vec<u8>) -> Vec<u8> {
+    let body = Body { ephemeral: ephemeral.into(), vouchers: own.vouchers.clone(), client_hello, ..Body::default() };
+    Purpose::Offer.sign_body(own, digest, body)
 }
 
 impl Signer {

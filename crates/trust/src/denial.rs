@@ -63,6 +63,12 @@ impl Denial {
             .hint("Join with the site's recovery code, or with a new code from a peer.")
     }
 
+    /// Returns the denial of a session without TLS with a site that has spoken TLS before.
+    pub fn needs_tls(name: &str) -> Denial {
+        Denial::denied(format!("site \"{name}\" has used TLS before, so a session without TLS is refused"))
+            .hint("Update gundb to 0.4.0 or later at both sites, including \"gundb run\".")
+    }
+
     /// Adds a hint.
     pub fn hint(self, hint: impl Into<String>) -> Denial {
         Denial { hint: Some(hint.into()), ..self }

@@ -100,7 +100,7 @@ pub fn finding<K: Keyring>(
         found.push((Status::Critical, message, advice));
     }
     found.extend(lost_events(keyring, &register, tool)?.map(|(message, advice)| (Status::Critical, message, advice)));
-    let mut keyless = Vec::new();
+    let (mut keyless, mut without_tls) = (Vec::new(), Vec::new());
     let is_present = |site: SiteId| site != register.own && !register.is_revoked(site) && !retired.contains(&site);
     for known in register.known.values().filter(|known| is_present(known.site)) {
         let key = register.key_of(known.site);
@@ -115,6 +115,8 @@ pub fn finding<K: Keyring>(
             found.push((Status::Warning, format!("{name} has lost its key, so nothing is taken from it."), advice));
         } else if key.is_none() && !known.is_former_self {
             keyless.push(name(known.site)?);
+        } else if known.speaks_tls == Some(false) {
+            without_tls.push(name(known.site)?);
         }
     }
     for (name, sites) in register.invited() {
@@ -161,6 +163,11 @@ pub fn finding<K: Keyring>(
             format!("Peers of earlier releases, without keys: {}.", names(&keyless)),
             String::new(),
         ));
+    }
+    if !without_tls.is_empty() {
+        without_tls.sort();
+        let message = format!("Peers whose sessions use the encryption of 0.3, not TLS: {}.", names(&without_tls));
+        found.push((Status::Ok, message, String::new()));
     }
     let ignored = register.admissions.iter().filter(|one| !one.counts).map(|one| one.dot.site).collect::<BTreeSet<_>>();
     if !ignored.is_empty() {

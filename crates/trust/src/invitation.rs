@@ -124,7 +124,7 @@ pub fn invite<K: Keyring>(
         inviter: own.key().ok_or_else(Denial::lost_key)?.fingerprint(),
         address: address.map(str::to_owned),
         has_password: role.is_some(),
-        seed: keyring.random()?.first_chunk().copied().unwrap_or_default(),
+        seed: keyring.random()?.first_chunk::<16>().copied().unwrap_or_default().into(),
     };
     invite.check()?;
     if Register::read(keyring)?.is_revoked(keyring.site()) {

@@ -12,12 +12,13 @@ use curve25519_dalek::{MontgomeryPoint, edwards::CompressedEdwardsY};
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
+use zeroize::{Zeroize, Zeroizing};
 
 use crate::Denial;
 
 pub(crate) const SIGNATURE_BYTES: usize = 64;
 
-/// A secret key.
+/// A secret key. Its memory is wiped when it is dropped.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(pub(crate) [u8; 32]);
 
@@ -73,6 +74,12 @@ impl Secret {
     }
 }
 
+impl Drop for Secret {
+    fn drop(&mut self) {
+        self.0.zeroize();
+    }
+}
+
 impl Key {
     /// Returns the fingerprint.
     pub fn fingerprint(&self) -> Fingerprint {
@@ -116,7 +123,7 @@ pub(crate) fn agree(secret: [u8; 32], share: [u8; 32]) -> Option<[u8; 32]> {
 }
 
 pub(crate) fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?.try_into().ok()
+    Zeroizing::new(HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?).as_slice().try_into().ok()
 }
 
 fn invalid_key() -> Denial {

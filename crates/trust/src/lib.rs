@@ -10,7 +10,9 @@
 //! | [`age`] | the `age` file format |
 //! | [`stored`] | the encryption of secrets in a database |
 //! | `credentials` | the signature on a message, and vouchers for a key |
-//! | [`line`] | signed hellos, and the encryption of a session |
+//! | `channel` | the protection of a session's messages |
+//! | [`tls`] | sessions inside TLS 1.3 |
+//! | [`legacy`] | the key exchange of releases 0.3.3 and 0.3.4 |
 //! | [`parcel`] | sealed and signed parcels |
 //! | [`report`] | signatures of reports |
 //! | `code` | codes that people pass on |
@@ -31,6 +33,7 @@
 
 mod admission;
 pub mod age;
+mod channel;
 mod code;
 mod credentials;
 mod denial;
@@ -39,7 +42,7 @@ mod invitation;
 mod key;
 mod keyring;
 pub mod late;
-pub mod line;
+pub mod legacy;
 pub mod lost;
 mod own;
 pub mod parcel;
@@ -48,8 +51,10 @@ pub mod report;
 pub mod revocation;
 mod roll;
 pub mod stored;
+pub mod tls;
 
 pub use admission::{Admitted, AuthMethod, Claim, PeerIdentity, Recipient, admit, receiver, recipient, refused_key};
+pub use channel::Channel;
 pub use code::{Code, Invite};
 pub use credentials::{Proof, Signer};
 pub use denial::{Denial, DenialKind};
@@ -61,12 +66,12 @@ pub use key::{Expected, Fingerprint, Key, Secret};
 pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, reset_peer};
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
-pub use register::known_keys;
+pub use register::{known_keys, speaks_tls};
 pub use roll::{has_answered, roll};
 
 // Names up to version 0.3.4.
 #[doc(hidden)]
-pub use {AuthMethod as Way, PeerIdentity as Visitor};
+pub use {AuthMethod as Way, PeerIdentity as Visitor, legacy as line};
 
 // Name up to version 0.3.4.
 #[doc(hidden)]

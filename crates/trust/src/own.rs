@@ -7,6 +7,7 @@ use data_encoding::HEXLOWER;
 use gundb_core::{SiteId, as_text};
 use prost::Message;
 use serde::{Deserialize, Serialize};
+use zeroize::{Zeroize, Zeroizing};
 
 use crate::credentials::Voucher;
 use crate::key::hex;
@@ -74,6 +75,14 @@ pub(crate) struct Secrets {
     codes: Vec<String>,
 }
 
+impl Drop for Secrets {
+    fn drop(&mut self) {
+        self.key.zeroize();
+        self.former.zeroize();
+        self.codes.zeroize();
+    }
+}
+
 impl Secrets {
     pub fn new(site: SiteId, secret: &Secret) -> Secrets {
         Secrets { site, key: HEXLOWER.encode(&secret.0), former: None, successions: Vec::new(), codes: Vec::new() }
@@ -81,7 +90,7 @@ impl Secrets {
 
     /// Reads the secrets, unless they are those of another site, of which this one is a copy.
     pub fn read<K: Keyring>(keyring: &K) -> Result<Option<Secrets>, K::Error> {
-        let secrets = keyring.secrets()?.as_deref().map(parse::<Secrets>).transpose()?;
+        let secrets = keyring.secrets()?.map(|text| parse::<Secrets>(&Zeroizing::new(text))).transpose()?;
         Ok(secrets.filter(|secrets| secrets.site == keyring.site()))
     }
 

@@ -7,6 +7,7 @@
 //! Invariant: nothing inside a sealed parcel is decompressed or decoded before its signature has been verified.
 
 use gundb_core::bundle::{Frame, Kind, WireLimits, credentials_of, frame_sealed, sealed_file, with_credentials};
+use zeroize::Zeroizing;
 
 use crate::credentials::Purpose;
 use crate::{Denial, Key, OwnKeys, Secret, Signer, age};
@@ -22,10 +23,10 @@ pub struct Opened {
     pub receiver: Option<Key>,
 }
 
-/// Seals a framed hello or bundle.
-pub fn seal(own: &OwnKeys, receiver: &Key, message: &[u8]) -> Result<Vec<u8>, Denial> {
+/// Seals a framed hello or bundle. Consumes the keys, whose randomness must not seal a second parcel.
+pub fn seal(own: OwnKeys, receiver: &Key, message: &[u8]) -> Result<Vec<u8>, Denial> {
     let is_hello = Frame::read(message)?.kind == Kind::Hello;
-    let credentials = Purpose::Sealed(*receiver).sign(own, blake3::hash(message).as_bytes(), None, is_hello);
+    let credentials = Purpose::Sealed(*receiver).sign(&own, blake3::hash(message).as_bytes(), None, is_hello);
     let recipients = [receiver.recipient(), own.key().ok_or_else(Denial::lost_key)?.recipient()];
     let pieces = [&(credentials.len() as u16).to_be_bytes(), credentials.as_slice(), &receiver.0, message];
     let file = recipients.into_iter().collect::<Option<Vec<_>>>().and_then(|to| age::seal(&pieces, &to, &own.random.0));
@@ -46,7 +47,7 @@ pub fn open(own: &OwnKeys, parcel: &[u8], limits: &WireLimits) -> Result<Opened,
         let signer = credentials_of(parcel, limits)?.map(verify).transpose()?.filter(|signer| signer.key.is_some());
         return Ok(Opened { message: parcel.to_vec(), signer, receiver: None });
     };
-    let secrets: Vec<[u8; 32]> = own.secrets().map(Secret::opener).collect();
+    let secrets = Zeroizing::new(Vec::from_iter(own.secrets().map(Secret::opener)));
     if secrets.is_empty() {
         return Err(Denial::lost_key());
     }

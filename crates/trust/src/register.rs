@@ -47,6 +47,8 @@ pub(crate) struct Known {
     pub lacks_key: bool,
     /// Another key that was shown in its name since it last proved its own.
     pub refused: Option<Key>,
+    /// True once it has proven its key by TLS; false if only by the exchange of 0.3.3. None before its first session.
+    pub speaks_tls: Option<bool>,
 }
 
 impl Known {
@@ -62,6 +64,7 @@ impl Known {
             is_former_self: false,
             lacks_key: false,
             refused: None,
+            speaks_tls: None,
         }
     }
 
@@ -375,6 +378,12 @@ impl Register {
 /// Returns the site that has last answered as a peer.
 pub(crate) fn site_of_peer<K: Keyring>(keyring: &K, peer: &str) -> Result<Option<SiteId>, K::Error> {
     Ok(read_note::<_, String>(keyring, &peer_note(peer))?.and_then(|site| site.parse().ok()))
+}
+
+/// Returns true if the site that has last answered as a peer has ever spoken TLS with this one.
+pub fn speaks_tls<K: Keyring>(keyring: &K, peer: &str) -> Result<bool, K::Error> {
+    let Some(site) = site_of_peer(keyring, peer)? else { return Ok(false) };
+    Ok(Known::read(keyring, site)?.speaks_tls == Some(true))
 }
 
 /// Returns the keys of all sites that have one here.

@@ -2,6 +2,7 @@
 
 use data_encoding::BASE64URL_NOPAD;
 use ring::aead::Aad;
+use zeroize::Zeroizing;
 
 use crate::age::{aead_key, chunk_nonce};
 
@@ -16,7 +17,7 @@ pub fn encrypt(key: &[u8], salt: [u8; 16], secret: &str) -> Option<String> {
 
 /// Decrypts the result of [`encrypt`]. Returns None if it is damaged, or was made with another key.
 pub fn decrypt(key: &[u8], text: &str) -> Option<String> {
-    let mut bytes = BASE64URL_NOPAD.decode(text.as_bytes()).ok()?;
+    let mut bytes = Zeroizing::new(BASE64URL_NOPAD.decode(text.as_bytes()).ok()?);
     let (salt, sealed) = bytes.split_first_chunk_mut::<16>()?;
     let secret = aead_key(key, salt, LABEL).open_in_place(chunk_nonce(0, true), Aad::empty(), sealed).ok()?;
     String::from_utf8(secret.to_vec()).ok()

@@ -1,6 +1,7 @@
 //! Exchange between sites of the last release and of this version. `make test-mixed` builds that release and runs these
 //! tests.
 
+use crate::nodes::{free_port, token};
 use gundb_clusters::daemon::{Daemon, output, program};
 use gundb_clusters::sites::{Topology, World, url};
 use gundb_clusters::{Cluster, Postgres, Session};
@@ -48,13 +49,14 @@ async fn servers_of_both_versions_converge() {
     world.converge(PATIENCE).await;
     world.assert_well().await;
     let keys = "SELECT string_agg(message, '') FROM gundb.health WHERE \"check\" = 'keys'";
+    let has_keys = std::env::var_os("GUNDB_PREVIOUS_HAS_KEYS").is_some();
+    let notice = if has_keys { "not TLS: site" } else { "Peers of earlier releases, without keys: site" };
     let mut named = 0;
     for site in &world.sites {
         let said = site.session().await.value(keys).await;
-        named += usize::from(said.contains("Peers of earlier releases, without keys: site"));
+        named += usize::from(said.contains(notice));
     }
-    let expected = if std::env::var_os("GUNDB_PREVIOUS_HAS_KEYS").is_some() { 0 } else { 2 };
-    assert_eq!(named, expected, "each new site names its peers without keys");
+    assert_eq!(named, 2, "each new site names its old peers");
 }
 
 async fn hub(postgres: &Postgres) -> (Cluster, Session, String) {
@@ -153,6 +155,30 @@ fn edge_nodes_of_both_versions_exchange_by_grpc() {
         dials(&boat, &["sync", "--once"]);
         daemon.stop();
         assert_eq!(listens(&shore, &["digest"]), dials(&boat, &["digest"]));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the last release: make test-mixed"]
+async fn gateway_works_when_it_or_its_database_or_its_peer_is_old() {
+    for old in ["gateway", "database", "peer"] {
+        let (cluster, hub, _) = hub(&if old == "database" { Postgres::previous() } else { Postgres::fifteen() }).await;
+        let start = |part: &str, store: &str| {
+            let mut run = Command::new(if part == old { previous_program() } else { program().to_owned() });
+            run.args(["--store", store, "run"]);
+            Daemon::begin(run)
+        };
+        let home = tempfile::tempdir().expect("a directory");
+        let shore = device(if old == "peer" { previously } else { presently }, home.path(), "shore");
+        let (token, address) = (token(home.path(), "hub").display().to_string(), format!("127.0.0.1:{}", free_port()));
+        let grant = format!("[[grant]]\nname = 'hub'\ntoken_file = '{token}'\naccept = 'any'");
+        fs::write(format!("{shore}/gundb.toml"), format!("[listen]\naddress = '{address}'\n{grant}")).expect("a file");
+        hub.run(&format!("SELECT gundb.add_peer('shore', 'grpc://{address}?tokenfile={token}')")).await;
+        let (peer, gateway) = (start("peer", &shore), start("gateway", &url(cluster.home(), "postgres", "hub")));
+        until(&hub, "SELECT count(*) = 301 FROM moves").await;
+        assert_eq!(hub.value("SELECT gundb.sync_now('shore', '30 s')").await, "t", "an old {old}");
+        gateway.stop();
+        peer.stop();
     }
 }
 

@@ -83,6 +83,8 @@ async fn a_peer_by_grpc_is_served_as_it_is_configured_in_sql() {
     boat.append(10_000);
     until_same(&paris, &[&boat], "large transactions").await;
     assert_eq!(paris.value("SELECT status FROM gundb.health WHERE \"check\" = 'peers'").await, "OK");
+    // The session has used TLS, so a gateway of 0.3.4 gets no hello for this peer.
+    assert_eq!(paris.refusal("SELECT gundb.session_offer('boat')").await, "42501");
 
     // A paused peer receives nothing, and everything after it is resumed.
     paris.run("SELECT gundb.pause_peer('boat', 'a storm')").await;

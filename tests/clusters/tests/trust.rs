@@ -5,8 +5,11 @@ use crate::scripted::{carry, eventually, until};
 use gundb_clusters::daemon::{Daemon, output};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
-use gundb_trust::Code;
+use gundb_tls::Rustls;
+use gundb_trust::tls::{Client, LocalKey};
+use gundb_trust::{Code, OwnKeys, Secret};
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Instant;
 
 const MARKER: &str = "Tuberculosis";
@@ -271,6 +274,45 @@ async fn recovery_code_gives_an_invited_site_its_password_back() {
     until_events(&north, 2).await;
 }
 
+/// Begins a handshake with the peer `other` as `gundb run` does, and returns the first call.
+async fn tls_offer(site: &Session) -> String {
+    let key = LocalKey::of_client(&OwnKeys::new(Secret::new([1; 32]), [2; 32]));
+    let (client_hello, _) = Client::start(&Rustls, Arc::new(key)).expect("a ClientHello");
+    let hex: String = client_hello.iter().map(|byte| format!("{byte:02x}")).collect();
+    site.value(&format!("SELECT offer FROM gundb.session_handshake('other', '\\x{hex}')")).await
+}
+
+#[tokio::test]
+async fn database_signs_one_handshake_for_its_gateway_and_nothing_else() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let van = site(&server, "van").await;
+    van.run("SELECT gundb.add_peer('other', 'exec:true')").await;
+    let sign = |end| {
+        let content = format!("{:64}TLS 1.3, {end} CertificateVerify\\000{:32}", "", "");
+        format!("SELECT length(gundb.session_sign('{content}'))")
+    };
+    tls_offer(&van).await;
+    assert_eq!(van.refusal(&sign("server")).await, "22023");
+    tls_offer(&van).await;
+    assert_eq!(van.value(&sign("client")).await, "64");
+    assert_eq!(van.refusal(&sign("client")).await, "55000");
+    van.run("SELECT gundb.session_offer('other')").await;
+    assert_eq!(van.refusal(&sign("client")).await, "55000");
+    assert_eq!(van.refusal("SELECT gundb.session_handshake('other', '')").await, "22023");
+}
+
+#[tokio::test]
+async fn gateway_without_tls_gets_a_session_and_health_names_its_peer() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (hub, van) = (site(&server, "hub").await, site(&server, "van").await);
+    hub.run("CREATE ROLE van LOGIN; SELECT gundb.grant_peer('van'); SET SESSION AUTHORIZATION van").await;
+    van.run("SELECT gundb.add_peer('hub', 'grpc://127.0.0.1:1')").await;
+    let offer = van.value("SELECT gundb.session_offer('hub')").await;
+    let answer = hub.value(&format!("SELECT gundb.session_hello('{offer}')")).await;
+    assert_eq!(van.value(&format!("SELECT length(gundb.session_accept('{answer}'))")).await, "32");
+    assert_eq!(van.value(KEYS).await, "OK Peers whose sessions use the encryption of 0.3, not TLS: hub.");
+}
+
 /// Case 44.
 #[tokio::test]
 async fn replayed_hello_is_no_sign_of_life() {
@@ -278,14 +320,15 @@ async fn replayed_hello_is_no_sign_of_life() {
     let (hub, van) = (site(&server, "hub").await, site(&server, "van").await);
     link(&van, &hub, &server).await;
     van.run("SELECT gundb.drop_peer('hub'), gundb.add_peer('other', 'exec:true')").await;
-    let hello = van.value("SELECT gundb.session_offer('other')").await;
+    let (old_hello, hello) = (van.value("SELECT gundb.session_offer('other')").await, tls_offer(&van).await);
     until(&hub, "SELECT count(*) = 0 FROM pg_stat_activity WHERE usename = 'van'").await;
     let state = "SELECT s::text FROM gundb.peer_state s";
     let (before, caller) = (hub.value(state).await, server.connect("hub").await);
     caller.run("SET SESSION AUTHORIZATION van").await;
     caller.run(&format!("SELECT gundb.session_hello('{hello}')")).await;
-    caller.run("SELECT gundb.session_pull(NULL)").await;
-    assert_eq!(caller.refusal("SELECT gundb.session_push('\\x00')").await, "22P03");
+    assert_eq!(caller.refusal("SELECT gundb.session_pull(NULL)").await, "55000");
+    assert_eq!(caller.refusal("SELECT gundb.session_hello('\\x17')").await, "22P03");
+    assert_eq!(caller.refusal(&format!("SELECT gundb.session_hello('{old_hello}')")).await, "42501");
     assert_eq!(hub.value(state).await, before);
 }
 

@@ -8,6 +8,7 @@ use gundb_core::bundle::WireLimits;
 use gundb_replication::{ServerSession, SessionError, SharedStore};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind, SessionHandler, SessionService};
 use gundb_transport::session::Function;
+use gundb_trust::{Denial, DenialKind};
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -78,10 +79,10 @@ pub struct InboundSession {
     session: ServerSession,
     store: SharedStore,
     states: States,
-    /// Name under which the session is counted; None for an invited site before its hello.
+    /// Name under which the session is counted; None before the peer's hello.
     name: Option<String>,
-    /// True once the peer's last hello is in its state.
-    has_noted_hello: bool,
+    /// True if the caller has shown no token or certificate.
+    by_key: bool,
     news: watch::Receiver<u64>,
     generation: (u64, watch::Receiver<u64>),
     noted_ms: u64,
@@ -95,20 +96,16 @@ impl SessionService for PeerServer {
         let generation = self.generation.subscribe();
         let began = *generation.borrow();
         let session = if shown.by_key { ServerSession::for_invited(self.limits) } else { self.granted(shown)? };
-        let mut inbound = InboundSession {
+        Ok(InboundSession {
             session,
             store: Arc::clone(&self.store),
             states: self.states.clone(),
             name: None,
-            has_noted_hello: false,
+            by_key: shown.by_key,
             news: self.news.subscribe(),
             generation: (began, generation),
             noted_ms: 0,
-        };
-        if !shown.by_key {
-            inbound.count();
-        }
-        Ok(inbound)
+        })
     }
 }
 
@@ -128,14 +125,20 @@ impl SessionHandler for InboundSession {
             }
         };
         let sizes = (given.len() as u64, answered.as_ref().ok().and_then(Option::as_ref).map_or(0, Vec::len) as u64);
-        self.has_noted_hello &= function != Function::Hello;
-        if !self.session.guard().is_unconfirmed() {
-            if self.name.is_none() && answered.is_ok() {
+        let has_no_hello = self.session.is_handshaking()
+            || matches!(&answered, Err(SessionError::Denied(Denial { kind: DenialKind::Damaged, .. })));
+        if !has_no_hello {
+            // The refusal of a hello is shown under the name of the caller's grant.
+            if self.name.is_none() && (answered.is_ok() || !self.by_key) {
                 self.count();
             }
-            self.note(sizes, now_ms);
+            self.note(function == Function::Hello, sizes, now_ms);
         }
         answered.map_err(|error| self.refusal(&error))
+    }
+
+    fn is_handshaking(&self) -> bool {
+        self.session.is_handshaking()
     }
 
     fn news(&self) -> watch::Receiver<u64> {
@@ -161,8 +164,7 @@ impl InboundSession {
         }
     }
 
-    fn note(&mut self, (received, sent): (u64, u64), now_ms: u64) {
-        let is_new = !std::mem::replace(&mut self.has_noted_hello, true);
+    fn note(&mut self, is_new: bool, (received, sent): (u64, u64), now_ms: u64) {
         let is_due = is_new || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
         let holds = is_due.then(|| self.session.peer_has()).flatten();
         if is_due {

@@ -10,6 +10,7 @@ use gundb_transport::grpc::{Credentials, Refusal, RefusalKind, SessionHandler, S
 use gundb_transport::postgres::Target;
 use gundb_transport::postgres::link::{self, Session};
 use gundb_transport::session::{Caller, Function};
+use gundb_trust::tls;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -25,6 +26,7 @@ pub struct SessionProxy {
 pub struct ProxiedSession {
     session: Session,
     by_key: bool,
+    is_handshaking: bool,
     network: Handle,
     news: watch::Receiver<u64>,
     forwarding: tokio::task::JoinHandle<()>,
@@ -58,7 +60,14 @@ impl SessionService for SessionProxy {
                 tell.send_modify(|count| *count += 1);
             }
         });
-        Ok(ProxiedSession { session, by_key: shown.by_key, network: self.network.clone(), news, forwarding })
+        Ok(ProxiedSession {
+            session,
+            by_key: shown.by_key,
+            is_handshaking: false,
+            network: self.network.clone(),
+            news,
+            forwarding,
+        })
     }
 }
 
@@ -69,7 +78,13 @@ impl SessionHandler for ProxiedSession {
             Function::Hello if self.by_key => self.network.block_on(caller.admit(argument.unwrap_or_default())),
             _ => self.network.block_on(caller.call(function, argument.map(<[u8]>::to_vec))),
         };
+        self.is_handshaking =
+            function == Function::Hello && matches!(&answered, Ok(Some(bytes)) if tls::begins_handshake(bytes));
         answered.map_err(|fault| refusal(&fault))
+    }
+
+    fn is_handshaking(&self) -> bool {
+        self.is_handshaking
     }
 
     fn news(&self) -> watch::Receiver<u64> {

@@ -9,12 +9,14 @@ use crate::peers::state::{Phase, States, refusal};
 use gundb_core::bundle::WireLimits;
 use gundb_replication::session::bridge::End;
 use gundb_replication::session::client::CallId;
-use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, SessionError, SharedStore};
+use gundb_replication::{
+    ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError, SharedStore,
+};
 use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, PeerMessage};
 use gundb_transport::supervisor::{ANSWER_MAX, Redial, Settle, Violations};
 use gundb_transport::url::PeerUrl;
-use gundb_trust::Expected;
+use gundb_trust::{Expected, tls};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -147,9 +149,6 @@ impl Peer {
             return self.failed("the peer sent an unexpected answer");
         };
         let size = bytes.as_ref().map_or(0, Vec::len) as u64;
-        if size > 0 {
-            self.settle.busy();
-        }
         let response = match (function, bytes) {
             (Function::Hello, Some(bytes)) => Response::Hello(bytes),
             (Function::Push, Some(bytes)) => Response::Receipt(bytes),
@@ -159,13 +158,18 @@ impl Peer {
                 return self.failed("the peer sent an unexpected answer");
             }
         };
-        if function == Function::Hello {
+        if matches!(&response, Response::Hello(bytes) if !tls::begins_handshake(bytes)) {
             self.violations.begin_session();
         }
         let answered = self.session.receive(&*self.worker.store, call, response, now_ms());
+        if !matches!(answered, Ok(Received::Nothing)) {
+            self.settle.busy();
+        }
         self.worker.states.note(&self.worker.name, |state| {
             state.bytes_received += size;
-            state.contact_ms = now_ms();
+            if !matches!(answered, Ok(Received::Unproven) | Err(_)) {
+                state.contact_ms = now_ms();
+            }
             state.synced = false;
         });
         if let Err(error) = answered {

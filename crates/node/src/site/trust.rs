@@ -141,7 +141,7 @@ pub(super) fn export_sealed(
 ) -> Result<()> {
     let receiver = edge.read_keys(|keys| gundb_trust::receiver(keys, receiver))?;
     site.export(streams, since, &Progress::default(), &mut |(_, bytes)| {
-        found(parcel::seal(&edge.decide(|keys| gundb_trust::own_keys(keys))?, &receiver, &bytes)?)
+        found(parcel::seal(edge.decide(|keys| gundb_trust::own_keys(keys))?, &receiver, &bytes)?)
     })
 }
 

@@ -15,6 +15,8 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
 };
+use gundb_tls::Rustls;
+use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 
 use crate::error::{Error, Result};
@@ -73,6 +75,14 @@ impl Store for Edge {
 
     fn own_keys(&self) -> Result<Option<OwnKeys>, StoreError> {
         Ok(self.directory().map(|_| self.decide(|keys| gundb_trust::own_keys(keys))).transpose()?)
+    }
+
+    fn tls(&self) -> Option<&dyn Provider> {
+        Some(&Rustls)
+    }
+
+    fn speaks_tls(&self, peer: &str) -> Result<bool, StoreError> {
+        Ok(self.read_keys(|keys| gundb_trust::speaks_tls(keys, peer))?)
     }
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, StoreError> {

@@ -97,9 +97,9 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
                 let peer = Peer { site: SiteId(Uuid::nil()), accept: Accept::Any };
                 let reports =
                     SentReports::default().news(self.store, self.accept, peer).map_err(SessionError::Store)?;
-                parcel::seal(&own, &key, &with_reports(message, reports, &self.limits)?)?
+                parcel::seal(own, &key, &with_reports(message, reports, &self.limits)?)?
             }
-            Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(&own, &key, message)?,
+            Recipient::Known(key) | Recipient::Invited(key) => parcel::seal(own, &key, message)?,
             Recipient::Awaited if !is_hello => {
                 return Err(Denial::denied("the peer's key has not arrived").into());
             }
@@ -171,7 +171,8 @@ fn visitor<S: Store + ?Sized>(
         _ => (decode_bundle(&opened.message, limits)?.site, Clock::new(), None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
-    Ok(PeerIdentity { site, name, claim, way, accepts_any: accept == Accept::Any, expected, role: None, holds })
+    let accepts_any = accept == Accept::Any;
+    Ok(PeerIdentity { site, name, claim, way, is_over_tls: false, accepts_any, expected, role: None, holds })
 }
 
 /// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.

@@ -9,6 +9,7 @@ use crate::scope::Page;
 use crate::session::client::{Action, Call, CallId, Client, Reply};
 use crate::session::handshake::{Dialled, Guard};
 use crate::session::has_come;
+use crate::session::negotiation::Offer;
 use crate::session::server_session::StoreState;
 use crate::{Exchanged, LinkConfiguration, Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
@@ -52,6 +53,8 @@ struct Keys {
     expected: Option<Expected>,
     /// The last hello, until it is answered.
     dialled: Option<Dialled>,
+    /// The second call of a TLS handshake, until it is made. It has the id of the first.
+    second_call: Option<(CallId, Vec<u8>)>,
 }
 
 /// Outcome of an operation of the store.
@@ -76,7 +79,7 @@ pub enum Next {
 /// A call to the server end, encoded as one message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
-    /// A hello; answered by a hello.
+    /// A hello, or the start of a TLS handshake; answered in kind.
     Hello(Vec<u8>),
     /// A bundle; answered by a receipt.
     Push(Vec<u8>),
@@ -93,6 +96,19 @@ pub enum Response {
     Receipt(Vec<u8>),
     /// Answers a pull.
     Bundle(Option<Vec<u8>>),
+}
+
+/// The content of an answer, which its bytes do not show.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Received {
+    /// A step of the handshake, or an answer in an earlier session. Neither is a sign of life.
+    Unproven,
+    /// The hello of a peer that was let in.
+    Hello(Box<Hello>),
+    /// A receipt, a bundle or reports.
+    Message,
+    /// The word that there is no bundle.
+    Nothing,
 }
 
 impl ClientSession {
@@ -116,7 +132,7 @@ impl ClientSession {
     /// Makes this end prove the store's key and check the peer's, which must be `expected` if that is given. Answers
     /// must then go to [`ClientSession::receive`].
     pub fn with_keys(self, expected: Option<Expected>) -> ClientSession {
-        ClientSession { keys: Some(Keys { expected, dialled: None }), ..self }
+        ClientSession { keys: Some(Keys { expected, dialled: None, second_call: None }), ..self }
     }
 
     /// Notes that there is a connection.
@@ -183,6 +199,11 @@ impl ClientSession {
             Some(Outcome::Staged) => self.client.staged(now_ms),
             None => {}
         }
+        if let Some((call, bytes)) = self.keys.as_mut().and_then(|keys| keys.second_call.take())
+            && self.client.awaits(call)
+        {
+            return Ok(Some(Next::Call(call, Request::Hello(bytes))));
+        }
         if self.client.peer().is_some() {
             match self.guard.check(store) {
                 Err(SessionError::NoSession) => self.client.renew(),
@@ -246,13 +267,14 @@ impl ClientSession {
             return Ok(None);
         }
         let call = *self.reporting.call.insert(self.client.call_aside());
-        Ok(Some(Next::Call(call, Request::Pull(Some(self.guard.seal(encode_reports(news)))))))
+        Ok(Some(Next::Call(call, Request::Pull(Some(self.guard.channel.seal(encode_reports(news)))))))
     }
 
     fn take_reports<S: Store + ?Sized>(&mut self, store: &S, response: Response) -> Result<(), SessionError<S::Error>> {
+        let response = self.open(response)?;
         let Some(peer) = self.client.peer().map(|hello| (hello.site, self.origin.accept)) else { return Ok(()) };
         let Response::Bundle(Some(bytes)) = response else { return Ok(()) };
-        let reports = decode_reports(&self.guard.open(bytes)?, &self.limits)?;
+        let reports = decode_reports(&bytes, &self.limits)?;
         self.reporting.told.take(store, peer, reports, None).map_err(SessionError::Store)
     }
 
@@ -276,39 +298,66 @@ impl ClientSession {
         call: CallId,
         response: Response,
         now_ms: u64,
-    ) -> Result<(), SessionError<S::Error>> {
+    ) -> Result<Received, SessionError<S::Error>> {
         if self.reporting.call.take_if(|asked| *asked == call).is_some() {
-            return self.take_reports(store, response).inspect_err(|_| self.client.failed(now_ms));
+            self.take_reports(store, response).inspect_err(|_| self.client.failed(now_ms))?;
+            return Ok(Received::Message);
         }
-        // Answers of an earlier session have other keys.
         if !self.client.awaits(call) {
-            return Ok(());
+            // The channel of the earlier session must not miss a message: the answer to a comparison may follow.
+            let _ = self.open(response);
+            return Ok(Received::Unproven);
         }
-        let reply = self.verified(store, response).inspect_err(|_| self.client.failed(now_ms))?;
+        let reply = self.verified(store, call, response).inspect_err(|_| self.client.failed(now_ms))?;
+        let Some(reply) = reply else { return Ok(Received::Unproven) };
+        let received = match &reply {
+            Reply::Hello(hello) => Received::Hello(Box::new(hello.clone())),
+            Reply::Bundle(None) => Received::Nothing,
+            Reply::Bundle(Some(_)) | Reply::Receipt(_) => Received::Message,
+        };
         self.client.replied(call, reply, now_ms);
-        Ok(())
+        Ok(received)
     }
 
-    fn verified<S: Store + ?Sized>(&mut self, store: &S, response: Response) -> Result<Reply, SessionError<S::Error>> {
+    /// Returns None if the handshake needs another call.
+    fn verified<S: Store + ?Sized>(
+        &mut self,
+        store: &S,
+        call: CallId,
+        response: Response,
+    ) -> Result<Option<Reply>, SessionError<S::Error>> {
         let response = match (response, &mut self.keys) {
             (Response::Hello(bytes), Some(keys)) => {
-                let dialled = keys.dialled.take().ok_or(SessionError::NoSession)?;
+                let mut dialled = keys.dialled.take().ok_or(SessionError::NoSession)?;
+                if let Some(offer) = &mut dialled.offer
+                    && let Some(second) = offer.proceed(&bytes)?
+                {
+                    (keys.dialled, keys.second_call) = (Some(dialled), Some((call, second)));
+                    return Ok(None);
+                }
                 let peer = (self.origin.peer.as_str(), self.origin.accept, keys.expected);
                 let hello;
                 (hello, self.guard) = dialled.answered(store, &bytes, peer, &self.limits)?;
                 let reports = store.reporter().is_some() && reports::are_exchanged(self.origin.accept, &hello);
                 self.reporting.due_ms = (reports && self.guard.is_proven()).then_some(0);
-                return Ok(Reply::Hello(hello));
+                return Ok(Some(Reply::Hello(hello)));
             }
-            (Response::Receipt(bytes), _) => Response::Receipt(self.guard.open(bytes)?),
-            (Response::Bundle(Some(bytes)), _) => Response::Bundle(Some(self.guard.open(bytes)?)),
-            (response, _) => response,
+            (response, _) => self.open(response)?,
         };
         let reply = self.reply(response)?;
         if let Reply::Bundle(Some(bundle)) = &reply {
             self.guard.allow(bundle)?;
         }
-        Ok(reply)
+        Ok(Some(reply))
+    }
+
+    /// Decrypts the answer to a push or a pull.
+    fn open(&mut self, response: Response) -> Result<Response, WireError> {
+        Ok(match response {
+            Response::Receipt(bytes) => Response::Receipt(self.guard.channel.open(bytes)?),
+            Response::Bundle(bytes) => Response::Bundle(self.guard.channel.open_optional(bytes)?),
+            hello @ Response::Hello(_) => hello,
+        })
     }
 
     /// Returns the session's guard, for messages that travel beside the session's own.
@@ -369,15 +418,16 @@ impl ClientSession {
             (Call::Hello(hello), None) => Request::Hello(encode_hello(&hello)),
             (Call::Hello(hello), Some(keys)) => {
                 let dialled = keys.dialled.as_mut().ok_or(SessionError::NoSession)?;
-                Request::Hello(dialled.sign(store, encode_hello(&hello))?)
+                let bytes;
+                (bytes, dialled.offer) = Offer::start(store, &self.origin.peer, encode_hello(&hello))?;
+                Request::Hello(bytes)
             }
             (Call::Push(bundle), _) => {
                 self.exchanged.sent += bundle.event_count();
-                Request::Push(self.guard.seal(encode_bundle(&bundle, self.configuration.compression)))
+                Request::Push(self.guard.channel.seal(encode_bundle(&bundle, self.configuration.compression)))
             }
             (Call::Pull(receipt), _) => {
-                let message = receipt.as_ref().map(encode_receipt).or_else(|| self.guard.confirmation());
-                Request::Pull(message.map(|message| self.guard.seal(message)))
+                Request::Pull(self.guard.channel.seal_optional(receipt.as_ref().map(encode_receipt)))
             }
         })
     }

@@ -1,26 +1,25 @@
 //! The keys in the hellos of a session, and the guard that they leave for the rest of it.
 //!
-//! Invariants: a hello has no effect before its sender is let in. Anybody can replay one, so it is no sign of
-//! life before an encrypted message has followed it. A site that has lost its key sends no events, and
+//! Invariants: a hello has no effect before its sender is let in. A site that has lost its key sends no events, and
 //! none are taken from it. A site that is revoked during a session is refused at its next message. A session
 //! begins anew when the peer's [`Recovery`] is no longer the one that this site's hello has announced.
 
-use gundb_core::Clock;
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::{Bundle, WireError, WireLimits, decode_hello, encode_receipt};
-use gundb_core::sync::message::{Accept, Hello, Outcome, Receipt};
-use gundb_trust::line::{self, Offer, SecureChannel};
+use gundb_core::bundle::{Bundle, WireLimits, decode_hello};
+use gundb_core::sync::message::{Accept, Hello};
 use gundb_trust::{
-    Admitted, AuthMethod, Claim, Denial, Expected, Key, OwnKeys, PeerIdentity, Recovery, Secret, Signer, Terms,
+    Admitted, AuthMethod, Channel, Claim, Denial, Expected, Key, PeerIdentity, Recovery, Secret, Signer, Terms,
 };
 
+use crate::session::negotiation::{Caller, Offer, Secured, Verified};
 use crate::session::receiver::{Delivery, Stage};
 use crate::{Origin, SessionError, Store, recovery};
 
 /// The state that protects one session. The default lets everything through in clear.
 #[derive(Debug, Default)]
 pub struct Guard {
-    line: Option<SecureChannel>,
+    /// The channel through which every message after the hellos goes.
+    pub channel: Channel,
     /// The peer, and the store's generation when it was last let in.
     visitor: Option<(PeerIdentity, u64)>,
     admitted: Admitted,
@@ -32,26 +31,20 @@ pub struct Guard {
     announced: Recovery,
     /// The reason in the peer's hello why it sends nothing.
     peer_withholds: Option<String>,
-    /// True until the site that has dialled this one has sent an encrypted message, if it has promised one.
-    is_unconfirmed: bool,
-    /// True until this site has sent an encrypted message to the one that it has dialled.
-    owes_confirmation: bool,
 }
 
 /// A hello of the site that dials, before its answer.
 #[derive(Debug)]
 pub struct Dialled {
-    keys: Option<(Offer, OwnKeys)>,
+    /// The keys with which the hello was sent; None if it was not signed.
+    pub offer: Option<Offer>,
     announced: Recovery,
 }
 
 /// A hello of a site that has dialled this one and was let in, before its answer.
 #[derive(Debug)]
-pub struct Arrival<'a> {
-    /// The hello.
-    pub hello: Hello,
-    bytes: &'a [u8],
-    keys: Option<(OwnKeys, Signer)>,
+pub struct Arrival {
+    caller: Box<Caller>,
     guard: Guard,
 }
 
@@ -60,24 +53,11 @@ pub(crate) fn claim(signer: Option<&Signer>, site: gundb_core::SiteId) -> Result
     signer.map_or(Ok(Claim::Absent), |signer| Ok(signer.proof(site)?.map_or(Claim::Lost, Claim::Proven)))
 }
 
-/// Returns a receipt that says nothing. The first pull of an encrypted session has it, to confirm the hello.
-pub fn confirmation() -> Vec<u8> {
-    encode_receipt(&Receipt { number: 0, outcome: Outcome::Taken, refusals: Vec::new(), holds: Clock::new() })
-}
-
 impl Dialled {
     /// Returns this site's hello for a peer, and the state after it.
     pub fn greet<S: Store + ?Sized>(store: &S, peer: &str, mine: Hello) -> Result<(Hello, Dialled), S::Error> {
         let announced = store.recovery(peer, mine.accept)?;
-        Ok((recovery::announce(mine, announced), Dialled { keys: None, announced }))
-    }
-
-    /// Signs that hello, if the store has keys.
-    pub fn sign<S: Store + ?Sized>(&mut self, store: &S, hello: Vec<u8>) -> Result<Vec<u8>, SessionError<S::Error>> {
-        let Some(own) = store.own_keys().map_err(SessionError::Store)? else { return Ok(hello) };
-        let (signed, offer) = line::offer(&own, &hello)?;
-        self.keys = Some((offer, own));
-        Ok(signed)
+        Ok((recovery::announce(mine, announced), Dialled { offer: None, announced }))
     }
 
     /// Verifies the answer of a peer, and lets the peer in.
@@ -88,34 +68,35 @@ impl Dialled {
         (peer, accept, expected): (&str, Accept, Option<Expected>),
         limits: &WireLimits,
     ) -> Result<(Hello, Guard), SessionError<S::Error>> {
-        let hello = decode_hello(answer, limits)?;
-        let (offer, own) = self.keys.unzip();
-        let (signer, line) = offer.map(|offer| offer.answered(answer, limits)).transpose()?.flatten().unzip();
+        let (verified, secured) = match self.offer {
+            Some(offer) => offer.answered(peer, answer, limits)?,
+            None => (Verified { hello: decode_hello(answer, limits)?, signer: None, is_over_tls: false }, None),
+        };
         let way = (AuthMethod::Dialled(peer.to_owned()), None);
-        let guard = Guard::admit(store, &hello, signer.as_ref(), way, accept, expected)?;
-        let guard = Guard { announced: self.announced, owes_confirmation: line.is_some(), ..guard };
-        Ok((hello, guard.secured(own.zip(line))))
+        let guard = Guard::admit(store, &verified, way, accept, expected)?;
+        Ok((verified.hello, Guard { announced: self.announced, ..guard }.secured(secured)))
     }
 }
 
-impl<'a> Arrival<'a> {
-    /// Verifies the hello of a site that has dialled this one, and lets that site in. `role` is the one as which it has
-    /// logged in, at a database.
+impl Arrival {
+    /// Lets in a site that has dialled this one. `role` is the one as which it has logged in, at a database.
     pub fn new<S: Store + ?Sized>(
         store: &S,
-        bytes: &'a [u8],
+        caller: Box<Caller>,
         (way, role): (AuthMethod, Option<&str>),
         accept: Accept,
-        limits: &WireLimits,
-    ) -> Result<Arrival<'a>, SessionError<S::Error>> {
-        let (hello, signer) = (decode_hello(bytes, limits)?, line::verify_offer(bytes, limits)?);
-        let own = if signer.is_some() { store.own_keys().map_err(SessionError::Store)? } else { None };
-        let guard = Guard::admit(store, &hello, signer.as_ref(), (way.clone(), role), accept, None)?;
+    ) -> Result<Arrival, SessionError<S::Error>> {
+        let guard = Guard::admit(store, &caller.verified, (way.clone(), role), accept, None)?;
         if way == AuthMethod::Key && guard.admitted.terms.is_none() {
             return Err(Denial::denied("this site has invited nobody").into());
         }
         let guard = Guard { announced: guard.admitted.recovery, ..guard };
-        Ok(Arrival { hello, bytes, keys: own.zip(signer), guard })
+        Ok(Arrival { caller, guard })
+    }
+
+    /// Returns the site's hello.
+    pub fn hello(&self) -> &Hello {
+        &self.caller.verified.hello
     }
 
     /// Returns the terms of the site's invitation, if it has come with nothing but its key.
@@ -130,34 +111,33 @@ impl<'a> Arrival<'a> {
 
     /// Signs this site's answer.
     pub fn answer(self, hello: Vec<u8>) -> Result<(Vec<u8>, Guard), Denial> {
-        let Some((own, signer)) = self.keys else { return Ok((hello, self.guard)) };
-        let (signed, line) = line::answer(&own, self.bytes, &signer, &hello)?;
-        Ok((signed, Guard { is_unconfirmed: signer.confirms, ..self.guard }.secured(Some((own, line)))))
+        let (answer, secured) = self.caller.answer(hello)?;
+        Ok((answer, self.guard.secured(secured)))
     }
 }
 
 impl Guard {
     fn admit<S: Store + ?Sized>(
         store: &S,
-        hello: &Hello,
-        signer: Option<&Signer>,
+        verified: &Verified,
         (way, role): (AuthMethod, Option<&str>),
         accept: Accept,
         expected: Option<Expected>,
     ) -> Result<Guard, SessionError<S::Error>> {
+        let (hello, signer, is_over_tls) = (&verified.hello, verified.signer.as_ref(), verified.is_over_tls);
         let (site, name, accepts_any) = (hello.site, Some(hello.name.clone()), accept == Accept::Any);
         let holds = recovery::own_events(store, hello).map_err(SessionError::Store)?;
         let (claim, role) = (claim(signer, site)?, role.map(str::to_owned));
-        let visitor = PeerIdentity { site, name, claim, way, accepts_any, expected, role, holds };
+        let visitor = PeerIdentity { site, name, claim, way, is_over_tls, accepts_any, expected, role, holds };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
         let admitted = store.admit(&visitor).map_err(SessionError::Store)??;
         let peer_withholds = recovery::announced(hello);
         Ok(Guard { visitor: Some((visitor, generation)), admitted, peer_withholds, ..Guard::default() })
     }
 
-    fn secured(self, keys: Option<(OwnKeys, SecureChannel)>) -> Guard {
-        let Some((own, line)) = keys else { return self };
-        Guard { line: Some(line), has_lost_key: own.key().is_none(), shown: Some(own.shown()), ..self }
+    fn secured(self, keys: Secured) -> Guard {
+        let Some((own, channel)) = keys else { return self };
+        Guard { channel, has_lost_key: own.key().is_none(), shown: Some(own.shown()), ..self }
     }
 
     /// Returns an error if the peer is no longer let in, or if the session needs new hellos.
@@ -230,35 +210,15 @@ impl Guard {
         }
     }
 
-    /// Returns true while the peer's hello may be a replay. Nothing is to be recorded about the peer until then.
-    pub fn is_unconfirmed(&self) -> bool {
-        self.is_unconfirmed
-    }
-
-    /// Returns the message for a pull without a receipt.
-    pub(crate) fn confirmation(&self) -> Option<Vec<u8>> {
-        self.owes_confirmation.then(confirmation)
-    }
-
-    /// Leaves the encryption to the process that carries the messages. Returns the secret for [`SecureChannel::new`].
+    /// Leaves the encryption of 0.3.3 to the process that carries the messages. Returns its secret, if the session has
+    /// that encryption.
     pub fn hand_over(&mut self) -> Option<Secret> {
-        self.line.take().map(SecureChannel::into_secret)
-    }
-
-    /// Encrypts the next message to the peer.
-    pub fn seal(&mut self, message: Vec<u8>) -> Vec<u8> {
-        self.owes_confirmation = false;
-        match &mut self.line {
-            Some(line) => line.seal(message),
-            None => message,
-        }
-    }
-
-    /// Decrypts the next message from the peer.
-    pub fn open(&mut self, message: Vec<u8>) -> Result<Vec<u8>, WireError> {
-        match &mut self.line {
-            Some(line) => line.open(message).inspect(|_| self.is_unconfirmed = false),
-            None => Ok(message),
+        match std::mem::take(&mut self.channel) {
+            Channel::Legacy(channel) => Some(channel.into_secret()),
+            other => {
+                self.channel = other;
+                None
+            }
         }
     }
 }

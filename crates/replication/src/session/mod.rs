@@ -16,7 +16,8 @@
 //! | `exchange` | the client's state of one session |
 //! | [`server`] | the server end of a session |
 //! | [`abridgement`] | hellos that leave out most of a large clock |
-//! | [`handshake`] | the keys in hellos, and the encryption of what follows |
+//! | [`negotiation`] | the choice of the channel, and its handshake |
+//! | [`handshake`] | the admission of the peer, and the guard of what follows |
 //! | [`bridge`] | a bridge between two server ends |
 //! | `client_session`, `server_session` | the two ends over a store, with messages as bytes |
 
@@ -26,6 +27,7 @@ pub mod client;
 pub(crate) mod client_session;
 mod exchange;
 pub mod handshake;
+pub mod negotiation;
 pub mod receiver;
 pub mod sender;
 pub mod server;

@@ -8,6 +8,7 @@ use crate::reports::SentReports;
 use crate::scope::{Page, Query};
 use crate::session::abridgement::Hellos;
 use crate::session::handshake::{Arrival, Guard};
+use crate::session::negotiation::{Accepted, Acceptor};
 use crate::session::receiver::{Check, LocalState};
 use crate::session::sender::BUNDLE_BYTES;
 use crate::session::server::{Pulled, Server};
@@ -28,6 +29,7 @@ pub struct ServerSession {
     limits: WireLimits,
     origin: Origin,
     way: AuthMethod,
+    acceptor: Acceptor,
     session: Option<OpenSession>,
     guard: Guard,
     exchanged: Exchanged,
@@ -109,7 +111,8 @@ impl ServerSession {
     pub fn new(peer: &str, configuration: LinkConfiguration, limits: WireLimits) -> ServerSession {
         let origin = Origin { peer: peer.to_owned(), accept: configuration.accept };
         let (way, guard) = (AuthMethod::Grant(peer.to_owned()), Guard::default());
-        ServerSession { configuration, limits, origin, way, session: None, guard, exchanged: Exchanged::default() }
+        let (acceptor, exchanged) = Default::default();
+        ServerSession { configuration, limits, origin, way, acceptor, session: None, guard, exchanged }
     }
 
     /// Returns an end for a connection without a grant. It lets in only invited sites, on the terms of their codes.
@@ -127,7 +130,8 @@ impl ServerSession {
         &mut self.guard
     }
 
-    /// Begins a session, and ends the one before. Takes the client's hello and returns the server's.
+    /// Begins a session, and ends the one before. Takes the client's hello and returns the server's. With TLS, a call
+    /// that begins the handshake comes first.
     pub fn hello<S: Store + ?Sized>(
         &mut self,
         store: &S,
@@ -135,12 +139,16 @@ impl ServerSession {
         now_ms: u64,
     ) -> Result<Vec<u8>, SessionError<S::Error>> {
         self.session = None;
-        let arrival = Arrival::new(store, hello, (self.way.clone(), None), self.origin.accept, &self.limits)?;
+        let caller = match self.acceptor.accept(store, hello, &self.limits)? {
+            Accepted::Flight(flight) => return Ok(flight),
+            Accepted::Hello(caller) => caller,
+        };
+        let arrival = Arrival::new(store, caller, (self.way.clone(), None), self.origin.accept)?;
         if let Some(terms) = arrival.terms() {
             self.configuration = LinkConfiguration::of_terms(terms)?;
             self.origin = Origin { peer: terms.name.clone(), accept: self.configuration.accept };
         }
-        let theirs = arrival.hello.clone();
+        let theirs = arrival.hello().clone();
         let mine = arrival.greet(self.configuration.hello(store, now_ms).map_err(SessionError::Store)?);
         let Hellos { mine, theirs, answer } =
             Hellos::new(store, mine, theirs, &self.limits).map_err(SessionError::Store)?;
@@ -152,6 +160,11 @@ impl ServerSession {
         let answer = answer.inspect_err(|_| self.session = None)?;
         self.guard = answer.1;
         Ok(answer.0)
+    }
+
+    /// Returns true between the two calls of a TLS handshake, while the client is unknown.
+    pub fn is_handshaking(&self) -> bool {
+        self.acceptor.is_handshaking()
     }
 
     /// Encodes this site's hello for the session that has just begun, with a notice if events are [withheld].
@@ -184,14 +197,14 @@ impl ServerSession {
     pub fn push<S: Store + ?Sized>(&mut self, store: &S, bundle: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
         self.guard.check(store)?;
-        let bundle = decode_bundle(&self.guard.open(bundle.to_vec())?, &self.limits)?;
+        let bundle = decode_bundle(&self.guard.channel.open(bundle)?, &self.limits)?;
         self.guard.allow(&bundle)?;
         self.exchanged.received += bundle.event_count();
         let mut receipt = session.push(store, &self.guard, bundle, &mut self.exchanged)?;
         // The client lacks that event, so refusing it stops nothing; but the client shows the reason.
         receipt.refusals.extend(session.server.sender().withheld());
         self.session = Some(session);
-        Ok(self.guard.seal(encode_receipt(&receipt)))
+        Ok(self.guard.channel.seal(encode_receipt(&receipt)))
     }
 
     /// Returns a bundle, or nothing. Takes a receipt for earlier bundles. For reports in its place, returns reports.
@@ -203,7 +216,7 @@ impl ServerSession {
     ) -> Result<Option<Vec<u8>>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
         self.guard.check(store)?;
-        let message = receipt.map(|bytes| self.guard.open(bytes.to_vec())).transpose()?;
+        let message = self.guard.channel.open_optional(receipt)?;
         if let Some(bytes) =
             message.as_ref().filter(|bytes| Frame::read(bytes).is_ok_and(|frame| frame.kind == Kind::Reports))
         {
@@ -214,13 +227,14 @@ impl ServerSession {
                 news = session.told.news(store, accept, (&session.theirs).into()).map_err(SessionError::Store)?;
             }
             self.session = Some(session);
-            return Ok(Some(self.guard.seal(encode_reports(news))));
+            return Ok(Some(self.guard.channel.seal(encode_reports(news))));
         }
         let receipt = message.map(|bytes| decode_receipt(&bytes, &self.limits)).transpose()?;
         let bundle = if self.guard.is_mute() { None } else { session.pull(store, receipt.as_ref(), now_ms)? };
         self.session = Some(session);
         self.exchanged.sent += bundle.as_ref().map_or(0, Bundle::event_count);
-        Ok(bundle.map(|bundle| self.guard.seal(encode_bundle(&bundle, self.configuration.compression))))
+        let message = bundle.map(|bundle| encode_bundle(&bundle, self.configuration.compression));
+        Ok(self.guard.channel.seal_optional(message))
     }
 
     /// Returns the link configuration of the session.

@@ -14,6 +14,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 use tonic::{Status, Streaming};
 
+/// Maximum number of handshakes that a caller may begin before it ends one.
+const HANDSHAKES_MAX: u32 = 4;
+
 /// The service that opens sessions.
 pub trait SessionService: Send + Sync + 'static {
     /// State of one session.
@@ -29,6 +32,11 @@ pub trait SessionHandler: Send + 'static {
     /// thread that may block.
     fn answer(&mut self, function: Function, argument: Option<&[u8]>) -> Result<Option<Vec<u8>>, Refusal>;
 
+    /// Returns true if the last call has only begun a handshake, so that the caller has proven nothing yet.
+    fn is_handshaking(&self) -> bool {
+        false
+    }
+
     /// Returns a counter that changes when something was committed here.
     fn news(&self) -> watch::Receiver<u64>;
 }
@@ -36,7 +44,7 @@ pub trait SessionHandler: Send + 'static {
 /// Time limits of a session.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SessionTimeouts {
-    /// Maximum time until the first call.
+    /// Maximum time until each call before the caller's hello is accepted.
     pub(super) hello: Duration,
     /// Maximum time that an answer may wait to be read.
     pub(super) stall: Duration,
@@ -53,7 +61,7 @@ pub(super) async fn converse<S: SessionHandler>(
     mut on_hello: impl FnMut() -> Result<(), Refusal>,
 ) {
     let mut news = session.news();
-    let mut greeted = false;
+    let (mut greeted, mut handshakes) = (false, 0);
     loop {
         // Reserve room for the answer before reading the call.
         let room = match timeout(timeouts.stall, answers.reserve()).await {
@@ -88,7 +96,6 @@ pub(super) async fn converse<S: SessionHandler>(
             room.send(Err(Refusal::new(RefusalKind::NotYet, "a session must begin with a hello").into()));
             return;
         }
-        greeted = true;
         let answered = tokio::task::spawn_blocking(move || {
             let answered = session.answer(function, argument.as_deref());
             (session, answered)
@@ -99,7 +106,13 @@ pub(super) async fn converse<S: SessionHandler>(
         };
         session = back;
         let answered = answered.and_then(|bytes| {
-            if function == Function::Hello {
+            if session.is_handshaking() {
+                handshakes += u32::from(!greeted);
+                if handshakes > HANDSHAKES_MAX {
+                    return Err(Refusal::new(RefusalKind::NotYet, "too many handshakes were begun and not ended"));
+                }
+            } else if function == Function::Hello {
+                greeted = true;
                 on_hello()?;
             }
             answer(function, bytes)

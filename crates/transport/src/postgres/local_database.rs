@@ -51,6 +51,17 @@ pub struct PeerStatusUpdate {
     pub hello: Option<Vec<u8>>,
 }
 
+/// The database's part in a TLS handshake with a peer.
+#[derive(Debug, Clone)]
+pub struct Handshake {
+    /// The first call to the peer.
+    pub offer: Vec<u8>,
+    /// This site's hello, to be sent inside TLS.
+    pub hello: Vec<u8>,
+    /// The public key for which [`Caller::sign`] signs.
+    pub key: [u8; 32],
+}
+
 /// Result of importing a bundle.
 #[derive(Debug, Clone, Default)]
 pub struct Imported {
@@ -151,8 +162,21 @@ impl Caller {
         row.map(|row| value(&row, 0)).transpose()
     }
 
-    /// Begins the session with the peer's answer to [`Caller::offer`]. Returns the secret of the session's encryption,
-    /// unless the peer is too old for keys.
+    /// Like [`Caller::offer`], with the start of a TLS handshake. Returns None if the extension is too old for TLS.
+    pub async fn handshake(&self, peer: &str, client_hello: &[u8]) -> Result<Option<Handshake>, Fault> {
+        let statement = "SELECT offer, hello, key FROM gundb.session_handshake($1, $2)";
+        let row = self.ask_one(statement, &[(&peer, Type::TEXT), (&client_hello, Type::BYTEA)]).await;
+        let Some(row) = if_defined(row)? else { return Ok(None) };
+        let key = value::<&[u8]>(&row, 2)?.try_into().map_err(|_| invalid_response("invalid key".to_owned()))?;
+        Ok(Some(Handshake { offer: value(&row, 0)?, hello: value(&row, 1)?, key }))
+    }
+
+    /// Returns this site's signature for the handshake that [`Caller::handshake`] has begun.
+    pub async fn sign(&self, content: &[u8]) -> Result<Vec<u8>, Fault> {
+        value(&self.ask_one("SELECT gundb.session_sign($1)", &[(&content, Type::BYTEA)]).await?, 0)
+    }
+
+    /// Begins the session with the peer's hello. Returns the session's secret if it has the encryption of 0.3.3.
     pub async fn accept(&self, hello: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
         value(&self.ask_one("SELECT gundb.session_accept($1)", &[(&hello, Type::BYTEA)]).await?, 0)
     }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use bech32::{Bech32, Hrp};
 use gundb_core::bundle::{Kind, WireLimits, decode_hello, frame_sealed, sealed_file};
 use gundb_trust::age::{self, AgeError};
-use gundb_trust::{Code, Invitation, OwnKeys, Secret, line, parcel};
+use gundb_trust::{Code, Invitation, OwnKeys, Secret, legacy, parcel};
 
 use crate::site::{Site, says, terms};
 
@@ -68,7 +68,7 @@ fn hostile_age_files_are_refused() {
 #[test]
 fn parcel_opens_only_for_its_receiver_and_only_as_it_was_made() {
     let (paris, tokyo, osaka, hello) = (own(1), own(2), own(3), Site::new("paris").hello());
-    let sealed = parcel::seal(&paris, &tokyo.key().unwrap(), &hello).unwrap();
+    let sealed = parcel::seal(own(1), &tokyo.key().unwrap(), &hello).unwrap();
     assert!(!sealed.windows(5).any(|window| window == b"paris"));
     let opened = parcel::receive(&tokyo, &sealed, &LIMITS).unwrap();
     assert_eq!((opened.message, opened.signer.unwrap().key), (hello.clone(), paris.key()));
@@ -99,7 +99,7 @@ fn parcel_opens_only_for_its_receiver_and_only_as_it_was_made() {
 fn sealing_adds_at_most_500_bytes_and_16_for_each_further_chunk() {
     for length in [100, 60_000, 1_000_000] {
         let message = frame_sealed(Kind::Bundle, &vec![0; length]);
-        let more = parcel::seal(&own(1), &own(2).key().unwrap(), &message).unwrap().len() - message.len();
+        let more = parcel::seal(own(1), &own(2).key().unwrap(), &message).unwrap().len() - message.len();
         println!("{length} bytes: {more} more");
         assert!(more <= 500 + 16 * (length >> 16));
     }
@@ -111,26 +111,26 @@ fn signed_parcel_is_a_plain_message_for_earlier_releases_and_no_offer_of_a_sessi
     let signed = parcel::sign(&own(1), &hello).unwrap();
     assert_eq!(decode_hello(&signed, &LIMITS), decode_hello(&hello, &LIMITS));
     assert_eq!(parcel::receive(&own(2), &signed, &LIMITS).unwrap().signer.unwrap().key, own(1).key());
-    assert!(line::verify_offer(&signed, &LIMITS).is_err());
+    assert!(legacy::verify_offer(&signed, &LIMITS).is_err());
     // A field after the signature would replace a signed one.
     let (payload, field) = (&signed[9..signed.len() - 16], [6 << 3 | 2, 1, b'x']);
     says(refusal(&own(2), &frame_sealed(Kind::Hello, &[payload, &field].concat())), "is not the last field");
 }
 
 #[test]
-fn session_is_of_no_use_to_whoever_replays_or_reorders_it() {
+fn legacy_session_is_of_no_use_to_whoever_replays_or_reorders_it() {
     let (hello, answering) = (Site::new("paris").hello(), |random| OwnKeys::new(Secret::new([2; 32]), [random; 32]));
-    let (offered, offer) = line::offer(&own(1), &hello).unwrap();
-    let signer = line::verify_offer(&offered, &LIMITS).unwrap().unwrap();
-    let (answer, mut server) = line::answer(&answering(1), &offered, &signer, &hello).unwrap();
-    let (_, mut replayed) = line::answer(&answering(2), &offered, &signer, &hello).unwrap();
+    let (offered, offer) = legacy::offer(&own(1), &hello, Vec::new()).unwrap();
+    let signer = legacy::verify_offer(&offered, &LIMITS).unwrap().unwrap();
+    let (answer, mut server) = legacy::answer(&answering(1), &offered, &signer, &hello).unwrap();
+    let (_, mut replayed) = legacy::answer(&answering(2), &offered, &signer, &hello).unwrap();
     let (theirs, mut client) = offer.answered(&answer, &LIMITS).unwrap().unwrap();
     assert_eq!(theirs.key, own(2).key());
     let [first, _, third] = [b"one", b"two", b"six"].map(|text| client.seal(text.to_vec()));
     assert!(replayed.open(first.clone()).is_err() && client.open(first.clone()).is_err());
     assert_eq!(server.open(first).unwrap(), b"one");
     assert!(server.open(third).is_err());
-    let (_, later) = line::offer(&OwnKeys::new(Secret::new([1; 32]), [5; 32]), &hello).unwrap();
+    let (_, later) = legacy::offer(&OwnKeys::new(Secret::new([1; 32]), [5; 32]), &hello, Vec::new()).unwrap();
     assert!(later.answered(&answer, &LIMITS).is_err(), "an answer fits only its offer");
 }
 

@@ -11,7 +11,7 @@ use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, Lane, Run, SiteId, StreamId};
 use gundb_trust::{
     Admitted, AuthMethod, Change, Claim, Code, DEFINITIONS_KEY, Decided, Denial, DenialKind, Expected, Fingerprint,
-    Invitation, Key, Keyring, PeerIdentity, Terms, Tool, late, line, revocation,
+    Invitation, Key, Keyring, PeerIdentity, Terms, Tool, late, legacy, revocation,
 };
 use uuid::Uuid;
 
@@ -140,11 +140,22 @@ impl Site {
 
     /// Returns this site as it arrives by a way with accept = own, through a signed hello.
     pub fn visitor(&mut self, way: AuthMethod) -> PeerIdentity {
-        let (hello, _) = line::offer(&self.decide(gundb_trust::own_keys).unwrap(), &self.hello()).unwrap();
-        let signer = line::verify_offer(&hello, &WireLimits::default()).unwrap().unwrap();
+        let (hello, _) =
+            legacy::offer(&self.decide(gundb_trust::own_keys).unwrap(), &self.hello(), Vec::new()).unwrap();
+        let signer = legacy::verify_offer(&hello, &WireLimits::default()).unwrap().unwrap();
         let claim = signer.proof(self.id).unwrap().map_or(Claim::Lost, Claim::Proven);
         let (site, name, holds) = (self.id, Some(self.name.clone()), Clock::new());
-        PeerIdentity { site, name, claim, way, accepts_any: false, expected: None, role: None, holds }
+        PeerIdentity {
+            site,
+            name,
+            claim,
+            way,
+            is_over_tls: true,
+            accepts_any: false,
+            expected: None,
+            role: None,
+            holds,
+        }
     }
 
     pub fn admit(&mut self, visitor: &PeerIdentity) -> Result<Admitted, Denial> {

@@ -3,21 +3,20 @@
 //! Invariants: answers are processed in the order of the calls to each end. Status updates use the session's own
 //! connection, so that the database can add what it knows about the session.
 
+use crate::peers::gateway::handshake::{Hellos, exchange_hellos};
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
 use gundb_core::bundle::{WireLimits, decode_hello};
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
-use gundb_replication::session::handshake::confirmation;
 use gundb_replication::{recovery, row_security};
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link;
 use gundb_transport::postgres::local_database::PeerStatusUpdate;
-use gundb_transport::session::{Call, Caller, Function, PeerMessage, Session, converse};
+use gundb_transport::session::{Call, Function, PeerMessage, Session, converse};
 use gundb_transport::supervisor::{ANSWER_MAX, Settle};
-use gundb_trust::Secret;
-use gundb_trust::line::SecureChannel;
+use gundb_trust::Channel;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -51,8 +50,8 @@ pub(super) struct Exchange<'a> {
 
 /// The result of the hellos.
 pub(super) struct Begun {
-    /// The encryption of the session with the peer, unless one of the two has no keys.
-    line: Option<SecureChannel>,
+    /// The channel to the peer.
+    channel: Channel,
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
@@ -80,7 +79,7 @@ impl Exchange<'_> {
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
         let Exchange { peer, database, there, begun, limits, keep_alive, sync_now } = self;
-        let Begun { mut line, round_trip_ms, has_reports, withheld } = begun;
+        let Begun { mut channel, round_trip_ms, has_reports, withheld } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -101,7 +100,6 @@ impl Exchange<'_> {
         let mut noting: Option<Noting> = None;
         // Without reports, nothing else would make an idle peer give a sign of life.
         let mut probe_at = (!has_reports).then(|| Instant::now() + PROBE_EVERY);
-        let mut confirmation = Some(confirmation());
         loop {
             let now = Instant::now();
             if bridge.is_to_retry(now_ms()) {
@@ -117,8 +115,8 @@ impl Exchange<'_> {
             while let Some((end, ask)) = bridge.poll(now_ms()) {
                 let calls = if end == End::Here { &to_here } else { &to_there };
                 let mut call = call(ask);
-                if let Some(line) = line.as_mut().filter(|_| end == End::There) {
-                    call.argument = call.argument.or(confirmation.take()).map(|message| line.seal(message));
+                if end == End::There {
+                    call.argument = channel.seal_optional(call.argument);
                 }
                 if calls.try_send(call).is_err() {
                     return Ended::Failed(end, Fault::Lost { why: "too many calls are queued".to_owned() });
@@ -163,12 +161,10 @@ impl Exchange<'_> {
                     PeerMessage::Reply { function, bytes, .. } => {
                         progress.asked = progress.asked.saturating_sub(1);
                         progress.heard = Instant::now();
-                        let bytes = match (bytes, line.as_mut().filter(|_| end == End::There)) {
-                            (Some(bytes), Some(line)) => match line.open(bytes) {
-                                Ok(bytes) => Some(bytes),
-                                Err(why) => return Ended::Failed(end, rubbish(&why.to_string())),
-                            },
-                            (bytes, _) => bytes,
+                        let opened = if end == End::There { channel.open_optional(bytes) } else { Ok(bytes) };
+                        let bytes = match opened {
+                            Ok(bytes) => bytes,
+                            Err(why) => return Ended::Failed(end, rubbish(&why.to_string())),
                         };
                         match (function, bytes) {
                             (Function::Pull, bundle) => bridge.pulled(end, bundle, now_ms()),
@@ -288,26 +284,14 @@ pub(super) async fn begin(
     there: &grpc::client::Session,
     limits: &WireLimits,
 ) -> Result<Begun, Ended> {
-    let at = |end| move |fault| Ended::Failed(end, fault);
-    let (mine, is_signed) = match database.caller.offer(peer).await.map_err(at(End::Here))? {
-        Some(signed) => (signed, true),
-        None => (database.caller.greet(peer).await.map_err(at(End::Here))?, false),
-    };
-    let (begun, own) = (Instant::now(), decode_hello(&mine, limits).ok());
-    let theirs = there.caller().call(Function::Hello, Some(mine)).await.map_err(at(End::There))?;
-    let round_trip_ms = begun.elapsed().as_secs_f64() * 1_000.0;
-    let hellos = own.zip(theirs.as_ref().and_then(|theirs| decode_hello(theirs, limits).ok()));
+    let hellos = exchange_hellos(peer, &database.caller, there.caller().as_ref(), limits).await;
+    let Hellos { mine, theirs, channel, round_trip } = hellos.map_err(|(end, fault)| Ended::Failed(end, fault))?;
+    let round_trip_ms = round_trip.as_secs_f64() * 1_000.0;
+    let hellos = decode_hello(&mine, limits).ok().zip(decode_hello(&theirs, limits).ok());
     let withheld = hellos.as_ref().and_then(|(own, theirs)| {
         let here = recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned());
         here.or_else(|| recovery::announced(theirs)).or_else(|| row_security::obstacle(own, theirs))
     });
     let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
-    let secret = match is_signed {
-        true => database.caller.accept(&theirs.unwrap_or_default()).await,
-        false => database.caller.call(Function::Hello, theirs).await.map(|_| None),
-    };
-    let secret = secret.map_err(at(End::Here))?.map(<[u8; 32]>::try_from).transpose();
-    let secret = secret.map_err(|_| Ended::Failed(End::Here, rubbish("a secret of another length")))?;
-    let line = secret.map(|secret| SecureChannel::new(Secret::new(secret), true));
-    Ok(Begun { line, round_trip_ms, has_reports, withheld })
+    Ok(Begun { channel, round_trip_ms, has_reports, withheld })
 }

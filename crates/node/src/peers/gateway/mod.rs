@@ -8,6 +8,7 @@
 //! | [`daemon`] | all served peers |
 //! | `bridged_peer` | a dialled peer, whose sessions are bridged to the database |
 //! | `exchange` | a session of such a peer |
+//! | `handshake` | the start of that session |
 //! | `courier_peer` | a courier peer |
 //! | `courier_store` | courier operations of the database |
 //! | [`once`] | a single sync |
@@ -17,6 +18,7 @@ mod courier_peer;
 mod courier_store;
 pub mod daemon;
 mod exchange;
+mod handshake;
 pub mod once;
 
 use crate::peers::state::States;

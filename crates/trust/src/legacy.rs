@@ -1,8 +1,9 @@
-//! Signed hellos, and the encryption of the session that follows them, whatever carries it.
+//! The key exchange of releases 0.3.3 and 0.3.4, for peers that do not speak [TLS](crate::tls).
 //!
 //! Each hello has a fresh X25519 key, signed by the site's key; the answer also signs the offer. All later messages are
 //! encrypted under the secret that these two share. So whoever replays a hello can neither read nor write, and a key
-//! that is stolen later opens no recorded session.
+//! that is stolen later opens no recorded session. But a replayed hello counts as a sign of life, and an empty call or
+//! answer is not authenticated.
 //!
 //! Invariant: the messages of a direction are opened in the order in which they were sealed, without a gap.
 
@@ -12,7 +13,7 @@ use gundb_core::bundle::{WireError, WireLimits, credentials_of, with_credentials
 use ring::aead::{Aad, LessSafeKey};
 
 use crate::age::{aead_key, chunk_nonce};
-use crate::credentials::Purpose;
+use crate::credentials::{Purpose, sign_offer};
 use crate::key::{agree, share_of};
 use crate::{Denial, OwnKeys, Secret, Signer};
 
@@ -30,10 +31,10 @@ pub struct SecureChannel {
     receiving: (LessSafeKey, usize),
 }
 
-/// Signs the hello of the site that dials.
-pub fn offer(own: &OwnKeys, hello: &[u8]) -> Result<(Vec<u8>, Offer), Denial> {
-    let share = Some(share_of(own.random.0));
-    let signed = with_credentials(hello, |digest| Purpose::Offer.sign(own, digest, share, true))?;
+/// Signs the hello of the site that dials. A peer that speaks TLS answers `client_hello` instead, if there is one.
+pub fn offer(own: &OwnKeys, hello: &[u8], client_hello: Vec<u8>) -> Result<(Vec<u8>, Offer), Denial> {
+    let share = share_of(own.random.0);
+    let signed = with_credentials(hello, |digest| sign_offer(own, digest, share, client_hello))?;
     let offer = Offer { ephemeral: own.random.clone(), hash: blake3::hash(&signed).into() };
     Ok((signed, offer))
 }
