@@ -145,6 +145,20 @@ async fn error_or_panic_ends_only_its_own_session() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn caller_that_ends_no_handshake_gets_no_session() {
+    let (site, directory) = (Site::start(Site::settings()).await, TempDir::new().unwrap());
+    for (last, expected) in [(Function::Push, "must begin with a hello"), (Function::Hello, "too many handshakes")] {
+        let session = dialled(&directory, site.address).await.unwrap();
+        let call = |function| session.caller().call(function, Some(b"handshake".to_vec()));
+        for _ in 0..4 {
+            call(Function::Hello).await.unwrap();
+        }
+        let fault = call(last).await.unwrap_err();
+        assert!(fault.to_string().contains(expected), "{fault}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_connection_that_is_cut_or_falls_silent_is_noticed_at_both_ends() {
     let (site, directory) = (Site::start(Site::settings()).await, TempDir::new().unwrap());
     for mode in [Mode::Cut, Mode::Swallow] {

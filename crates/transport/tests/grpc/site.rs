@@ -44,6 +44,7 @@ impl Door {
 }
 
 pub struct Echo {
+    is_handshaking: bool,
     news: watch::Receiver<u64>,
     living: Arc<AtomicUsize>,
 }
@@ -60,12 +61,13 @@ impl SessionService for Door {
     fn admit(&self, shown: &Credentials) -> Result<Echo, Refusal> {
         self.check(shown)?;
         self.living.fetch_add(1, Ordering::SeqCst);
-        Ok(Echo { news: self.news.subscribe(), living: self.living.clone() })
+        Ok(Echo { is_handshaking: false, news: self.news.subscribe(), living: self.living.clone() })
     }
 }
 
 impl SessionHandler for Echo {
     fn answer(&mut self, function: Function, argument: Option<&[u8]>) -> Result<Option<Vec<u8>>, Refusal> {
+        self.is_handshaking = matches!(argument, Some(b"handshake"));
         match (function, argument) {
             (Function::Push, Some(b"panic")) => panic!("asked to"),
             (Function::Push, Some(b"fail")) => Err(Refusal::new(RefusalKind::Failed, "asked to fail")),
@@ -75,6 +77,10 @@ impl SessionHandler for Echo {
             }
             (_, argument) => Ok(argument.map(<[u8]>::to_vec)),
         }
+    }
+
+    fn is_handshaking(&self) -> bool {
+        self.is_handshaking
     }
 
     fn news(&self) -> watch::Receiver<u64> {
