@@ -179,6 +179,10 @@ def test_what_waits_is_mended(sites: Sites, browser: Browser) -> None:
     sites.hub.write("P-1", '{"visits": "many"}')
     sites.log_in()
     browser.shows("1 event from hub is left out of patient")
+    browser.follow("this site", '//a[@class = "brand"]')
+    browser.unfold("Pending")
+    browser.check()
+    browser.press("Open Pending")
     assert "retry" in browser.run("Retry")
     browser.press("Continue")
     browser.shows("1 pending event", "many")
@@ -332,6 +336,9 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
 
     browser.shows("Shared", "Refused", "primary key", "It holds login sessions", 'bed lacks "since"')
     counts_its_warnings(browser, 3)
+    assert "ADD PRIMARY KEY" not in browser.text()
+    browser.unfold("Show fix")
+    assert browser.text().count("ADD PRIMARY KEY") == 1
     browser.unfold("1 sequence, with enough keys")
     assert "bed_id_seq" in browser.text()
     assert "close_conflicts" in browser.run("Accept row")
@@ -341,8 +348,9 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
         browser.go("Tables")
         browser.shows("bed differs from its events", ward)
         counts_its_warnings(browser, 3)
-        browser.press("1", near=ward)
-        browser.shows("The row in the table differs", f"Its ward is {ward}", "As its events give it")
+        browser.press("Row 1", near=ward)
+        browser.shows("The row in the table differs", "As its events give it")
+        assert browser.driver.find_element(By.CSS_SELECTOR, "[data-of=Here]").text == ward
         browser.press("Open Tables")
         assert "mend" in browser.run(button)
         for site in [hub, clinic]:

@@ -7,8 +7,8 @@ use maud::{Markup, html};
 use crate::error::{Error, Kind, Result};
 use crate::web::form::{REFRESH, field, with_field};
 use crate::web::login::Person;
-use crate::web::overview::Overview;
-use crate::web::parts::{Tone, error_text, link_button, notice};
+use crate::web::overview::{Overview, Part};
+use crate::web::parts::{EXCLAMATION, MAGNIFIER, Tone, error_text, icon, notice};
 use crate::web::problem::{Problem, table_warnings};
 use crate::web::public::{SCRIPT, document};
 use crate::web::reader::is_only_slow;
@@ -47,8 +47,11 @@ pub async fn page<F: Future<Output = Result<Markup>>>(
                 nav #pages aria-label="Pages" {
                     @for entry in Section::ALL {
                         a href=(entry.path()) aria-current=[(entry == section).then_some("page")] {
-                            svg viewBox="0 0 16 16" aria-hidden="true" { path d=(entry.icon()) {} }
+                            (icon(entry.icon()))
                             span { (entry.title()) } " " (badge(count_of(entry)))
+                            @if overview.is_some_and(|overview| is_count_unknown(overview, entry)) {
+                                span.pill.unknown title="The health checks cannot be read now" { "?" }
+                            }
                         }
                     }
                 }
@@ -92,6 +95,15 @@ fn count(viewer: &Viewer, section: Section) -> Option<(Tone, usize)> {
     (count > 0).then_some((tone, count))
 }
 
+/// Returns true if the count of a section comes from health checks that this role may read, but that have failed.
+fn is_count_unknown(overview: &Overview, section: Section) -> bool {
+    matches!(section, Section::Tables | Section::Consumers | Section::Forgetting | Section::Devices)
+        && overview
+            .unreadable
+            .iter()
+            .any(|one| one.part == Part::Health && one.error.sqlstate.as_deref() != Some("42501"))
+}
+
 fn badge(count: Option<(Tone, usize)>) -> Markup {
     html! { @if let Some((tone, count)) = count { span class={ "pill " (tone.class()) } { (number(count as u64)) } } }
 }
@@ -106,8 +118,15 @@ fn failure(error: &Error, section: Section) -> (StatusCode, Markup) {
         (Kind::Conflict | Kind::Differs, _) => (StatusCode::CONFLICT, "This cannot be done"),
         _ => (StatusCode::SERVICE_UNAVAILABLE, "This cannot be done now"),
     };
-    let back = link_button(&format!("Back to {}", section.title()), section.path());
-    (status, html! { h1 { (title) } div.card.sheet { (error_text(error)) p.buttons { (back) } } })
+    let card = html! {
+        div.card.empty.failure {
+            (icon(if status == StatusCode::NOT_FOUND { MAGNIFIER } else { EXCLAMATION }))
+            h1 { (title) }
+            (error_text(error))
+            a.button.primary href=(section.path()) { "Back to " (section.title()) }
+        }
+    };
+    (status, card)
 }
 
 fn no_answer(error: &Error, overview: Option<&Overview>) -> Markup {

@@ -65,7 +65,8 @@ pub fn login(has_tokens: bool) -> Response {
                 button { "Log in" }
             }
         } @else {
-            p { "For a link that logs you in, run this on the site's machine: " code { "gundb web" } }
+            p.soft { "For a link that logs you in, run this on the site's machine:" }
+            pre.whole { "gundb web" }
         }
     };
     message(StatusCode::OK, "Log in", &html! {}, &body)

@@ -95,7 +95,7 @@ impl Viewer {
         let link = problem.link.as_ref().filter(|(_, address)| here.is_none_or(|here| here.path() != address));
         let buttons = html! {
             @if let Some((label, address)) = link { (link_button(label, address)) }
-            @if let Some(remedy) = &problem.remedy { (self.button(remedy)) }
+            @if let Some(remedy) = &problem.remedy { span.main-action { (self.button(remedy)) } }
         };
         notice(problem.tone, &problem.title, &problem.body, &buttons)
     }

@@ -80,3 +80,16 @@ async fn page_of_a_row_says_when_differences_cannot_be_read() {
     shop.run("BEGIN; LOCK gundb.difference").await;
     assert!(is_unknown());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn navigation_says_when_its_counts_cannot_be_read() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let shop = cluster.database("shop").await;
+    shop.run("BEGIN; LOCK gundb.health").await;
+    let (_web, browser, cookie) = log_in(&cluster, "postgres");
+    let has_marks = |marks| (0..10).any(|_| browser.page("/streams", &cookie).matches(">?</span>").count() == marks);
+    assert!(has_marks(4));
+    shop.run("COMMIT").await;
+    browser.page("/streams?refresh=1", &cookie);
+    assert!(has_marks(0));
+}

@@ -14,6 +14,7 @@ use crate::web::age::Age;
 use crate::web::pages::{origin, row_address, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::{PAIR_CHARS_MAX, Tone, empty, notice};
+use crate::web::section::Section;
 use crate::web::text::{brief, count, sentence, short_name, value};
 use crate::web::viewer::Viewer;
 
@@ -89,7 +90,7 @@ pub fn page(viewer: &Viewer, found: &Found, age: Age, query: &str) -> Markup {
             p.lead { "In a conflict, two sites changed the same thing without knowing of each other. All sites show the same winner." }
             @if !found.is_complete() {
                 (notice(Tone::Unknown, &html! { (count(found.left_out.len() as u64, "table")) " could not be searched" }, &left_out, &html! {}))
-            } @else if found.conflicts.is_empty() && !age.is_old() { (empty("Nothing to settle", others)) }
+            } @else if found.conflicts.is_empty() && !age.is_old() { (empty(Section::Conflicts.icon(), "Nothing to settle", others)) }
             @for conflict in paging.entries(&found.conflicts) { (conflict.shown(viewer)) }
             (paging.links())
         }

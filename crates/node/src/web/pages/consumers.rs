@@ -40,7 +40,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         p.lead { "A consumer is a program that reads a stream at this site. gundb keeps its position." }
         (viewer.problems_of(Section::Consumers))
         @if consumers.is_empty() {
-            (empty("No consumers yet", html! { "Start one with " code { "gundb consume STREAM NAME" } }))
+            (empty(Section::Consumers.icon(), "No consumers yet", html! { "Start one with " code { "gundb consume STREAM NAME" } }))
         } @else {
             (table(&columns, paging.entries(&consumers).iter().map(|consumer| row(viewer, consumer))))
             (paging.links())

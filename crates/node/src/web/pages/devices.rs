@@ -16,10 +16,10 @@ use crate::web::pages::invite::any_invitation;
 use crate::web::pages::texts;
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, Row, table};
-use crate::web::parts::{Tone, accent_pill, empty, link_button, pill, readable, search, setting};
+use crate::web::parts::{MAGNIFIER, Tone, accent_pill, empty, link_button, pill, readable, search, setting};
 use crate::web::section::Section;
 use crate::web::site_state::OtherSite;
-use crate::web::text::{age, ago, interval, list, name, natural_order, parse_moment};
+use crate::web::text::{age, ago, interval, name, natural_order, parse_moment, short_list};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page.
@@ -75,15 +75,21 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     })?;
     Ok(html! {
         h1 { "Devices" }
-        p.lead { "The sites and devices that are known here. Open one to revoke or retire it. One that has joined by a code can be replaced." }
+        p.lead { "The sites and devices that are known here. Open one to revoke, retire or replace it." }
         (viewer.problems_of(Section::Devices))
         div.card.settings {
-            (setting("Add a device", "It joins with a secret code, once.", viewer.button_to(&any_invitation(""), "Invite a device", "/invite")))
+            (setting("Add a device", "It joins with a secret code, once.", html! {
+                span.main-action { (viewer.button_to(&any_invitation(""), "Invite a device", "/invite")) }
+            }))
         }
         @if total > 0 { h2 { "Known devices" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
-        @if total == 0 { (empty("No other site is known here", html! { "A device appears here once it has joined." })) }
-        @else if devices.is_empty() { (empty("No device matches", html! {})) }
+        @if total == 0 && !sites.is_empty() {
+            (empty(Section::Devices.icon(), "No peer has identified itself yet", html! {
+                "A peer appears here once its events have arrived. Until then, it is on the page " a href="/" { "Sites" } "."
+            }))
+        } @else if total == 0 { (empty(Section::Devices.icon(), "No other site is known here", html! { "A device appears here once it has joined." })) }
+        @else if devices.is_empty() { (empty(MAGNIFIER, "No device matches", html! {})) }
         @else { (self::devices(viewer, site, &devices, query)) }
         (codes)
         (readable(revocations.clone(), |mut all| {
@@ -172,7 +178,7 @@ fn revocations(viewer: &Viewer, all: &[Revocation], retired: &BTreeSet<String>, 
             html! {
                 @if counts != "true" { (pill(Tone::Warning, "Does not count here")) " " }
                 @if not_heard.is_empty() { "Known to all sites." }
-                @else { "Not yet known to " (list(&Vec::from_iter(not_heard.split(", ")), 3)) "." }
+                @else { "Not yet known to " (short_list(&Vec::from_iter(not_heard.split(", ")), 3)) "." }
             },
             html! {
                 @if *by == overview.name { (viewer.button(&Action::TakeBack { site: site.clone() })) }

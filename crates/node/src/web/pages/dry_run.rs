@@ -12,7 +12,7 @@ use crate::web::form::{address, fields, required};
 use crate::web::pages::row_address;
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, json, notice, optional, pairs, pill};
+use crate::web::parts::{MAGNIFIER, PAIR_CHARS_MAX, Tone, crumbs, empty, json, notice, optional, pairs, pill};
 use crate::web::plan::chosen_streams;
 use crate::web::text::{capitalized, count, cut, list, name, number, plain, sentence, short_name};
 use crate::web::viewer::Viewer;
@@ -55,7 +55,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }, &html! {}))
         }
         @if reached.is_empty() {
-            (empty("No stream has this key", html! { "Check its spelling, with capitals and spaces. " a href="/forgetting" { "Try another key" } }))
+            (empty(MAGNIFIER, "No stream has this key", html! { "Check its spelling, with capitals and spaces. " a href="/forgetting" { "Try another key" } }))
         } @else {
             p.lead {
                 "The key reaches " (count(events, "event")) " here. Nothing has been changed. Check that every line is about this person."

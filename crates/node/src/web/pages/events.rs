@@ -12,7 +12,8 @@ use crate::web::pages::event::{Context, is_plain, undo};
 use crate::web::pages::{author, event_address};
 use crate::web::parts::json::{line, tree};
 use crate::web::parts::table::{Column, Row, table};
-use crate::web::parts::{copyable, crumbs, empty, link_button};
+use crate::web::parts::{MAGNIFIER, copyable, crumbs, empty, link_button};
+use crate::web::section::Section;
 use crate::web::text::{count, moment, name, plain};
 use crate::web::viewer::Viewer;
 
@@ -57,8 +58,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (filter(viewer, &stream, &selection))
         div #live.events data-every=(if selection.before.is_some() { "10000" } else { "1000" }) {
             @if !events.is_empty() { (table(&columns, events.iter().map(row))) }
-            @else if selection == Selection::default() { (empty("No events yet", html! { "They appear here as they are appended." })) }
-            @else { (empty("No event matches", html! {})) }
+            @else if selection == Selection::default() { (empty(Section::Streams.icon(), "No events yet", html! { "They appear here as they are appended." })) }
+            @else { (empty(MAGNIFIER, "No event matches", html! {})) }
             p.paging {
                 span { @if let Ok(total) = total { "The stream has " (count(total, "event")) "." } }
                 @if selection.before.is_some() { (link_button("Newest", &with_field(query, "before", None))) }

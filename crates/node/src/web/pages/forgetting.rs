@@ -29,7 +29,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
                 div { h3 { "Forget a person" } p { "Enter the key of their events or rows. The dry run changes nothing." } }
                 form.search action="/forget" {
                     input name="key" aria-label="Key" placeholder="Key" required autocomplete="off";
-                    button { "Dry run" }
+                    button.primary { "Dry run" }
                 }
             }
         }
@@ -115,7 +115,7 @@ fn orders(viewer: &Viewer, site: &dyn Inspect, all: &[OrderSummary], query: &str
     };
     let whose = html! { "Each order appears here with the state of every site, if your role may see it." };
     html! {
-        @if all.is_empty() { (empty("No orders", whose)) }
+        @if all.is_empty() { (empty(Section::Forgetting.icon(), "No orders", whose)) }
         @else { (table(&columns, paging.entries(all).iter().map(row))) (paging.links()) }
     }
 }

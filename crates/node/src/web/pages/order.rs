@@ -15,15 +15,16 @@ use crate::web::pages::event::is_named;
 use crate::web::pages::forgetting::{overall, progress, reach, state_pill, stays_here};
 use crate::web::pages::{id_in, short, texts, time};
 use crate::web::paging::Paging;
-use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, accent_pill, copyable, crumbs, facts, faint, link_button, notice, pill, setting};
 use crate::web::section::Section;
 use crate::web::site_state::OtherSite;
-use crate::web::text::{capitalized, count, list, message, name, natural_order, number, parse_moment, short_name};
+use crate::web::text::{
+    capitalized, count, list, message, name, natural_order, number, parse_moment, short_list, short_name,
+};
 use crate::web::viewer::Viewer;
 
 /// Maximum sites on one page of an order. The receipt has all.
-const SITES_MAX: usize = 10;
+const SITES_MAX: usize = 12;
 
 /// A row of `gundb.forget_receipt`: site, state, events, destroyed, reason, restored, UUID.
 type Line = [String; 7];
@@ -59,7 +60,7 @@ impl Order {
                 other.name.clone_into(name);
             }
         }
-        lines.sort_by(|a, b| (tone_of(&a[1]), natural_order(&a[0])).cmp(&(tone_of(&b[1]), natural_order(&b[0]))));
+        lines.sort_by(|a, b| (group_of(a), natural_order(&a[0])).cmp(&(group_of(b), natural_order(&b[0]))));
         lines.iter().for_each(|[_, state, ..]| *states.entry(state.clone()).or_default() += 1);
         let restored_ms = lines.iter().find_map(|[.., restored, _]| parse_moment(restored));
         let admissions = site.admissions().unwrap_or_default();
@@ -113,7 +114,7 @@ impl Order {
         html! {
             @if destroyed > 0 || hidden == 0 { "The content is destroyed at " (number(destroyed)) " of " (all) ". " }
             @if hidden > 0 { "The content is hidden at " (number(hidden)) " of " (all) ", and will be destroyed there after the waiting time. " }
-            @if having("open") > 0 && !self.stays_here { "The order waits for " (list(&Vec::from_iter(open), 3)) "." }
+            @if having("open") > 0 && !self.stays_here { "The order waits for " (short_list(&Vec::from_iter(open), 3)) "." }
         }
     }
 
@@ -145,29 +146,63 @@ fn tone_of(state: &str) -> Tone {
     }
 }
 
-/// Shows the states of sites. `more` adds to the reason of a site that has not confirmed, given its UUID.
+/// Returns the tone, state and reason by which sites are sorted and grouped.
+fn group_of([_, state, _, _, reason, ..]: &Line) -> (Tone, &str, &str) {
+    (tone_of(state), state, reason)
+}
+
+fn site_pill(state: &str) -> Markup {
+    match state {
+        "hidden" => accent_pill("◐", "Hidden"),
+        "open" => pill(Tone::Warning, "Not confirmed"),
+        _ => pill(tone_of(state), &capitalized(state)),
+    }
+}
+
+/// Shows sites under their state and reason. `more` adds to a site that has not confirmed, given its UUID.
 fn sites(order: &Order, lines: &[Line], more: impl Fn(&str) -> Markup) -> Markup {
-    let columns = [
-        Column::Text("Site"),
-        Column::State("State"),
-        Column::Figure("Events"),
-        Column::Text("Destroyed"),
-        Column::Prose("Reason"),
-    ];
-    let row = |line @ [_, state, events, destroyed, reason, _, id]: &Line| {
-        vec![
-            order.site(line),
-            match state.as_str() {
-                "hidden" => accent_pill("◐", "Hidden"),
-                "open" => pill(Tone::Warning, "Not confirmed"),
-                _ => pill(tone_of(state), &capitalized(state)),
-            },
-            html! { (events.parse().map(number).unwrap_or_default()) },
-            parse_moment(destroyed).map(time).unwrap_or_default(),
-            html! { @if !reason.is_empty() { (message(reason, 400)) } @if state == "open" { " " (more(id)) } },
-        ]
+    let entry = |line @ [_, state, events, destroyed, .., id]: &Line| {
+        html! {
+            li {
+                (order.site(line))
+                @if let Ok(events) = events.parse() { small { (count(events, "event")) } }
+                @if let Some(at_ms) = parse_moment(destroyed) { small { "Destroyed " (time(at_ms)) } }
+                @if state == "open" { (more(id)) }
+            }
+        }
     };
-    table(&columns, lines.iter().map(row))
+    html! {
+        @for alike in lines.chunk_by(|a, b| group_of(a) == group_of(b)) {
+            @if let Some(group @ (_, state, reason)) = alike.first().map(group_of) {
+                @let total = order.lines.iter().filter(|line| group_of(line) == group).count();
+                section.alike {
+                    h3 {
+                        (site_pill(state)) " " span { (count(total as u64, "site")) } " "
+                        @if !reason.is_empty() { small { (message(reason, 400)) } }
+                    }
+                    ul { @for line in alike { (entry(line)) } }
+                }
+            }
+        }
+    }
+}
+
+/// Shows the number of sites in each state, and what the usual states mean.
+fn totals(states: &BTreeMap<String, u64>) -> Markup {
+    let usual = [
+        ("open", "The site may still show the content."),
+        ("hidden", "Readers no longer get it there, but it can still be restored."),
+        ("destroyed", "The site has removed it from its database."),
+    ];
+    let others = states.keys().map(String::as_str).filter(|state| usual.iter().all(|(one, _)| one != state));
+    html! {
+        div.totals {
+            @for (state, meaning) in usual.into_iter().chain(others.map(|state| (state, ""))) {
+                @let total = states.get(state).copied().unwrap_or(0);
+                p.none[total == 0] { b { (number(total)) } " " (site_pill(state)) " " small { (meaning) } }
+            }
+        }
+    }
 }
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
@@ -183,7 +218,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let is_named_by_health = advice.is_some_and(|advice| ids.any(|id| advice.contains(&id.to_string())));
     let others = viewer.other_sites();
     let contact = |id: &str| match find_site(&others, id) {
-        Some(other) => html! { span.soft { "Last contact: " (other.last_contact(overview.now_ms)) "." } },
+        Some(other) => html! { small { "Last contact: " (other.last_contact(overview.now_ms)) } },
         None => html! {},
     };
     let subject = [
@@ -199,7 +234,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (facts(subject.into_iter().chain(order.facts())))
         div.long { (facts([("Progress", progress(&order.states)), ("Id, for your records", copyable(&id.to_string()))])) }
         h2 { "Sites " small { "As of each site's last acknowledgement" } }
-        (sites(&order, paging.entries(&order.lines), contact))
+        div.card { (sites(&order, paging.entries(&order.lines), contact)) }
         (paging.links())
         h2 { "Manage" }
         div.card.settings {
@@ -249,16 +284,12 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
     Ok(html! {
         (crumbs(&[("/forgetting", html! { "Forgetting" }), (&back, html! { "Order" })]))
         h1 { "Receipt for an order to forget" }
-        div.document {
+        div.card.document {
             (order.warning())
             @if !order.is_restored() { (result) }
+            (totals(&order.states))
             (facts(printed))
             (sites(&order, &order.lines, |_| html! {}))
-            p.soft {
-                span { b { "Destroyed" } ": the site has removed the content from its database." }
-                span { b { "Hidden" } ": readers no longer get it there, but it can still be restored." }
-                span { b { "Not confirmed" } ": the site may still show it." }
-            }
             p.buttons { button #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
         }
     })

@@ -10,7 +10,7 @@ use crate::web::overview::{Part, Waiting};
 use crate::web::pages::{event_address, short};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{empty, faint, pill};
+use crate::web::parts::{EXCLAMATION, MAGNIFIER, empty, faint, pill};
 use crate::web::problem::pending::Kind;
 use crate::web::section::Section;
 use crate::web::text::{age, brief, capitalized, count, name, number, plain};
@@ -68,12 +68,12 @@ fn content(viewer: &Viewer, query: &str) -> Markup {
         (viewer.age.heading(&heading, entries.is_empty()))
         p.lead { "An event is pending if this site cannot apply it yet. Nothing is lost meanwhile." }
         (viewer.problems_of(Section::Pending))
-        @if is_hidden || is_partial && !lacks_rights { (empty("A part cannot be read now", html! { "The page " a href="/" { "Sites" } " says why." })) }
-        @else if is_partial { (empty("You see only what concerns your role", html! { "Members of pg_monitor see everything." })) }
-        @else if entries.is_empty() && !viewer.age.is_old() { (empty("No event waits", html! { "Every event that has arrived was applied." })) }
+        @if is_hidden || is_partial && !lacks_rights { (empty(EXCLAMATION, "A part cannot be read now", html! { "The page " a href="/" { "Sites" } " says why." })) }
+        @else if is_partial { (empty(EXCLAMATION, "You see only what concerns your role", html! { "Members of pg_monitor see everything." })) }
+        @else if entries.is_empty() && !viewer.age.is_old() { (empty(Section::Pending.icon(), "No event waits", html! { "Every event that has arrived was applied." })) }
         @if !entries.is_empty() {
             (filter(&entries, kind.as_deref(), site.as_deref()))
-            @if chosen.is_empty() { (empty("No event matches", html! {})) }
+            @if chosen.is_empty() { (empty(MAGNIFIER, "No event matches", html! {})) }
             @else { (table(&columns, paging.entries(&chosen).iter().map(|(one, behind)| row(one, *behind, overview.now_ms)))) }
             (paging.links())
         }

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
+use crate::site::admin::Difference;
 use crate::site::inspect::{Cells, Inspect, Step, Table};
 use crate::web::form::{address, field, required};
 use crate::web::overview::Waiting;
@@ -13,12 +14,13 @@ use crate::web::pages::{author, event_address, origin, row_address, time};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{PAIR_CHARS_MAX, Tone, crumbs, empty, error_text, faint, link_button, notice, pairs};
-use crate::web::text::{cut, message, name, number, short_name, value};
+use crate::web::section::Section;
+use crate::web::text::{cut, message, name, number, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum changes in the list of one page.
 const CHANGES_MAX: usize = 25;
-/// Bytes from which a value gets a line of its own.
+/// Bytes from which a value is folded, and its row is shown as a list.
 const LONG_FROM: usize = 60;
 
 pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
@@ -70,7 +72,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
         (heading)
         (deviation)
         @for conflict in &conflicts { (conflict.shown(viewer)) }
-        div.steps {
+        div.card.steps {
             @if steps.len() > 1 {
                 form.search.tools action="/row" {
                     input type="hidden" name="table" value=(shown.name);
@@ -119,19 +121,37 @@ fn deviation(viewer: &Viewer, site: &dyn Inspect, shown: &Table, key: &str) -> M
             (notice(Tone::Warning, &html! { "The row in the view may differ from its events" }, &body, &link_button("Open Tables", "/tables")))
         }
         @if !differences.is_empty() {
-            @let body = html! {
-                @for one in differences.iter().take(CHANGES_MAX) {
-                    @if let Some(column) = &one.column { p { "Its " (short_name(column)) " is " b { (value(one.value_here.as_deref())) } "." } }
-                    @else { p { (message(&one.problem, 400)) } }
-                }
-            };
-            (notice(Tone::Critical, &html! { "The row in the table differs from its events" }, &body, &link_button("Open Tables", "/tables")))
+            @let column = |one: &Difference| name(one.column.as_deref().unwrap_or("All"));
+            div.joined {
+                (notice(Tone::Critical, &html! { "The row in the table differs from its events" }, &html! {}, &link_button("Open Tables", "/tables")))
+                (compared("Column", differences.iter().take(CHANGES_MAX).map(|one| (column(one), one))))
+            }
         }
         @if let Some(waiting) = viewer.overview().entries().filter(is_its).find(is_of_table) {
             @let body = html! { p { (message(&waiting.pending.reason, 400)) } };
             (notice(Tone::Warning, &html! { "The table has not taken all changes of this row" }, &body, &link_button("Open Pending", "/pending")))
         }
     }
+}
+
+/// Shows the two values of each difference side by side, after a cell that says where the difference is.
+pub fn compared<'a>(heading: &str, all: impl Iterator<Item = (Markup, &'a Difference)>) -> Markup {
+    let columns =
+        [Column::Text(heading), Column::Text("Here"), Column::Text("By its events"), Column::Prose("Problem")];
+    let rows = all.map(|(place, one)| match one.column {
+        Some(_) => vec![place, folded(one.value_here.as_deref()), folded(one.value_by_events.as_deref())],
+        None => vec![place, html! {}, html! {}, message(&one.problem, 400)],
+    });
+    html! { div.compared.aligned { (table(&columns, rows)) } }
+}
+
+fn is_long(text: Option<&str>) -> bool {
+    text.is_some_and(|text| text.len() > LONG_FROM)
+}
+
+/// Shows a value. A long one takes at most two lines until it is unfolded.
+fn folded(text: Option<&str>) -> Markup {
+    html! { @if is_long(text) { details.value { summary { (value(text)) } } } @else { (value(text)) } }
 }
 
 /// Returns the earlier value of a column, if it has changed.
@@ -141,15 +161,18 @@ fn earlier<'a>(before: Option<&'a Cells>, (column, now): &(String, Option<String
 
 /// Shows a row, and the earlier values of the columns that have changed.
 fn state(row: Option<&Cells>, before: Option<&Cells>) -> Markup {
-    let Some(row) = row else { return empty("There is no row", html! {}) };
+    let Some(row) = row else { return empty(Section::Tables.icon(), "There is no row", html! {}) };
+    let is_list = row.iter().chain(before.into_iter().flatten()).any(|(_, text)| is_long(text.as_deref()));
     html! {
-        dl.card.facts {
+        dl class=(if is_list { "card ruled" } else { "card facts" }) {
             @for cell @ (column, now) in row {
-                div.whole-line[now.as_ref().is_some_and(|now| now.len() > LONG_FROM)] {
+                @let now = folded(now.as_deref());
+                div {
                     dt { (name(column)) }
-                    dd {
-                        @if let Some(was) = earlier(before, cell) { mark { (value(now.as_deref())) } " " small.soft { "was " (value(was)) } }
-                        @else { (value(now.as_deref())) }
+                    @match earlier(before, cell) {
+                        Some(was) if is_list => { dd.changed { div { small { "Before" } (folded(was)) } div { small { "After" } (now) } } },
+                        Some(was) => { dd { mark { (now) } " " small.soft { "was " (value(was)) } } },
+                        None => { dd { (now) } },
                     }
                 }
             }

@@ -3,12 +3,13 @@
 use maud::{Markup, html};
 
 use crate::error::Result;
-use crate::site::inspect::Inspect;
+use crate::site::inspect::{Cells, Inspect};
 use crate::web::form::required;
 use crate::web::pages::{row_address, stream_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, crumbs, empty, error_text, notice};
+use crate::web::section::Section;
 use crate::web::text::{count, name, value};
 use crate::web::viewer::Viewer;
 
@@ -16,6 +17,9 @@ use crate::web::viewer::Viewer;
 const ROWS_MAX: usize = 25;
 /// Maximum columns in the list. The page of a row has all.
 const COLUMNS_MAX: usize = 6;
+/// Maximum columns in a list that has at least as many long ones, and the characters from which a column is long.
+const LONG_COLUMNS_MAX: usize = 3;
+const LONG_FROM: usize = 24;
 
 pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let shown = site.table(&required(query, "table")?)?;
@@ -31,28 +35,16 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
                 html! { (error_text(&error)) p { "Enter a key, or use " code { "gundb view show" } " or SQL." } };
             notice(Tone::Unknown, &html! { "The rows cannot be listed" }, &body, &html! {})
         }
-        Ok((0, _)) => {
-            empty("No rows yet", html! { "They appear as events are appended to " (stream_link(&shown.stream)) "." })
-        }
+        Ok((0, _)) => empty(
+            Section::Tables.icon(),
+            "No rows yet",
+            html! { "They appear as events are appended to " (stream_link(&shown.stream)) "." },
+        ),
         found => {
             let (total, rows) = found?;
-            let names = rows.first().map(|(_, cells)| cells.as_slice()).unwrap_or_default();
-            let is_number = |at: usize| {
-                let mut values = rows.iter().filter_map(|(_, cells)| cells.get(at)?.1.as_deref());
-                values.all(|text| serde_json::from_str::<serde_json::Number>(text).is_ok())
-            };
-            let columns = names.iter().take(COLUMNS_MAX).enumerate();
-            let columns =
-                columns.map(|(at, (name, _))| if is_number(at) { Column::Figure(name) } else { Column::Text(name) });
-            let columns: Vec<Column> = [Column::Text("Key")].into_iter().chain(columns).collect();
-            let cells = rows.iter().map(|(key, cells)| {
-                let key = html! { a href=(row_address(&shown.name, key)) { (name(key)) @if key.is_empty() { i { "empty" } } } };
-                Vec::from_iter([key].into_iter().chain(cells.iter().map(|(_, text)| value(text.as_deref()))))
-            });
             html! {
-                div.rows { (table(&columns, cells)) }
+                (listed(&shown.name, &rows))
                 @if total > ROWS_MAX { (Paging::of(query, total, ROWS_MAX).links()) } @else { p.paging { span { (count(total as u64, "row")) } } }
-                @if names.len() > COLUMNS_MAX { p.soft { "The first " (COLUMNS_MAX) " of " (names.len()) " columns are shown. The page of a row has all." } }
             }
         }
     };
@@ -70,4 +62,24 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
         }
         (list)
     })
+}
+
+/// Shows the first columns of rows, and counts the others.
+fn listed(table_name: &str, rows: &[(String, Cells)]) -> Markup {
+    let names = rows.first().map(|(_, cells)| cells.as_slice()).unwrap_or_default();
+    let values = |at: usize| rows.iter().filter_map(move |(_, cells)| cells.get(at)?.1.as_deref());
+    let is_number = |at: usize| values(at).all(|text| serde_json::from_str::<serde_json::Number>(text).is_ok());
+    let is_long = |at: &usize| values(*at).any(|text| text.chars().nth(LONG_FROM).is_some());
+    let is_crowded = (0..COLUMNS_MAX).filter(is_long).count() >= LONG_COLUMNS_MAX;
+    let shown = names.len().min(if is_crowded { LONG_COLUMNS_MAX } else { COLUMNS_MAX });
+    let columns = names.iter().take(shown).enumerate();
+    let columns = columns.map(|(at, (name, _))| if is_number(at) { Column::Figure(name) } else { Column::Text(name) });
+    let columns = Vec::from_iter([Column::Text("Key")].into_iter().chain(columns).chain([Column::Note("More")]));
+    let cells = rows.iter().map(|(key, cells)| {
+        let key = html! { a href=(row_address(table_name, key)) { (name(key)) @if key.is_empty() { i { "empty" } } } };
+        let more = html! { @if names.len() > shown { "+" (count((names.len() - shown) as u64, "field")) } };
+        let values = cells.iter().take(shown).map(|(_, text)| value(text.as_deref()));
+        Vec::from_iter([key].into_iter().chain(values).chain([more]))
+    });
+    html! { div.rows.aligned[is_crowded] { (table(&columns, cells)) } }
 }

@@ -17,12 +17,15 @@ use crate::web::pages::devices::expected_ms;
 use crate::web::pages::invite::any_invitation;
 use crate::web::pages::{sites, texts};
 use crate::web::paging::Paging;
-use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, copyable, crumbs, empty, facts, faint, notice, pill, setting};
+use crate::web::parts::{
+    EXCLAMATION, Tone, copyable, crumbs, empty, facts, faint, instructions, notice, pill, setting,
+};
 use crate::web::problem::{Problem, reworded};
 use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
-use crate::web::text::{advice, age, ago, brief, bytes, capitalized, count, interval, message, name, number, sentence};
+use crate::web::text::{
+    abridged, advice, age, ago, brief, bytes, capitalized, count, interval, message, name, number, sentence,
+};
 use crate::web::viewer::Viewer;
 
 /// The times within which a person can expect a site, in seconds.
@@ -192,18 +195,6 @@ fn this_site(viewer: &Viewer, id: Option<SiteId>, key: Markup) -> Markup {
     };
     let (passed, mut others): (Vec<&Finding>, Vec<_>) = overview.checks.iter().partition(|one| tone(one) == Tone::Ok);
     others.sort_by_key(|finding| tone(finding));
-    let row = |finding: &&Finding| {
-        let (text, section) = (reworded(&finding.message), Section::of_check(&finding.check));
-        let title = capitalized(&finding.check.replace('_', " "));
-        let result = html! {
-            (brief(&text))
-            @if let Some(what_to_do) = &finding.what_to_do {
-                details.more { summary { "Details" } p { (advice(&text)) } p { (advice(what_to_do)) } }
-            }
-        };
-        vec![html! { a href=(section.path()) { (name(&title)) } }, pill(tone(finding), tone(finding).word()), result]
-    };
-    let columns = [Column::Text("Check"), Column::State("State"), Column::Prose("Result")];
     let figures = [
         ("Kind", html! { @if viewer.is_at_database() { "PostgreSQL" } @else { "Edge node" } }),
         ("Events", overview.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) })),
@@ -217,15 +208,30 @@ fn this_site(viewer: &Viewer, id: Option<SiteId>, key: Markup) -> Markup {
         @if id.is_some() { div.long { (facts(identity)) } }
         h2 { "Health checks" }
         @if overview.has(Part::Health) {
-            @if !others.is_empty() { (table(&columns, others.iter().map(row))) }
+            @if !others.is_empty() { div.card { @for finding in &others { (check(finding, tone(finding))) } } }
             @if !passed.is_empty() {
                 details.card.folded {
                     summary { (pill(Tone::Ok, "OK")) " " (count(passed.len() as u64, "check")) " passed" }
-                    (table(&columns, passed.iter().map(row)))
+                    @for finding in &passed { (check(finding, Tone::Ok)) }
                 }
             }
         } @else {
-            (empty("They cannot be read", html! { "The page " a href="/" { "Sites" } " says why." }))
+            (empty(EXCLAMATION, "They cannot be read", html! { "The page " a href="/" { "Sites" } " says why." }))
+        }
+    }
+}
+
+/// Shows a health check as a line that unfolds to its whole message and its advice.
+fn check(finding: &Finding, tone: Tone) -> Markup {
+    let (text, section) = (reworded(&finding.message), Section::of_check(&finding.check));
+    html! {
+        details.check {
+            summary { b { (name(&capitalized(&finding.check.replace('_', " ")))) } (pill(tone, tone.word())) (brief(&abridged(&text))) }
+            div {
+                p.soft { (advice(&text)) }
+                @if let Some(what_to_do) = &finding.what_to_do { (instructions(what_to_do)) }
+                p { a href=(section.path()) { "Open " (section.title()) } }
+            }
         }
     }
 }

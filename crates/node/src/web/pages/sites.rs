@@ -10,7 +10,8 @@ use crate::web::pages::figures::figures;
 use crate::web::paging::Paging;
 use crate::web::parts::map::{Node, map};
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{empty, link_button, search};
+use crate::web::parts::{EXCLAMATION, MAGNIFIER, empty, link_button, search};
+use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{bytes, count, name, number};
 use crate::web::viewer::Viewer;
@@ -105,16 +106,16 @@ fn list(viewer: &Viewer, sites: &[OtherSite], query: &str) -> Markup {
     let paging = Paging::of(query, chosen.len(), SITES_MAX);
     html! {
         @if !viewer.overview().has(Part::Peers) {
-            (empty("The peers are unknown", html! { "They cannot be read now." }))
+            (empty(EXCLAMATION, "The peers are unknown", html! { "They cannot be read now." }))
         } @else if sites.is_empty() {
-            (empty("This site has no peers yet", html! {
+            (empty(Section::Sites.icon(), "This site has no peers yet", html! {
                 a href="/invite" { "Invite a device" } ", or add a peer: " code { "gundb peer add NAME URL" }
             }))
         } @else {
             @if sites.len() >= SEARCHED_FROM || chosen.len() < sites.len() {
                 div.tools { (states(sites, state.as_deref())) (search("name", "Name", &part)) }
             }
-            @if chosen.is_empty() { (empty("No site matches", html! {})) } @else { (rows(viewer, paging.entries(&chosen))) }
+            @if chosen.is_empty() { (empty(MAGNIFIER, "No site matches", html! {})) } @else { (rows(viewer, paging.entries(&chosen))) }
             (paging.links())
         }
     }

@@ -9,7 +9,8 @@ use crate::web::form::filled;
 use crate::web::pages::{stream_link, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{empty, faint, search};
+use crate::web::parts::{MAGNIFIER, Tone, bar, empty, faint, search};
+use crate::web::section::Section;
 use crate::web::text::{bytes, count, natural_order, number, sentence};
 
 /// Maximum streams on one page, and the number from which they can be searched.
@@ -44,31 +45,39 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
         Column::Text("Stream"),
         Column::Figure("Events"),
         Column::Figure("Size"),
+        Column::MinorText("Share of all"),
         Column::MinorFigure("Growth a day"),
         Column::Text("Shown in"),
         Column::Prose("Problem"),
     ];
+    let total_bytes: u64 = all.iter().filter_map(|stream| stream.bytes).sum();
     let heading = if all.is_empty() { "Streams".to_owned() } else { count(all.len() as u64, "stream") };
     html! {
         div #live {
             (age.heading(&heading, false))
             p.lead { "A stream is a list of events that only grows. Open one to see its events as they arrive." }
             @if all.len() >= SEARCHED_FROM || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
-            @if all.is_empty() { (empty("No streams yet", html! { "To create one: " code { "gundb stream create NAME" } })) }
-            @else if chosen.is_empty() { (empty("No stream matches", html! {})) }
-            @else { (table(&columns, paging.entries(&chosen).iter().map(|stream| row(stream, listed)))) }
+            @if all.is_empty() { (empty(Section::Streams.icon(), "No streams yet", html! { "To create one: " code { "gundb stream create NAME" } })) }
+            @else if chosen.is_empty() { (empty(MAGNIFIER, "No stream matches", html! {})) }
+            @else { (table(&columns, paging.entries(&chosen).iter().map(|stream| row(stream, listed, total_bytes)))) }
             (paging.links())
         }
     }
 }
 
-fn row(stream: &StreamSize, listed: &Listed) -> Vec<Markup> {
+fn row(stream: &StreamSize, listed: &Listed, total_bytes: u64) -> Vec<Markup> {
     let size = |size: Option<u64>| html! { (size.map(bytes).unwrap_or_default()) };
     let tables = listed.tables.iter().flatten().filter(|table| table.stream == stream.name);
     vec![
         stream_link(&stream.name),
         stream.events.map_or_else(|| faint("unknown"), |events| html! { (number(events)) }),
         size(stream.bytes),
+        html! {
+            @if let Some(part) = stream.bytes.filter(|_| total_bytes > 0) {
+                (bar(Tone::Neutral, [part; 2], total_bytes))
+                @match part.saturating_mul(100) / total_bytes { 0 => (faint("< 1%")), percent => (faint(&format!("{percent}%"))) }
+            }
+        },
         // The first day says nothing about growth.
         if stream.bytes_a_day.is_some() && stream.bytes_a_day >= stream.bytes {
             faint("new")

@@ -10,13 +10,16 @@ use crate::web::action::Action;
 use crate::web::form::filled;
 use crate::web::pages::conflicts::{Found, Listed};
 use crate::web::pages::figures::{Comparison, comparison};
+use crate::web::pages::row::compared;
 use crate::web::pages::{row_address, stream_link, table_link};
 use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, accent_pill, bar, empty, faint, notice, pill, readable, search, setting};
+use crate::web::parts::{
+    Tone, accent_pill, bar, empty, faint, instructions, notice, pill, readable, search, setting, snippet,
+};
 use crate::web::problem::{Problem, is_about_clashes};
 use crate::web::section::Section;
-use crate::web::text::{advice, capitalized, count, message, name, natural_order, number, sentence, short_name, value};
+use crate::web::text::{count, message, name, natural_order, number, sentence, short_name, steps, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page, and the number from which tables can be searched.
@@ -73,7 +76,7 @@ fn sections(
             key_blocks(&all, query)
         })?)
         @if total == 0 {
-            (empty("No tables or views yet", html! {
+            (empty(Section::Tables.icon(), "No tables or views yet", html! {
                 @if viewer.is_at_database() { "To share all tables of a schema: " code { "SELECT * FROM gundb.track_schema('public');" } }
                 @else { "To make a view: " code { "gundb view define NAME QUERY" } }
             }))
@@ -123,34 +126,39 @@ fn refused(all: &[TableState]) -> Option<TableState> {
 
 /// Shows why a table is not shared, and the two steps that share it.
 fn refusal(table: &TableState, finding: &Finding) -> Markup {
-    let body = html! {
-        ol.remedy {
-            li { (message(table.why.as_deref().unwrap_or_default(), 400)) " " (advice(table.fix.as_deref().unwrap_or_default())) }
-            @if let Some(what_to_do) = &finding.what_to_do { li { (advice(what_to_do)) } }
-        }
-    };
+    let (why, fix) = reason_and_fix(table);
+    let fix = html! { (fix) (finding.what_to_do.as_deref().map(instructions).unwrap_or_default()) };
+    let body = with_fix(&html! { span.soft { (why) } }, &fix);
     notice(Tone::Warning, &html! { (name(&table.name)) " is not shared" }, &body, &html! {})
+}
+
+/// Returns the reason for a table's state, and the SQL that removes the reason.
+fn reason_and_fix(table: &TableState) -> (Markup, Markup) {
+    let fix = table.fix.as_deref().map(snippet).unwrap_or_default();
+    let Some(why) = &table.why else { return (html! {}, fix) };
+    match &steps(why)[..] {
+        // A statement that the user must complete comes at the end of the reason.
+        [(words, Some(code))] if words.ends_with('.') => (message(words, 400), html! { (snippet(code)) (fix) }),
+        _ => (message(why, 400), fix),
+    }
+}
+
+/// Shows a text that unfolds to a fix, if there is one.
+fn with_fix(text: &Markup, fix: &Markup) -> Markup {
+    html! {
+        @if fix.0.is_empty() { (text) }
+        @else { details.fix { summary { span { (text) } " " b { "Show fix" } } (fix) } }
+    }
 }
 
 fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Markup {
     let by_table: Vec<&[Difference]> = all.chunk_by(|a, b| a.table == b.table).collect();
-    let columns = [
-        Column::Text("Key"),
-        Column::Text("Column"),
-        Column::Text("Here"),
-        Column::Text("By its events"),
-        Column::Prose("Problem"),
-    ];
-    let row = |one: &Difference| {
-        let of_column = |text: &Option<String>| html! { @if one.column.is_some() { (value(text.as_deref())) } };
+    let place = |one: &Difference| {
         let key = one.key.as_deref().unwrap_or_default();
-        vec![
-            html! { a href=(row_address(&one.table, key)) { (name(key)) } },
-            one.column.as_deref().map(name).unwrap_or_default(),
-            of_column(&one.value_here),
-            of_column(&one.value_by_events),
-            html! { @if one.column.is_none() { (sentence(&capitalized(&one.problem))) } },
-        ]
+        html! {
+            a href=(row_address(&one.table, key)) { "Row " (short_name(key)) }
+            @if let Some(column) = &one.column { " · " (short_name(column)) }
+        }
     };
     let card = |first: &Difference, all: &[Difference]| {
         let name_of_table = first.table.clone();
@@ -162,13 +170,18 @@ fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Mark
         let body = html! {
             p {
                 @if first.key.is_none() { (first.problem) " in the last comparison." }
-                @else { (count(all.len() as u64, "difference")) @if all.len() > DIFFERENCES_MAX { ", of which these are the first" } "." }
+                @else { "The last self-check has found " (count(all.len() as u64, "difference")) "." }
             }
         };
         html! {
             div.joined {
                 (notice(Tone::Critical, &html! { (name(&first.table)) " differs from its events" }, &body, &buttons))
-                @if first.key.is_some() { (table(&columns, all.iter().take(DIFFERENCES_MAX).map(row))) }
+                @if first.key.is_some() {
+                    details.card.folded open[all.len() == 1] {
+                        summary { "Differences " @if all.len() > DIFFERENCES_MAX { span.soft { "The first " (DIFFERENCES_MAX) } } }
+                        (compared("Row and column", all.iter().take(DIFFERENCES_MAX).map(|one| (place(one), one))))
+                    }
+                }
             }
         }
     };
@@ -219,14 +232,15 @@ fn table_row(state: &TableState, with_rows: &[Table], own_name: &str) -> Vec<Mar
         Sharing::Local => pill(Tone::Neutral, "Local"),
     };
     let tracked = with_rows.iter().find(|one| one.name == state.name);
+    let (why, fix) = reason_and_fix(state);
     let details = html! {
         @if let Some(sums) = &state.sums { "Changes are added up in " (sentence(sums)) ". " }
         @if let Some(excluded) = &state.excluded { "Local columns: " (sentence(excluded)) ". " }
         @if let Some(site) = state.begun_at.as_ref().filter(|site| *site != own_name) { span.soft { "Shared first by " (short_name(site)) ". " } }
-        @if let Some(why) = &state.why { (message(why, 400)) " " }
+        @if state.why.is_some() { (why) }
         @else if state.sharing == Sharing::Untracked { (faint("It is not tracked here.")) }
-        @if let Some(fix) = &state.fix { pre { (sentence(fix)) } }
     };
+    let details = with_fix(&details, &fix);
     let stream = tracked.map(|table| stream_link(&table.stream)).unwrap_or_default();
     vec![if tracked.is_some() { table_link(&state.name) } else { name(&state.name) }, pill, stream, details]
 }

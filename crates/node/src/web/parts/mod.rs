@@ -9,11 +9,15 @@ use gundb_core::health::Status;
 use maud::{Markup, html};
 
 use crate::error::{Error, Result};
-use crate::web::text::{advice, message, short_name};
+use crate::web::text::{advice, message, short_name, statement, steps, turns};
 
 /// Maximum pairs of name and value on one line, and characters of such a value.
 const PAIRS_MAX: usize = 6;
 pub const PAIR_CHARS_MAX: usize = 40;
+
+/// Outlines of icons, as SVG paths in a square of 16.
+pub const MAGNIFIER: &str = "M7 2a5 5 0 1 0 0 10A5 5 0 0 0 7 2zM11 11l3 3";
+pub const EXCLAMATION: &str = "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2zM8 5v3.5M8 11v.01";
 
 /// Urgency of a state, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,9 +85,29 @@ pub fn link_button(label: &str, address: &str) -> Markup {
     html! { a.button href=(address) { (label) } }
 }
 
-/// Shows that a list has no entries, and how it gets some.
-pub fn empty(title: &str, text: Markup) -> Markup {
-    html! { div.card.empty { b { (title) } @if !text.0.is_empty() { p { (text) } } } }
+pub fn icon(outline: &str) -> Markup {
+    html! { svg viewBox="0 0 16 16" aria-hidden="true" { path d=(outline) {} } }
+}
+
+/// Shows under an icon that a list has no entries, and how it gets some.
+pub fn empty(outline: &str, title: &str, text: Markup) -> Markup {
+    html! { div.card.empty { (icon(outline)) b { (title) } @if !text.0.is_empty() { p { (text) } } } }
+}
+
+/// Shows a statement as a block. It has a button to copy it, unless some of its characters cannot be shown.
+pub fn snippet(text: &str) -> Markup {
+    let is_exact = !text.contains(|c: char| turns(c) || c == '\u{fffd}' || (c.is_control() && c != '\n'));
+    html! { div.snippet { (statement(text)) @if is_exact { (copy_button(text)) } } }
+}
+
+/// Shows advice, with each statement below the sentence that leads to it.
+pub fn instructions(text: &str) -> Markup {
+    html! {
+        @for (words, code) in steps(text) {
+            @if !words.is_empty() { p.remedy { (advice(&words)) } }
+            @if let Some(code) = code { (snippet(&code)) }
+        }
+    }
 }
 
 /// Shows names with their values, except those whose value is empty.

@@ -20,10 +20,10 @@ use maud::{Markup, html};
 
 use crate::web::action::Action;
 use crate::web::overview::{Overview, Part};
-use crate::web::parts::Tone;
+use crate::web::parts::{Tone, instructions};
 use crate::web::section::Section;
 use crate::web::site_state::OtherSite;
-use crate::web::text::{advice, message, sentence};
+use crate::web::text::{abridged, message, sentence};
 
 /// Maximum characters of a sentence that serves as a title.
 const TITLE_MAX: usize = 110;
@@ -55,7 +55,7 @@ impl Problem {
 
     /// Returns the problem that a health check has found. Its first sentence is the title.
     pub fn of_finding(finding: &Finding) -> Problem {
-        let text = reworded(&finding.message);
+        let text = abridged(&reworded(&finding.message));
         let (first, rest) = text.split_once(". ").unwrap_or((text.trim_end_matches('.'), ""));
         let (title, rest) = match first.split_once(": ") {
             _ if first.chars().count() <= TITLE_MAX => (first.to_owned(), rest),
@@ -64,7 +64,7 @@ impl Problem {
         };
         let body = html! {
             @if !rest.is_empty() { p { (message(rest, MESSAGE_MAX)) } }
-            @if let Some(what_to_do) = &finding.what_to_do { p { (advice(what_to_do)) } }
+            @if let Some(what_to_do) = &finding.what_to_do { (instructions(what_to_do)) }
         };
         let problem = Problem::new(Tone::of(finding.status), sentence(&title), body);
         Problem { section: Section::of_check(&finding.check), ..problem }
@@ -85,8 +85,8 @@ impl Problem {
             _ => return Problem { link, ..problem },
         };
         let body = html! {
-            p { (message(&reworded(&finding.message), MESSAGE_MAX)) }
-            @if let Some(what_to_do) = finding.what_to_do.as_ref().filter(|_| !has_buttons) { p { (advice(what_to_do)) } }
+            p { (message(&abridged(&reworded(&finding.message)), MESSAGE_MAX)) }
+            @if let Some(what_to_do) = finding.what_to_do.as_ref().filter(|_| !has_buttons) { (instructions(what_to_do)) }
         };
         Problem { title: html! { (title) }, body, link, ..problem }
     }

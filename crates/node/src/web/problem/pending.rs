@@ -10,7 +10,7 @@ use crate::web::overview::{Overview, Waiting};
 use crate::web::parts::Tone;
 use crate::web::problem::{MESSAGE_MAX, Problem};
 use crate::web::section::Section;
-use crate::web::text::{advice, count, message, short_name};
+use crate::web::text::{abridged, advice, count, message, short_name};
 
 /// A kind of `gundb pending`, in words.
 pub struct Kind {
@@ -115,8 +115,8 @@ fn problem(first: &Waiting, all: &[&Waiting]) -> Problem {
         @if matches!(pending.kind.as_str(), "key" | "row" | "event") { " " (short_name(pending.view.as_deref().unwrap_or("a view"))) }
     };
     let body = html! {
-        p { (message(&pending.reason, MESSAGE_MAX)) }
-        p { (advice(kind.what_to_do)) }
+        p { (message(&abridged(&pending.reason), MESSAGE_MAX)) }
+        p.remedy { (advice(kind.what_to_do)) }
     };
     let fields = [("kind", Some(pending.kind.as_str())), ("view", pending.view.as_deref()), ("site", site)];
     let fields: Vec<_> = fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();

@@ -8,9 +8,9 @@ use maud::{Markup, html};
 use crate::web::form::address;
 use crate::web::overview::{Access, Overview};
 use crate::web::parts::Tone;
-use crate::web::problem::{MESSAGE_MAX, Problem, hidden};
+use crate::web::problem::{MESSAGE_MAX, Problem, hidden, reworded};
 use crate::web::site_state::{OtherSite, State};
-use crate::web::text::{advice, age, ago, count, list, message, short_name};
+use crate::web::text::{advice, age, ago, count, message, short_list, short_name};
 
 /// Maximum sites in one state that each get a problem of their own.
 const SINGLE_MAX: usize = 3;
@@ -75,15 +75,15 @@ fn of_link(site: &OtherSite, now_ms: u64) -> Problem {
         _ => "",
     };
     let body = html! {
-        @if let Some(reason) = site.reason() {
-            // The title says since when it is silent.
-            @let expected = reason.split_once("but one is expected within ").map(|(_, rest)| format!("The limit is {rest}"));
-            p { (message(expected.as_deref().unwrap_or(reason), 2 * MESSAGE_MAX)) }
-        }
         p {
-            @if let Some(lacks) = site.unsent().filter(|lacks| *lacks > 0) { "It lacks " (count(lacks, "event")) ". " }
-            (advice(what_to_do))
+            @if let Some(reason) = site.reason() {
+                // The title says since when it is silent.
+                @let expected = reason.split_once("but one is expected within ").map(|(_, rest)| format!("The limit is {rest}"));
+                (message(expected.as_deref().unwrap_or(reason), 2 * MESSAGE_MAX)) " "
+            }
+            @if let Some(lacks) = site.unsent().filter(|lacks| *lacks > 0) { "It lacks " (count(lacks, "event")) "." }
         }
+        p.remedy { (advice(what_to_do)) }
     };
     Problem {
         since_ms,
@@ -105,8 +105,8 @@ fn of_links(state: State, sites: &[&OtherSite]) -> Problem {
     let common = sites.first().and_then(|first| first.reason());
     let common = common.filter(|reason| sites.iter().all(|site| site.reason() == Some(reason)));
     let body = html! {
-        p { (list(&names, NAMES_MAX)) "." }
-        p { @match common { Some(reason) => (message(reason, MESSAGE_MAX)), None => (what_to_do) } }
+        p { (short_list(&names, NAMES_MAX)) ". " @if let Some(reason) = common { (message(&reworded(reason), MESSAGE_MAX)) } }
+        @if common.is_none() || state == State::NoContact { p.remedy { (what_to_do) } }
     };
     Problem {
         since_ms: sites.iter().filter_map(|site| since_ms(site)).min(),
@@ -131,7 +131,7 @@ fn reported(text: &str, alike: &[&SiteStatus], sites: &[OtherSite], now_ms: u64)
     let body = html! {
         p { (message(text, MESSAGE_MAX)) }
         p {
-            @if alike.len() > 1 { (list(&names, NAMES_MAX)) ". " }
+            @if alike.len() > 1 { (short_list(&names, NAMES_MAX)) ". " }
             @if let Some(at_ms) = last_report { "Reported " (ago(now_ms, at_ms)) ". " }
             "For more, run there: " code { "gundb health" }
         }
