@@ -159,6 +159,11 @@ fn site_pill(state: &str) -> Markup {
     }
 }
 
+/// Rewords a site's reason for several sites.
+fn plural(reason: &str) -> String {
+    capitalized(reason).replacen("It has ", "They have ", 1)
+}
+
 /// Shows sites under their state and reason. `more` adds to a site that has not confirmed, given its UUID.
 fn sites(order: &Order, lines: &[Line], more: impl Fn(&str) -> Markup) -> Markup {
     let entry = |line @ [_, state, events, destroyed, .., id]: &Line| {
@@ -178,9 +183,11 @@ fn sites(order: &Order, lines: &[Line], more: impl Fn(&str) -> Markup) -> Markup
                 section.alike {
                     h3 {
                         (site_pill(state)) " " span { (count(total as u64, "site")) } " "
-                        @if !reason.is_empty() { small { (message(reason, 400)) } }
+                        @if !reason.is_empty() { small { (message(&if total > 1 { plural(reason) } else { reason.to_owned() }, 400)) } }
                     }
                     ul { @for line in alike { (entry(line)) } }
+                    // The style sheet folds the list, so that it is printed whole.
+                    @if alike.len() > SITES_MAX { details.folded { summary { "Show all " (count(total as u64, "site")) } } }
                 }
             }
         }
@@ -219,7 +226,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let others = viewer.other_sites();
     let contact = |id: &str| match find_site(&others, id) {
         Some(other) => html! { small { "Last contact: " (other.last_contact(overview.now_ms)) } },
-        None => html! {},
+        None if own.as_deref() == Some(id) => html! { small { "This site" } },
+        None => html! { small { "Last contact: unknown" } },
     };
     let subject = [
         ("Key", order.fact(|order| order.key.as_deref().map(name).unwrap_or_default())),

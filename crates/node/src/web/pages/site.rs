@@ -224,13 +224,16 @@ fn this_site(viewer: &Viewer, id: Option<SiteId>, key: Markup) -> Markup {
 /// Shows a health check as a line that unfolds to its whole message and its advice.
 fn check(finding: &Finding, tone: Tone) -> Markup {
     let (text, section) = (reworded(&finding.message), Section::of_check(&finding.check));
+    let summary = abridged(&text);
+    let is_cut = summary.contains('…');
     html! {
         details.check {
-            summary { b { (name(&capitalized(&finding.check.replace('_', " ")))) } (pill(tone, tone.word())) (brief(&abridged(&text))) }
+            summary { b { (name(&capitalized(&finding.check.replace('_', " ")))) } (pill(tone, tone.word())) (brief(&summary)) }
             div {
-                p.soft { (advice(&text)) }
+                @if is_cut { details.fix { summary { b { "Show all names" } } p.soft { (advice(&text)) } } }
+                @else { p.soft { (advice(&text)) } }
                 @if let Some(what_to_do) = &finding.what_to_do { (instructions(what_to_do)) }
-                p { a href=(section.path()) { "Open " (section.title()) } }
+                p { a.button href=(section.path()) { "Open " (section.title()) } }
             }
         }
     }

@@ -161,7 +161,9 @@ pub fn search(field: &str, label: &str, value: &str) -> Markup {
 
 /// Shows a part of a whole as a bar, and a larger part more lightly. It repeats figures, so screen readers skip it.
 pub fn bar(tone: Tone, [part, larger]: [u64; 2], whole: u64) -> Markup {
-    let percent = |part: u64| (u128::from(part) * 100).checked_div(u128::from(whole)).unwrap_or(0).min(100);
+    let percent = |part: u64| {
+        (u128::from(part) * 100).checked_div(u128::from(whole)).map_or(0, |share| share.clamp((part > 0).into(), 100))
+    };
     html! {
         svg class={ "bar " (tone.class()) } aria-hidden="true" {
             rect width={ (percent(larger)) "%" } height="100%" opacity=".45" {}
