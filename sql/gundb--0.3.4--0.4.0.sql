@@ -212,6 +212,8 @@ COMMENT ON FUNCTION gundb.courier_addressing(text) IS
 
 -- include 720-secrets.sql
 
+-- include 740-signatures.sql
+
 CREATE FUNCTION gundb.encrypt_secrets() RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_encrypt_secrets';
 SELECT gundb.encrypt_secrets();

@@ -15,12 +15,39 @@ static FORGET_AFTER: GucSetting<i32> = GucSetting::<i32>::new((FORGET_AFTER_MS /
 static SELF_CHECK_INTERVAL: GucSetting<i32> = GucSetting::<i32>::new((self_check::INTERVAL_MS / 1_000) as i32);
 static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
+static REQUIRE_SIGNATURES: GucSetting<Requirement> = GucSetting::<Requirement>::new(Requirement::Auto);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
 static ADDRESS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static CONTEXT: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
+
+/// Values of `gundb.require_signatures`. Like PostgreSQL's settings of this kind, it takes true and false too.
+#[derive(Clone, Copy, pgrx::PostgresGucEnum)]
+enum Requirement {
+    #[name = c"auto"]
+    Auto,
+    #[name = c"on"]
+    On,
+    #[name = c"off"]
+    Off,
+    #[name = c"true"]
+    #[hidden = true]
+    True,
+    #[name = c"false"]
+    #[hidden = true]
+    False,
+}
+
+/// Returns whether events of sites that sign need their signatures; None leaves that to the database.
+pub fn require_signatures() -> Option<bool> {
+    match REQUIRE_SIGNATURES.get() {
+        Requirement::Auto => None,
+        Requirement::On | Requirement::True => Some(true),
+        Requirement::Off | Requirement::False => Some(false),
+    }
+}
 
 /// Maximum databases of the cluster that may use gundb.
 pub fn max_databases() -> usize {
@@ -199,6 +226,14 @@ pub fn register() {
         c"Enables connections from this site to its peers.",
         c"If off, all sessions that this site started are ended. Peers can still connect to this site.",
         &DIAL_PEERS,
+        GucContext::Sighup,
+        GucFlags::default(),
+    );
+    GucRegistry::define_enum_guc(
+        c"gundb.require_signatures",
+        c"Refuses events of sites that sign if they come without their signatures.",
+        c"auto follows the site that invited this one. Without one it is on, unless the database is older than 0.4.0.",
+        &REQUIRE_SIGNATURES,
         GucContext::Sighup,
         GucFlags::default(),
     );

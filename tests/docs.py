@@ -35,6 +35,7 @@ MASKS = [
     (re.compile(r"-?\b\d\d:\d\d:\d\d(\.\d+)?\b"), "DURATION"),
     (re.compile(r"\b[0-9a-f]{12}(-\d+)?\b"), "LANE"),
     (re.compile(r"\b[0-9a-f]{32}\b"), "CHAIN"),
+    (re.compile(r"\([1-9] kB\)"), "(FEW kB)"),
     (re.compile(r"@[\w.:%]+/shop\b"), "@HOST/shop"),
     (re.compile(r"-{2,}"), "--"),
     (re.compile(r" {2,}"), " "),

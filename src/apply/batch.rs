@@ -1,7 +1,7 @@
 //! Complete transactions, judged and stored together.
 
 use crate::apply::store::{self, StoredLanes};
-use crate::apply::{Outcome, REFUSED, Work, staged_json};
+use crate::apply::{REFUSED, Work, staged_json};
 use crate::catalog::{self, Refused};
 use crate::error::Result;
 use crate::forget::arrival;
@@ -19,10 +19,9 @@ pub struct Batch {
 }
 
 impl Work<'_> {
-    /// Applies complete transactions. Returns the outcome of each, or nothing if they were waiting ones.
-    pub fn apply_batch(&mut self, Batch { mut all, waited }: Batch) -> Result<Vec<Outcome>> {
+    /// Applies complete transactions. Returns the verdict on each, or nothing if they were waiting ones.
+    pub fn apply_batch(&mut self, Batch { mut all, waited }: Batch) -> Result<Vec<Verdict>> {
         let have_waited = waited.is_some();
-        let counts = all.iter().map(|incoming| incoming.transaction.events.len() as u64).collect::<Vec<_>>();
         let streams = all.iter().flat_map(|incoming| &incoming.transaction.events).map(|event| event.dot.stream);
         let dropped = self.local.receive(streams.collect())?;
         if self.leaves_out && !dropped.is_empty() && !have_waited {
@@ -39,8 +38,7 @@ impl Work<'_> {
         stored.update_views(self.database, self.local, Some(&Vec::from_iter(taken(&all, &verdicts))))?;
         let held = all.iter().zip(&verdicts).filter(|(_, verdict)| **verdict == Verdict::Held);
         arrival::come_again(&held.flat_map(|(incoming, _)| &incoming.transaction.events).collect::<Vec<_>>())?;
-        let outcomes = counts.into_iter().zip(verdicts).map(|(events, verdict)| Outcome { events, verdict });
-        Ok(if have_waited { Vec::new() } else { outcomes.collect() })
+        Ok(if have_waited { Vec::new() } else { verdicts })
     }
 
     /// Judges transactions and stores the accepted ones. A unique index refuses repeated ids, so they are looked for

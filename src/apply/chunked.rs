@@ -7,7 +7,7 @@
 use crate::apply::local_state::LocalState;
 use crate::apply::part::Part;
 use crate::apply::store::{self, StoredLanes};
-use crate::apply::{Outcome, REFUSED, Work, batch, constraints, staged_json};
+use crate::apply::{REFUSED, Work, batch, constraints, staged_json};
 use crate::catalog::{self, BufferKey, Refused, Staged};
 use crate::error::{Result, internal};
 use crate::pg::subtransaction::Subtransaction;
@@ -70,7 +70,6 @@ impl ChunkedTransaction {
 /// Summary of a transaction's parts.
 struct Summary {
     judging: Judging,
-    events: u64,
     streams: BTreeMap<StreamId, u64>,
     /// First event in total order.
     first: Option<(Hlc, Dot)>,
@@ -92,8 +91,8 @@ impl Summary {
 }
 
 impl Work<'_> {
-    /// Applies a transaction in parts. Returns the outcome, or None if it was a waiting one.
-    pub fn apply_chunked(&mut self, chunked: &ChunkedTransaction) -> Result<Option<Outcome>> {
+    /// Applies a transaction in parts. Returns the verdict, or None if it was a waiting one.
+    pub fn apply_chunked(&mut self, chunked: &ChunkedTransaction) -> Result<Option<Verdict>> {
         if let Some(waiter) = self.waits_still(chunked)? {
             self.judge.waits(waiter);
             return Ok(None);
@@ -131,7 +130,7 @@ impl Work<'_> {
         self.judge.end(&summary.judging, &verdict);
         self.keep_chunked(chunked, &summary, &verdict)?;
         stored.update_views(self.database, self.local, None)?;
-        Ok(chunked.waited.is_none().then_some(Outcome { events: summary.events, verdict }))
+        Ok(chunked.waited.is_none().then_some(verdict))
     }
 
     /// Returns the waiter if the transaction still waits for the same reason, which saves reading its parts. A table
@@ -161,7 +160,6 @@ impl Work<'_> {
     fn look_at(&self, chunked: &ChunkedTransaction) -> Result<Summary> {
         let mut summary = Summary {
             judging: self.judge.begin(chunked.id, chunked.accepted),
-            events: 0,
             streams: BTreeMap::new(),
             first: None,
             greatest: chunked.id.xact,
@@ -185,7 +183,6 @@ impl Work<'_> {
                     summary.tracks.extend(event.key.clone());
                 }
             }
-            summary.events += events.len() as u64;
             let was_well = summary.judging.refusal().is_none();
             self.judge.part(&mut summary.judging, &events);
             if let Some(refusal) = summary.judging.refusal().filter(|refusal| was_well && !refusal.problem.is_gap()) {
@@ -193,9 +190,6 @@ impl Work<'_> {
             }
             Ok(())
         })?;
-        if chunked.is_trusted && summary.streams.contains_key(&StreamId::of_name(SYSTEM_STREAM)) {
-            catalog::add_definers(&[chunked.id.site])?;
-        }
         Ok(summary)
     }
 

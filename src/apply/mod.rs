@@ -44,6 +44,7 @@ pub use chunked::ChunkedTransaction;
 pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
 pub use retries::{retry, retry_due, waiting_clock};
+pub use staged_json::write as as_json;
 
 use crate::apply::batch::Batch;
 use crate::apply::local_state::{LocalState, NotApplied};
@@ -86,13 +87,6 @@ pub const EVENT_BYTES_MAX: usize = 256 << 20;
 /// Kind of a waiting transaction that its table has refused.
 const REFUSED: &str = "table";
 
-/// Outcome of a transaction.
-pub struct Outcome {
-    /// Number of its events.
-    pub events: u64,
-    pub verdict: Verdict,
-}
-
 /// State of an apply in progress.
 struct Work<'a> {
     database: &'static Database,
@@ -112,9 +106,9 @@ enum Group {
     Chunked(Box<ChunkedTransaction>),
 }
 
-/// Applies a delivery, and retries the waiting transactions of its sites and of `waiting_of`. Returns the outcome of
+/// Applies a delivery, and retries the waiting transactions of its sites and of `waiting_of`. Returns the verdict on
 /// each transaction in the delivery.
-pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Outcome>> {
+pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Verdict>> {
     let mut sites = waiting_of.clone();
     sites.extend(delivery.transactions.iter().map(|incoming| incoming.transaction.id.site));
     sites.extend(delivery.chunked.iter().map(|chunked| chunked.id.site));
@@ -144,15 +138,15 @@ pub fn apply(delivery: Delivery, waiting_of: &BTreeSet<SiteId>) -> Result<Vec<Ou
         judge: Judge::new(&local, &bounds),
         objections: BTreeMap::new(),
     };
-    let mut outcomes = Vec::new();
+    let mut verdicts = Vec::new();
     for (number, group) in groups.into_iter().enumerate() {
         local.is_trusted.set(delivery.is_trusted.filter(|_| number >= waited));
         match group {
-            Group::Batch(batch) => outcomes.append(&mut work.apply_batch(batch)?),
-            Group::Chunked(chunked) => outcomes.extend(work.apply_chunked(&chunked)?),
+            Group::Batch(batch) => verdicts.append(&mut work.apply_batch(batch)?),
+            Group::Chunked(chunked) => verdicts.extend(work.apply_chunked(&chunked)?),
         }
     }
-    Ok(outcomes)
+    Ok(verdicts)
 }
 
 /// Returns the waiting transactions of these sites. One that its table has refused is a group of its own, so that the

@@ -3,7 +3,9 @@
 use crate::apply::EVENT_BYTES_MAX;
 use crate::catalog::{self, BufferKey, BufferedBundle};
 use crate::error::{Error, Result, internal, state};
-use gundb_core::bundle::{self, Bundle, EpochPart, From, WireLimits, decode_bundle, encode_bundle};
+use gundb_core::bundle::{
+    self, Bundle, EpochPart, From, SignedBundle, WireLimits, decode_signed_bundle, encode_bundle,
+};
 use gundb_core::{Clock, EpochRecord, Event, Hlc, Transaction, TransactionId};
 use std::collections::BTreeMap;
 
@@ -18,6 +20,7 @@ pub struct Part {
     /// Greatest stamp of the whole transaction, as far as this part knows.
     pub ends: Hlc,
     pub is_last: bool,
+    pub signatures: Vec<u8>,
 }
 
 /// Returns the limits for received messages.
@@ -39,7 +42,7 @@ impl Part {
             transactions: vec![Transaction { id, events: self.events, ends: self.ends }],
             part: Some(bundle::Part { index, is_last: self.is_last }),
         };
-        let bundle = encode_bundle(&bundle, LEVEL);
+        let bundle = encode_bundle(&SignedBundle { bundle, signatures: self.signatures }, LEVEL);
         catalog::buffer_bundle(&BufferedBundle {
             under: under.clone(),
             part: Some(index),
@@ -52,13 +55,13 @@ impl Part {
     pub fn kept(under: &BufferKey, index: u64) -> Result<Part> {
         let buffered = catalog::buffered_bundle(under, Some(index))?;
         let buffered = buffered.ok_or_else(|| internal("a stored part of a transaction is missing"))?;
-        let bundle = decode_bundle(&buffered.bundle, &limits())
+        let SignedBundle { bundle, signatures } = decode_signed_bundle(&buffered.bundle, &limits())
             .map_err(|why| internal(format!("a stored part of a transaction is damaged: {why}")))?;
         let epochs = whole_epochs(&bundle.epochs)?;
         let transaction = bundle.transactions.into_iter().next();
         let Transaction { events, ends, .. } =
             transaction.ok_or_else(|| internal("a stored part of a transaction is empty"))?;
-        Ok(Part { events, epochs, ends, is_last: buffered.is_last })
+        Ok(Part { events, epochs, ends, is_last: buffered.is_last, signatures })
     }
 }
 

@@ -38,7 +38,7 @@ fn delivery(call: Call) -> Result<(Vec<Transaction>, Vec<EpochRecord>)> {
 
 /// Returns a verdict as text.
 fn shown(verdict: &Verdict) -> [Option<Datum>; 2] {
-    let (outcome, reason) = match verdict {
+    let (verdict, reason) = match verdict {
         Verdict::Take(fresh) => ("taken", Some(format!("{} events", fresh.count))),
         Verdict::Held => ("held", None),
         Verdict::Wait(Wait::Time(_)) => ("waits", Some("for its time".to_owned())),
@@ -47,19 +47,19 @@ fn shown(verdict: &Verdict) -> [Option<Datum>; 2] {
         Verdict::Wait(Wait::Behind(_) | Wait::Cause(_)) => ("waits", Some("behind another".to_owned())),
         Verdict::Refuse(refusal) => ("refused", Some(refusal.problem.to_string())),
     };
-    [Some(ret::text(outcome)), reason.map(|reason| ret::text(&reason))]
+    [Some(ret::text(verdict)), reason.map(|reason| ret::text(&reason))]
 }
 
 sql_function! {
-    /// `test_apply(delivery jsonb)`: applies a delivery and returns the outcome of each transaction.
+    /// `test_apply(delivery jsonb)`: applies a delivery and returns the verdict of each transaction.
     fn gundb_test_apply(call) {
         let (transactions, epochs) = delivery(call)?;
         let transactions =
             transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false }).collect();
-        let outcomes = apply(Delivery { transactions, epochs, ..Delivery::default() }, &BTreeSet::new())?;
+        let verdicts = apply(Delivery { transactions, epochs, ..Delivery::default() }, &BTreeSet::new())?;
         let rows = call.rows();
-        for outcome in outcomes {
-            rows.push(&shown(&outcome.verdict));
+        for verdict in verdicts {
+            rows.push(&shown(&verdict));
         }
         Ok(rows.done())
     }
@@ -77,12 +77,12 @@ sql_function! {
             let (under, count) = (BufferKey::of("a test", id), events.chunks(events_max).len());
             for (index, events) in events.chunks(events_max).enumerate() {
                 let epochs = if index == 0 { epochs.clone() } else { Vec::new() };
-                let part = Part { events: events.to_vec(), epochs, ends, is_last: index + 1 == count };
+                let part = Part { events: events.to_vec(), epochs, ends, is_last: index + 1 == count, signatures: Vec::new() };
                 part.keep(&under, index as u64, id)?;
             }
             let chunked = Some(ChunkedTransaction::received(id, under, false));
-            for outcome in apply(Delivery { chunked, ..Delivery::default() }, &BTreeSet::new())? {
-                rows.push(&shown(&outcome.verdict));
+            for verdict in apply(Delivery { chunked, ..Delivery::default() }, &BTreeSet::new())? {
+                rows.push(&shown(&verdict));
             }
         }
         Ok(rows.done())

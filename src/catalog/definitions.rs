@@ -249,7 +249,7 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
     let of_row =
         |row: Row| Some(SiteName { site: row.text(1)?.parse().ok()?, name: row.text(2)?, is_own: row.bool(3)? });
     let key = only.map(SiteId::to_string);
-    as_owner(|| {
+    let mut names: Vec<SiteName> = as_owner(|| {
         spi::connect(|spi| {
             Ok(spi
                 .run(&statement, &[arg::text_or_null(key.as_deref())], Mode::Read, 0)?
@@ -257,7 +257,25 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
                 .filter_map(of_row)
                 .collect())
         })
-    })
+    })?;
+    let own = super::site_if_any()?.filter(|own| only.is_none_or(|only| only == own));
+    if let Some(site) = own.filter(|own| names.iter().all(|named| named.site != *own))
+        && super::keeps_signatures()?
+        && let Some(note) = super::trust_note(&first_name_note(&site))?
+    {
+        names.extend(serde_json::from_str(&note).ok().map(|name| SiteName { site, name, is_own: false }));
+    }
+    Ok(names)
+}
+
+fn first_name_note(site: &SiteId) -> String {
+    format!("first-name/{site}")
+}
+
+/// Gives this database's next identity its first name, without an event.
+pub fn note_first_name(site: &SiteId, name: &str) -> Result<()> {
+    super::ensure_system_table()?;
+    super::set_trust_note(&first_name_note(site), Some(&serde_json::Value::from(name).to_string()))
 }
 
 /// Returns the name of a site.

@@ -150,3 +150,8 @@ pub fn is_newer_than_library(version: &str) -> bool {
 pub fn keeps_keys() -> Result<bool> {
     Ok(own_table("trust_note")?.is_some())
 }
+
+/// Returns whether the extension's version has signatures.
+pub fn keeps_signatures() -> Result<bool> {
+    Ok(own_table("signature")?.is_some())
+}

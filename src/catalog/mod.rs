@@ -40,6 +40,7 @@ mod runs;
 mod secrets;
 mod self_check;
 mod shared_views;
+mod signatures;
 mod staged;
 mod streams;
 mod tables;
@@ -96,6 +97,7 @@ pub use secrets::{
 };
 pub use self_check::*;
 pub use shared_views::*;
+pub use signatures::*;
 pub use staged::*;
 pub use streams::*;
 pub use tables::*;

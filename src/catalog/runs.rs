@@ -33,9 +33,10 @@ pub fn last_run() -> Result<Option<(SiteId, Run)>> {
 pub fn record_run(running: &Running, clock: Option<&Clock>) -> Result<()> {
     as_owner(|| {
         let started = hlc_arg(running.started)?;
+        let signs = if super::keeps_signatures()? { ", true" } else { "" };
         spi::connect(|spi| {
             spi.run(
-                "INSERT INTO gundb.own_run (site, run, previous, started) VALUES ($1, $2, nullif($3, 0), $4)",
+                &format!("INSERT INTO gundb.own_run VALUES ($1, $2, nullif($3, 0), $4{signs})"),
                 &[arg::uuid(&running.site), arg::int8(running.run as i64), arg::int8(running.previous as i64), started],
                 Mode::Write,
                 0,

@@ -233,7 +233,7 @@ pub fn truncate(table: Oid) -> Result<()> {
     spi::connect(|spi| spi.run_once(&format!("TRUNCATE {label}"), Mode::Write).map(drop))
 }
 
-/// Resets all consumers to the beginning, and deletes the records of multi-stream transactions.
+/// Resets all consumers to the beginning, and deletes signatures and the records of multi-stream transactions.
 pub fn reset_positions() -> Result<()> {
     spi::connect(|spi| {
         spi.run_once("UPDATE gundb.consumer_state SET position = '{}'", Mode::Write)?;
@@ -243,6 +243,9 @@ pub fn reset_positions() -> Result<()> {
         if super::parks()? {
             spi.run_once("TRUNCATE gundb.consumer_parked", Mode::Write)?;
             spi.run_once("UPDATE gundb.consumer_watch SET examined = NULL", Mode::Write)?;
+        }
+        if super::keeps_signatures()? {
+            spi.run_once("TRUNCATE gundb.signature", Mode::Write)?;
         }
         spi.run_once("TRUNCATE gundb.span", Mode::Write).map(drop)
     })

@@ -48,7 +48,7 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 17] = [
+const SESSION_TABLES: [&str; 18] = [
     "definition",
     "definer",
     "own_run",
@@ -64,6 +64,7 @@ const SESSION_TABLES: [&str; 17] = [
     "peer_state",
     "contact",
     "trust_note",
+    "signature",
     "storage_key",
     "invitation",
 ];

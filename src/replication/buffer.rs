@@ -1,11 +1,11 @@
 //! Bundles that were imported before the events that they require, in `gundb.inbox`.
 
-use crate::apply::{ChunkedTransaction, Delivery, Outcome};
+use crate::apply::Delivery;
 use crate::catalog::{self, BufferKey, BufferedBundle};
 use crate::error::{Result, internal};
 use crate::replication::incoming;
 use crate::replication::store::Database;
-use gundb_core::apply::{Incoming, Verdict};
+use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, WireLimits, decode_bundle};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, StreamId};
@@ -73,11 +73,7 @@ impl BundleBuffer for Database {
 
     /// Events of a dropped stream wait until it is declared again, because nobody sends them a second time.
     fn apply_bundle(&self, origin: &Origin, delivery: receiver::Delivery) -> Result<Vec<Verdict>> {
-        let incoming = |transaction| Incoming { transaction, accepted: false };
-        let transactions = delivery.transactions.into_iter().map(incoming).collect();
-        let delivery = Delivery { transactions, epochs: delivery.epochs, ..Delivery::default() };
-        let outcomes = incoming::apply_trusting(origin.accept, delivery)?;
-        Ok(outcomes.into_iter().map(|outcome| outcome.verdict).collect())
+        incoming::apply_whole(origin, delivery, Delivery::default())
     }
 
     /// Reads one part at a time, however large the transaction is.
@@ -85,8 +81,6 @@ impl BundleBuffer for Database {
         let first = self.buffered_bundle(id, Some(0))?.ok_or_else(|| internal("a buffered part is missing"))?;
         let first = decode_bundle(&first, limits).map_err(|why| internal(format!("damaged buffered part: {why}")))?;
         let Some(transaction) = first.transactions.first() else { return Ok(None) };
-        let chunked = Some(ChunkedTransaction::received(transaction.id, key(id), origin.accept == Accept::Any));
-        let outcomes = incoming::apply_trusting(origin.accept, Delivery { chunked, ..Delivery::default() })?;
-        Ok(outcomes.into_iter().map(|Outcome { events, verdict }| (events, verdict)).next())
+        incoming::apply_parts(origin, transaction.id, key(id), Delivery::default()).map(Some)
     }
 }

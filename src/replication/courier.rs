@@ -6,11 +6,11 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, RowSet, ret};
 use crate::pg::{advisory, boundary, datum};
+use crate::replication::keyring;
 use crate::replication::session::{failure, malformed};
-use crate::replication::store::Database;
+use crate::replication::store::{Database, repeat_first_name};
 use crate::replication::{buffer, incoming};
 use crate::sql_function;
-use crate::trust::keyring;
 use gundb_core::bundle::{Frame, From, WireError, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
@@ -40,6 +40,7 @@ sql_function! {
 /// Begins the export for the arguments `streams` and `since`, of which the first is at this place.
 pub fn export(call: Call, first: usize) -> Result<Export> {
     let filter = call.text_array(first)?.map_or_else(|| Ok(Filter::all()), |patterns| exported(&patterns))?;
+    repeat_first_name()?;
     Export::begin(&Database::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
 }
 
@@ -89,12 +90,12 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
     let (limits, is_sealed) = (incoming::limits(), Frame::read(bytes).is_ok_and(|frame| frame.kind.sealed().is_some()));
     let counts = if is_sealed || sender.is_some() {
         let opened = open_imported(&Database::default(), bytes, sender, &limits);
-        import(&opened.map_err(|why| failure("bundle", why))?, Accept::Any)?
+        import(&opened.map_err(|why| failure("bundle", why))?, &by_hand())?
     } else {
         if catalog::keeps_keys()? {
             keyring::read(|keys| revocation::check_bundle(keys, bytes, &limits))?;
         }
-        import(bytes, Accept::Any)?
+        import(bytes, &by_hand())?
     };
     if let Some(reason) = counts.refused.first() {
         let count = counts.refused.len();
@@ -106,11 +107,11 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
 }
 
 /// Imports a bundle and all buffered ones that this makes possible. A bundle that arrives too early is buffered.
-pub fn import(bytes: &[u8], accept: Accept) -> Result<Counts> {
+pub fn import(bytes: &[u8], origin: &Origin) -> Result<Counts> {
     catalog::ensure_system_table()?;
     // The worker may be trying buffered bundles.
     advisory::lock_imported()?;
-    import_bundle(&Database::default(), &importer(accept), bytes, &incoming::limits()).map_err(|why| match why {
+    import_bundle(&Database::default(), origin, bytes, &incoming::limits()).map_err(|why| match why {
         SessionError::Malformed(WireError::Malformed { field: "from", .. }) => {
             Error::new(state::INVALID_BINARY, "cannot import a bundle of a session")
                 .detail("Such a bundle can only be read in the session between two sites for which it was made.")
@@ -121,8 +122,8 @@ pub fn import(bytes: &[u8], accept: Accept) -> Result<Counts> {
     })
 }
 
-fn importer(accept: Accept) -> Origin {
-    Origin { peer: String::new(), accept }
+fn by_hand() -> Origin {
+    Origin { peer: String::new(), accept: Accept::Any }
 }
 
 /// Applies imported bundles that came too early and whose requirements are met by now.
@@ -131,7 +132,7 @@ pub fn open_kept() -> Result<()> {
         return Ok(());
     }
     advisory::lock_imported()?;
-    open_buffered(&Database::default(), &importer(Accept::Any), &incoming::limits(), &mut Counts::default()).map(drop)
+    open_buffered(&Database::default(), &incoming::limits(), &mut Counts::default()).map(drop)
 }
 
 // ---------------------------------------------------------------------------------------------------------------

@@ -159,8 +159,8 @@ sql_function! {
         // The run that sent the hello may have ended and lost its events, so the receiver is not assumed to hold them.
         let scope = ReplicationSet { receiver: (SiteId(Uuid::nil()), mine.run), ..scope };
         let rows = call.values();
-        let mut export = Export::within(&Database::default(), scope, &since)?.with_bytes_max(bytes_max);
-        courier::put(&mut export, &rows, courier::BATCH_BYTES, Ok)?;
+        let export = Export::within(&Database::default(), scope, &since)?.answering(theirs.as_ref());
+        courier::put(&mut export.with_bytes_max(bytes_max), &rows, courier::BATCH_BYTES, Ok)?;
         Ok(rows.done())
     }
 }
@@ -170,7 +170,7 @@ sql_function! {
     fn gundb_courier_import(call) {
         let peer = courier_peer(call.required(call.text(0), "peer")?)?;
         let accept = if peer.accepts_any { Accept::Any } else { Accept::Own };
-        let counts = courier::import(call.required(call.bytes(1), "bundle")?, accept)?;
+        let counts = courier::import(call.required(call.bytes(1), "bundle")?, &gundb_replication::Origin { peer: peer.name, accept })?;
         let numbers = [counts.new, counts.known, counts.pending, counts.refused.len() as u64];
         let mut row = numbers.map(|number| Some(ret::int8(number as i64))).to_vec();
         row.push(counts.refused.first().map(|reason| ret::text(reason)));

@@ -3,15 +3,19 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::log::run;
+use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
-use crate::replication::copy_detection;
+use crate::replication::keyring;
+use crate::replication::{copy_detection, signatures};
 use crate::sql_function;
 use crate::state::change_log::{self, Change};
 use crate::state::shared::Running;
 use crate::state::transaction;
-use crate::trust::keyring;
 use gundb_core::SiteId;
+use gundb_replication::signatures::before_new_identity;
+use gundb_trust::Keyring;
+use gundb_trust::signatures::{has_secret, signing_key};
 use uuid::Uuid;
 
 sql_function! {
@@ -36,8 +40,7 @@ fn become_another(name: &str) -> Result<SiteId> {
     catalog::lock_all_streams()?;
     let (_, before) = run::open()?;
     let site = run::random_site()?;
-    // Recorded under the old identity, since the new one does not append yet.
-    catalog::name_site(&SiteId(Uuid::from_bytes(site)), name)?;
+    leave_identity(SiteId(Uuid::from_bytes(site)), name, before.run)?;
     if catalog::keeps_keys()? {
         keyring::decide(|keys| gundb_trust::new_identity(keys, SiteId(Uuid::from_bytes(site))))?;
     }
@@ -54,4 +57,28 @@ fn become_another(name: &str) -> Result<SiteId> {
     change_log::note(&[Change::EndOfRun])?;
     transaction::with(|t| t.ends_run = true);
     Ok(SiteId(Uuid::from_bytes(site)))
+}
+
+/// Names the new site, and signs the events of the old one, whose key this database is about to forget.
+fn leave_identity(new: SiteId, name: &str, run: u64) -> Result<()> {
+    // The name is an event of the old identity, since the new one does not append yet.
+    if !catalog::keeps_signatures()? {
+        return catalog::name_site(&new, name);
+    }
+    let has_key = keyring::read(has_secret)?;
+    let has_written = keyring::read(|keys| Ok(keys.clock()?.iter().any(|head| head.lane.run().number() == run)))?;
+    if has_key || has_written {
+        catalog::name_site(&new, name)?;
+    } else {
+        // Nobody could sign that event.
+        catalog::note_first_name(&new, name)?;
+    }
+    if has_written && !has_key {
+        boundary::warning_with_hint(
+            "this database has written events in the original's name, and cannot sign them",
+            "Connect it to the original, and run gundb.take_back_events there with this site's new name.",
+        )?;
+    }
+    let key = if has_key { keyring::decide(signing_key)? } else { None };
+    signatures::write(keyring::read(|keys| before_new_identity(keys, key))?)
 }

@@ -14,6 +14,7 @@ use gundb_core::page::LaneKey;
 use gundb_core::{Event, Seq, StreamId};
 use gundb_replication::Coordinates;
 use gundb_replication::session::sender::bytes_of;
+use gundb_replication::signatures::Mark;
 use pgrx::pg_sys;
 use std::ops::{ControlFlow, RangeInclusive};
 
@@ -54,6 +55,16 @@ pub fn coordinates(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq
         Ok(count < COORDINATES)
     })?;
     Ok(rows)
+}
+
+/// Reads the fields of events that their proofs depend on.
+pub fn marks(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<Mark>> {
+    let mut marks = Vec::new();
+    each(table, lane, seqs, |&Stored { mark, xact, chain, .. }| {
+        marks.push(Mark { seq: mark.seq, hlc: mark.hlc, xact, epoch: mark.epoch, chain });
+        Ok(true)
+    })?;
+    Ok(marks)
 }
 
 /// Passes events of a lane in their order to `found` until it returns false. A dropped table has none.

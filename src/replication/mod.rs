@@ -14,8 +14,10 @@
 //! | `url` | checks of a peer's URL |
 //! | `link_configuration` | streams exchanged with a peer |
 //! | `store` | this database as the engine in core sees it |
+//! | `keyring` | this database as the keyring, and the changes to it |
 //! | `lanes` | index scans of a lane's events |
 //! | `incoming` | imports bundles into this database |
+//! | `signatures` | proofs of events |
 //! | `stream_tables` | creates tables for the streams of peers |
 //! | `session` | functions that a connecting site calls |
 //! | `listening` | channels on which a connected peer hears of news |
@@ -38,6 +40,7 @@ mod flush;
 pub mod gateway;
 mod identity;
 mod incoming;
+pub mod keyring;
 pub mod lanes;
 pub mod link_configuration;
 pub mod listening;
@@ -46,6 +49,7 @@ mod reports;
 mod restamp;
 pub mod session;
 pub mod settings;
+mod signatures;
 pub mod status;
 pub mod store;
 mod stream_tables;

@@ -12,14 +12,16 @@ use crate::pg::advisory;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
-use crate::replication::lanes;
+use crate::replication::keyring;
+use crate::replication::{lanes, signatures};
 use crate::settings;
 use crate::sql_function;
 use crate::state::shared::Running;
 use crate::state::{drop_permission, transaction};
 use gundb_core::apply::{Incoming, Verdict};
 use gundb_core::restamp::{restamp, transactions};
-use gundb_core::{Clock, Event, Hlc, Run, SiteId, Transaction};
+use gundb_core::{Clock, Dot, Event, Hlc, Run, SiteId, Transaction};
+use gundb_replication::signatures::before_removal;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -60,6 +62,15 @@ fn restamp_all() -> Result<(usize, usize)> {
 
     let held = heads::clock(None, Visibility::Latest)?;
     let ends = catalog::spans_ahead(bound)?;
+    if catalog::keeps_signatures()? {
+        let first = |&Ahead { lane, first, .. }: &Ahead| Dot {
+            site: lane.site,
+            stream: lane.stream,
+            lane: lane.lane,
+            seq: first,
+        };
+        signatures::write(keyring::read(|keys| before_removal(keys, ahead.iter().map(first)))?)?;
+    }
     let events = ahead.iter().map(take_out).collect::<Result<Vec<_>>>()?;
     let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
     catalog::delete_records_after(bound)?;
@@ -122,15 +133,15 @@ fn deliver(own: Vec<Transaction>, others: Vec<Transaction>) -> Result<()> {
     let count = own.len();
     let incoming = |transaction| Incoming { transaction, accepted: false };
     let transactions = own.into_iter().chain(others).map(incoming).collect();
-    let outcomes = apply::apply(Delivery { transactions, ..Delivery::default() }, &BTreeSet::new())?;
-    match outcomes.iter().take(count).find(|outcome| !matches!(outcome.verdict, Verdict::Take(_))) {
+    let verdicts = apply::apply(Delivery { transactions, ..Delivery::default() }, &BTreeSet::new())?;
+    match verdicts.iter().take(count).find(|verdict| !matches!(verdict, Verdict::Take(_))) {
         None => Ok(()),
-        Some(outcome) => {
+        Some(verdict) => {
             let error = Error::new(state::WRONG_STATE, "cannot store a restamped event").hint(
                 "A constraint, an index or a trigger of its table refuses the event. Drop it temporarily, and run \
                  gundb.restamp() again.",
             );
-            Err(match &outcome.verdict {
+            Err(match verdict {
                 Verdict::Refuse(refusal) => error.because(format!("{}: {}", refusal.dot, refusal.problem)),
                 _ => error,
             }

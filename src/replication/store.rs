@@ -8,9 +8,9 @@ use crate::error::{Failure, Result, internal};
 use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
+use crate::replication::keyring;
 use crate::replication::{incoming, lanes};
 use crate::state::shared;
-use crate::trust::keyring;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::sync::message::Accept;
@@ -18,11 +18,13 @@ use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, S
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
+use gundb_replication::signatures::Signer;
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
 use gundb_tls::Rustls;
+use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
 use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, Keyring, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
-use pgrx::PgMemoryContexts;
+use pgrx::{PgMemoryContexts, pg_sys};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -36,6 +38,19 @@ pub fn own_run() -> Result<(SiteId, Run)> {
     let (_, running) = run::open()?;
     let run = Run::new(running.run).ok_or_else(|| internal("a run was opened without a number"))?;
     Ok((SiteId(Uuid::from_bytes(running.site)), run))
+}
+
+fn is_read_only() -> bool {
+    // SAFETY: reads a flag.
+    unsafe { pg_sys::XactReadOnly }
+}
+
+/// Lets a copy of a site repeat its first name, which counts only where its former identity is trusted.
+pub fn repeat_first_name() -> Result<()> {
+    match keyring::read(|keys| catalog::site_names(Some(&keys.site())))?.pop() {
+        Some(named) if !named.is_own && !is_read_only() => catalog::name_site(&named.site, &named.name),
+        _ => Ok(()),
+    }
 }
 
 impl From<StoreError> for Failure {
@@ -94,11 +109,11 @@ impl Store for Database {
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>> {
-        incoming::apply(&origin.peer, origin.accept, delivery)
+        incoming::apply(origin, delivery)
     }
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<()> {
-        incoming::stage(&origin.peer, &stage)
+        incoming::stage(&origin.peer, stage)
     }
 
     /// Returns the next bundle number. Numbers ascend within the run, whichever process exports.
@@ -111,12 +126,7 @@ impl Store for Database {
             return Ok(None);
         }
         let own = keyring::decide(gundb_trust::own_keys)?;
-        // The first name of a copy counts only where its former identity is trusted.
-        if let Some(named) =
-            keyring::read(|keys| catalog::site_names(Some(&keys.site())))?.pop().filter(|one| !one.is_own)
-        {
-            catalog::name_site(&named.site, &named.name)?;
-        }
+        repeat_first_name()?;
         Ok(Some(own))
     }
 
@@ -152,6 +162,21 @@ impl Store for Database {
 
     fn trust_generation(&self) -> Result<u64> {
         Ok(shared::database()?.peers_generation().into())
+    }
+
+    fn announcement(&self) -> Result<Option<Announcement>> {
+        catalog::keeps_signatures()?.then(|| keyring::read(Announcement::of)).transpose()
+    }
+
+    fn signing_key(&self) -> Result<Option<SigningKey>> {
+        if !catalog::keeps_signatures()? {
+            return Ok(None);
+        }
+        if is_read_only() { keyring::read(stored_signing_key) } else { keyring::decide(signing_key) }
+    }
+
+    fn sign(&self, signer: &mut Signer, page: &Page) -> Result<()> {
+        if catalog::keeps_signatures()? { keyring::read(|keys| signer.sign(keys, page)) } else { Ok(()) }
     }
 
     fn is_database(&self) -> bool {

@@ -3,11 +3,11 @@
 use crate::error::{Failure, Result, internal};
 use crate::pg::call::{Call, ret};
 use crate::pg::datum;
+use crate::replication::keyring::{self, decide};
 use crate::replication::peer::Options;
 use crate::replication::store::Database;
 use crate::replication::{courier, gateway, limits};
 use crate::sql_function;
-use crate::trust::keyring::{self, decide};
 use gundb_core::sync::message::Accept;
 use gundb_replication::SessionError;
 use gundb_replication::courier::envelope::{Envelope, Sent};

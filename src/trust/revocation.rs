@@ -3,9 +3,9 @@
 use crate::error::{Error, Result, state};
 use crate::pg::call::ret;
 use crate::pg::{boundary, datum};
+use crate::replication::keyring::{self, decide};
 use crate::sql_function;
 use crate::state::transaction;
-use crate::trust::keyring::{self, decide};
 use gundb_trust::{late, revocation};
 use pgrx::pg_sys;
 use uuid::Uuid;

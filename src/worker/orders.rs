@@ -9,6 +9,7 @@ use crate::forget::log::Database;
 use crate::forget::{arrival, members, referring};
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
+use crate::replication::keyring;
 use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
@@ -18,6 +19,7 @@ use gundb_core::forget::{self, UpkeepInput};
 use gundb_core::members::Members;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Run, StreamId};
+use gundb_trust::signatures::has_lost_secret;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use uuid::Uuid;
@@ -168,6 +170,8 @@ fn acknowledge(situation: &UpkeepInput, run: Option<Run>, with_events: bool) -> 
         }
     }
     let due = members.due(&log, &statement, run, situation)?;
+    // A restored dump may yet become a site of its own, and could then never sign the acknowledgement.
+    let with_events = with_events && !(catalog::keeps_signatures()? && keyring::read(has_lost_secret)?);
     let due_ms = due.orders_ms.into_iter().chain(due.events_ms.filter(|_| with_events)).min();
     if due_ms.is_some_and(|due_ms| due_ms <= situation.now_ms) {
         members::acknowledge(&statement)?;

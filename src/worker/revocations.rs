@@ -6,9 +6,9 @@
 
 use crate::catalog;
 use crate::error::Result;
+use crate::replication::keyring;
 use crate::state::place::{Standing, standing};
 use crate::state::shared;
-use crate::trust::keyring;
 use crate::worker::chore::chore;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_trust::{Keyring, late, revocation};

@@ -11,8 +11,10 @@ use gundb_core::{Clock, Epoch, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
+use gundb_replication::signatures::Signer;
 use gundb_replication::{Identity, Origin, Store, StoreError};
 use gundb_tls::Rustls;
+use gundb_trust::signatures::{Announcement, SigningKey};
 use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, Key, OwnKeys, PeerIdentity, Recovery};
 use std::cell::RefCell;
@@ -104,6 +106,18 @@ impl Store for Transactions {
 
     fn trust_generation(&self) -> Result<u64, TransactionError> {
         Ok(shared::database_if_any().map_or(0, |mine| mine.peers_generation().into()))
+    }
+
+    fn announcement(&self) -> Result<Option<Announcement>, TransactionError> {
+        transaction(|| Database::default().announcement())
+    }
+
+    fn signing_key(&self) -> Result<Option<SigningKey>, TransactionError> {
+        with_keys(|| Database::default().signing_key())
+    }
+
+    fn sign(&self, signer: &mut Signer, page: &Page) -> Result<(), TransactionError> {
+        transaction(|| Database::default().sign(signer, page))
     }
 
     fn is_database(&self) -> bool {

@@ -122,7 +122,7 @@ INSERT INTO statements (statement) VALUES
     ('SELECT gundb.compare(''p'')'),
     ('SELECT gundb.invite(''d'')'), ('SELECT gundb.join(''code'')'), ('SELECT gundb.recovery_code()'), ('SELECT gundb.site_key()'),
     ('SELECT gundb.revoke_site(''d'')'), ('SELECT gundb.revoked_events(''d'')'), ('SELECT gundb.restore_revoked(''d'')'),
-    ('SELECT * FROM gundb.revocation'), ('SELECT * FROM gundb.invitation'), ('SELECT * FROM gundb.trust_note'), ('SELECT gundb.known_sites()'),
+    ('SELECT * FROM gundb.revocation'), ('SELECT * FROM gundb.invitation'), ('SELECT * FROM gundb.trust_note'), ('SELECT * FROM gundb.signature'), ('SELECT gundb.known_sites()'),
     ('SELECT gundb.export_sealed_bundle(''d'')'), ('SELECT gundb.import_sealed_bundle(''d'', '''')'),
     ('SELECT gundb.session_offer(''p'')'), ('SELECT gundb.session_accept('''')'), ('SELECT gundb.session_admit('''')'),
     ('SELECT gundb.session_handshake(''p'', '''')'), ('SELECT gundb.session_sign('''')'),

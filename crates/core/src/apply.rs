@@ -188,6 +188,12 @@ pub enum Problem {
     /// The event is of this site's current run, but is not held here: another copy of the site writes in the run.
     #[error("a fork: another copy of this site is writing under its name")]
     OwnRun,
+    /// The event needs the signature of its site, and has come without.
+    #[error("not proven: {0}")]
+    Unproven(&'static str),
+    /// The event contradicts what its site has signed.
+    #[error("forged: {0}")]
+    Forged(&'static str),
     /// The event is invalid.
     #[error("malformed: {0}")]
     Malformed(&'static str),
@@ -199,11 +205,11 @@ impl Problem {
         matches!(self, Problem::Gap { .. } | Problem::Epoch(_))
     }
 
-    /// Returns whether the event itself may be valid: something before it is missing, its time has not come, or it was
-    /// dismissed. Any other rejected event is kept as evidence.
+    /// Returns whether the event itself may be valid: its signature or something before it is missing, its time has not
+    /// come, or it was dismissed. Any other rejected event is kept as evidence.
     pub fn is_gap(&self) -> bool {
-        use Problem::{Cause, Dismissed, Early, Epoch, Gap};
-        matches!(self, Gap { .. } | Epoch(_) | Cause | Early { .. } | Dismissed)
+        use Problem::{Cause, Dismissed, Early, Epoch, Gap, Unproven};
+        matches!(self, Gap { .. } | Epoch(_) | Cause | Early { .. } | Dismissed | Unproven(_))
     }
 }
 

@@ -14,6 +14,7 @@
 //! | [`row_security`] | streams that row-level security stops, as hellos announce them |
 //! | [`left_streams`] | streams that a site has no table for, as hellos announce them |
 //! | [`recovery`] | exchange with devices while this site lacks events of its own |
+//! | [`signatures`] | signed events in bundles |
 //! | `epoch_deltas` | epochs encoded as differences |
 //! | `apply_plan` | the plan of what to write when transactions arrive |
 //! | [`session`] | exchange over a connection |
@@ -36,6 +37,7 @@ pub mod reports;
 pub mod row_security;
 pub mod scope;
 pub mod session;
+pub mod signatures;
 mod snapshot;
 mod store;
 pub mod withheld;

@@ -56,6 +56,7 @@ impl LinkConfiguration {
             abridgement: Abridgement::None,
             bundle_bytes_max: self.bundle_bytes_max,
             now_ms,
+            signing: store.announcement()?.map(|announcement| announcement.encode()).unwrap_or_default(),
         })
     }
 }

@@ -7,11 +7,12 @@
 //! Invariant: while a site takes events back from a peer, it stores no event or epoch of another site from there.
 
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::Bundle;
-use gundb_core::sync::filter::Filter;
+use gundb_core::bundle::SignedBundle;
+use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Recovery;
+use gundb_trust::signatures::Announcement;
 
 use crate::session::receiver::{Delivery, Stage};
 use crate::{Origin, Store};
@@ -48,10 +49,26 @@ pub(crate) fn is_taking_back(theirs: &Hello) -> bool {
     theirs.software.contains(TAKING_BACK)
 }
 
-/// Returns the events of this site that the site with this hello holds.
-pub(crate) fn own_events<S: Store + ?Sized>(store: &S, theirs: &Hello) -> Result<Clock, S::Error> {
-    let own = store.identity()?.site;
-    Ok(theirs.clock.iter().filter(|head| head.site == own).collect())
+/// Returns the events of this site that the site with this hello holds, those of them that it would send with their
+/// signatures, and its announcement.
+pub(crate) fn own_events<S: Store + ?Sized>(
+    store: &S,
+    theirs: &Hello,
+) -> Result<(Clock, Clock, Option<Announcement>), S::Error> {
+    let (own, announcement) = (store.identity()?.site, Announcement::decode(&theirs.signing));
+    let (holds, mut offers) = (theirs.clock.of_site(own), Clock::new());
+    if let Some(Announcement { gaps, .. }) = &announcement
+        && theirs.site != own
+        && gaps.iter().all(|gap| gap.first.site != own)
+        && !holds.difference(&store.clock()?).is_empty()
+        // A store that announces nothing verifies nothing.
+        && store.announcement()?.is_some()
+    {
+        let names = store.known_streams()?;
+        let flow = Flow { push: theirs.push.clone(), pull: Filter::all() };
+        offers = holds.restrict_to_streams(|stream| names.get(&stream).is_none_or(|name| flow.matches(name)));
+    }
+    Ok((holds, offers, announcement))
 }
 
 /// Applies this site's transactions in a delivery. The others count as held, since a refusal would hold up the lost
@@ -79,8 +96,9 @@ pub(crate) fn stage<S: Store + ?Sized>(store: &S, origin: &Origin, mut stage: St
 
 /// Returns the events of the site `own` in a carried bundle, if it has any, as a bundle that this site has made. So an
 /// import with accept = own takes them, and waits for no events of others.
-pub(crate) fn own_bundle(mut bundle: Bundle, own: SiteId) -> Option<Bundle> {
+pub(crate) fn own_bundle(mut bundle: SignedBundle, own: SiteId) -> Option<SignedBundle> {
+    bundle.site = own;
     bundle.transactions.retain(|transaction| transaction.id.site == own);
     bundle.epochs.retain(|part| part.epoch.site == own);
-    (!bundle.transactions.is_empty()).then_some(Bundle { site: own, ..bundle })
+    (!bundle.transactions.is_empty()).then_some(bundle)
 }

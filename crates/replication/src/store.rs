@@ -10,10 +10,12 @@ use crate::BundleBuffer;
 use crate::reports::Reporter;
 use crate::scope::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
+use crate::signatures::Signer;
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
+use gundb_trust::signatures::{Announcement, SigningKey};
 use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, tls};
 
 /// The site that a store belongs to.
@@ -75,7 +77,7 @@ pub trait Store {
 
     /// Applies a delivery, with the stored parts of the transaction that it [completes](Delivery::completes), and tries
     /// transactions that wait here again. Returns the verdicts on the delivered transactions, in their order.
-    /// [`crate::plan`] says what to write.
+    /// [`crate::signatures::Verifier`] says which may be judged, and [`crate::plan`] what to write.
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, Self::Error>;
 
     /// Stores a part of a transaction until the last part has come. The first part discards the parts stored for the
@@ -118,6 +120,21 @@ pub trait Store {
     /// Returns a number that changes when [`Store::admit`] may decide otherwise. It must be cheap.
     fn trust_generation(&self) -> Result<u64, Self::Error> {
         Ok(0)
+    }
+
+    /// Returns [`Announcement::of`] this site; None if the store keeps no signatures.
+    fn announcement(&self) -> Result<Option<Announcement>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Returns the key for this site's events ([`gundb_trust::signatures::signing_key`]), if it has one.
+    fn signing_key(&self) -> Result<Option<SigningKey>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Calls [`Signer::sign`], if the store keeps signatures.
+    fn sign(&self, _: &mut Signer, _: &Page) -> Result<(), Self::Error> {
+        Ok(())
     }
 
     /// Returns true for a PostgreSQL site, which its peers expect to hear of more often than of a device.

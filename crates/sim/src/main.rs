@@ -7,7 +7,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use gundb_sim::{Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, run, run_quietly, shrink, tables};
+use gundb_sim::{
+    Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, run, run_quietly, shrink, signatures, tables,
+};
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
 /// allocations.
@@ -59,6 +61,12 @@ struct Arguments {
     /// Plant a fault in forgetting, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "forget")]
     plant_in_forgetting: Option<forget::Mutation>,
+    /// Simulate signed events, and relays that lie, instead
+    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables", "forget", "trace"])]
+    signatures: bool,
+    /// Switch a check of signatures off, to see whether a lie then passes
+    #[arg(long, value_name = "FAULT", requires = "signatures")]
+    plant_in_signatures: Option<signatures::Mutation>,
 }
 
 /// Results of all seeds.
@@ -103,6 +111,9 @@ impl Arguments {
 
     fn run_seed(&self, seed: u64) -> Result<Counts, Box<Failed>> {
         let failed = |failure| Box::new(Failed { seed, cut: Cut::default(), failure, last_steps: Vec::new() });
+        if self.signatures {
+            return signatures::run(seed, self.plant_in_signatures, None).map_err(failed);
+        }
         if self.forget {
             return forget::run(seed, self.plant_in_forgetting, self.trace).map_err(failed);
         }
@@ -118,7 +129,7 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        if !self.tables && !self.forget && !self.trace && self.cut.is_none() {
+        if !self.tables && !self.forget && !self.signatures && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }

@@ -13,6 +13,7 @@ use crate::invitation::{enrol, withdrawn};
 use crate::keyring::{json, peer_note};
 use crate::lost::Lost;
 use crate::register::{Known, Register, site_of_peer};
+use crate::signatures::{Announcement, policy};
 use crate::{Change, Decided, Denial, DenialKind, Expected, Key, Keyring, Proof, Recovery, Terms};
 
 /// Start of the ways that are grants.
@@ -40,6 +41,10 @@ pub struct PeerIdentity {
     pub role: Option<String>,
     /// The events of this site that its hello says it holds.
     pub holds: Clock,
+    /// The part of them that it would send, with their signatures.
+    pub offers: Clock,
+    /// The word of its hello about signatures.
+    pub announcement: Option<Announcement>,
 }
 
 /// The key that a site has shown.
@@ -79,6 +84,8 @@ pub struct Admitted {
     pub terms: Option<Terms>,
     /// Its treatment while this site lacks events of its own.
     pub recovery: Recovery,
+    /// A number that changes when a new hello is to ask it for missing signatures.
+    pub signature_requests: u64,
 }
 
 /// The form of parcels for a peer.
@@ -156,10 +163,18 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<
             case.known.speaks_tls = Some(visitor.is_over_tls);
         }
     }
+    let accepts_any = admitted.terms.as_ref().map_or(visitor.accepts_any, |terms| terms.accepts_any);
     let lost = match admitted.only_receives {
         true => Lost::read(keyring)?,
-        false => Lost::with_hello(keyring, visitor.site, &visitor.holds)?,
+        false => {
+            // A peer with accept = any brings them as it brings all events.
+            let offers = if accepts_any { Clock::new() } else { visitor.offers.clone() };
+            Lost::with_hello(keyring, visitor.site, &visitor.holds, &offers)?
+        }
     };
+    if visitor.announcement.is_some() {
+        admitted.signature_requests = policy::requests(keyring)?;
+    }
     admitted.recovery =
         lost.recovery(&register, Some(visitor.site), visitor.accepts_any && visitor.way != AuthMethod::Key);
     if visitor.site == register.own || case.is_courier_bundle() {
@@ -168,10 +183,10 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<
     let Case { mut known, mut changes, way, present, .. } = case;
     changes.extend(lost.changes());
     known.name = visitor.name.clone().filter(|name| is_name(name)).or(known.name);
+    known.signing.update(visitor);
     let was_keyless = before.key.is_none();
     known.ways.insert(way.clone());
     known.terms = admitted.terms.clone().or(known.terms);
-    let accepts_any = admitted.terms.as_ref().map_or(visitor.accepts_any, |terms| terms.accepts_any);
     // Anybody can bring the first key of a site, so that key does not inherit its trust.
     known.trusted_by.retain(|other| *other != way && !(was_keyless && known.key.is_some()));
     known.trusted_by.extend(accepts_any.then_some(way));
@@ -321,7 +336,8 @@ impl Case<'_> {
             let (found, expected) = (key.fingerprint(), expected.fingerprint());
             let why =
                 format!("this is not the site that made the code or has the peer's key: {found} is not {expected}");
-            return Err(Denial::denied(why).hint("Check the peer's address."));
+            let hint = "Check the peer's address. If the peer has a new key, join with a new code from there.";
+            return Err(Denial::denied(why).hint(hint));
         }
         let is_invited_as_peer = invited.as_ref().is_some_and(|terms| Some(terms.name.as_str()) == visitor.way.peer());
         if let Some(other) = self.other_occupant().filter(|_| !is_expected && !is_invited_as_peer) {
@@ -381,7 +397,8 @@ impl Case<'_> {
     }
 
     fn replaced_key(&self) -> Denial {
-        Denial::denied(format!("site \"{}\" shows a key that it has replaced", self.name)).hint(INVITE_AGAIN)
+        Denial::denied(format!("site \"{}\" shows a key that it has replaced", self.name))
+            .hint("Join there with its newest recovery code. Or change its key there, and invite it again.")
     }
 
     fn other_key(&self, pinned: Key, key: Key) -> Denial {

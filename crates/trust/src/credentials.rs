@@ -109,8 +109,12 @@ impl Voucher {
         [purpose, site.0.as_bytes(), &key.0, &self.inviter, self.verifier.as_bytes()].concat()
     }
 
+    pub fn is_succession(&self) -> bool {
+        self.inviter.is_empty()
+    }
+
     /// Returns the key that vouches for `key`.
-    fn verify(&self, site: SiteId, key: &Key) -> Option<Key> {
+    pub fn verify(&self, site: SiteId, key: &Key) -> Option<Key> {
         let by = Key(self.key.as_slice().try_into().ok()?);
         by.verifies(&self.statement(site, key), &self.signature).then_some(by)
     }

@@ -9,7 +9,7 @@ use gundb_core::{SiteId, quantity};
 use crate::lost::Lost;
 use crate::own::Secrets;
 use crate::register::Register;
-use crate::{Expected, Keyring, Recipient, recipient, revocation};
+use crate::{Expected, Keyring, Recipient, recipient, revocation, signatures};
 
 /// Maximum names in a sentence.
 const NAMES_MAX: usize = 10;
@@ -50,7 +50,7 @@ impl Tool {
     }
 }
 
-fn names(names: &[String]) -> String {
+pub(crate) fn names(names: &[String]) -> String {
     let more = names.len().checked_sub(NAMES_MAX).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
     names.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ") + &more.unwrap_or_default()
 }
@@ -76,8 +76,8 @@ fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Resu
         message += &format!(" The next exchange takes them back from {}.", names(&sources));
     }
     let advice = format!(
-        "To take them back from a site that is in the right hands, run {} If there is none, revoke and forget again \
-         what was revoked and forgotten after the backup, then run {}",
+        "Signed events come back by themselves. To take others back from a site that is in the right hands, run {} If \
+         there is none, revoke and forget again what was revoked and forgotten after the backup, then run {}",
         tool.command("take_back_events", "take-back", "NAME"),
         tool.give_up()
     );
@@ -178,6 +178,7 @@ pub fn finding<K: Keyring>(
             String::new(),
         ));
     }
+    found.extend(signatures::health::findings(keyring, &register, is_present, tool)?);
     found.sort_by_key(|(status, ..)| Reverse(*status));
     found.dedup();
     found.truncate(NAMES_MAX);

@@ -21,6 +21,7 @@ use crate::credentials::Request;
 use crate::keyring::json;
 use crate::own::{Secrets, secrets, shown};
 use crate::register::{ADMITTED, Admission, CODE_WITHDRAWN, Known, Register, WithdrawnCode, site_of_peer};
+use crate::signatures::policy;
 use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, own_keys};
 
 const SCRAM: &str = "SCRAM-SHA-256$4096:";
@@ -208,6 +209,7 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K>
     };
     let name = keyring.name_of(site)?;
     let is_own = |key: &Key| key.fingerprint() == invite.inviter;
+    let has_lost_key = present.is_none();
     let mut secrets = present.map_or_else(|| keyring.random().map(|random| Secrets::new(site, &Secret(random))), Ok)?;
     if is_own(&secrets.secret()?.key()) && invite.name == invite.inviter_name {
         secrets.succeed(&Secret(keyring.random()?))?;
@@ -241,6 +243,10 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K>
     secrets.add_code(invite);
     let secret = secrets.secret()?;
     let mut changes = store(secrets)?;
+    // A peer that gives a restored site a new key gains no say in its later keys.
+    if !has_lost_key && policy::inviter(keyring, &register)?.is_none() {
+        changes.push(policy::note_inviter(site, invite.inviter));
+    }
     changes.extend((name.as_ref() != Some(&invite.name)).then(|| Change::Name(invite.name.clone())));
     obsolete_peers.retain(|peer| *peer != invite.inviter_name);
     Ok((Some(Joining { invite: invite.clone(), secret, obsolete_peers }), changes))

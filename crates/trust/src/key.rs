@@ -69,7 +69,7 @@ impl Secret {
     }
 
     /// Returns None for no seed of this length.
-    fn pair(&self) -> Option<Ed25519KeyPair> {
+    pub(crate) fn pair(&self) -> Option<Ed25519KeyPair> {
         Ed25519KeyPair::from_seed_unchecked(&self.0).ok()
     }
 }

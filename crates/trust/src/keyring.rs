@@ -13,6 +13,9 @@ use crate::{Denial, Fingerprint, Invitation};
 /// Key of admissions and revocations in the system stream.
 pub const DEFINITIONS_KEY: &str = "trust/";
 
+/// Name of the note with the setting `require_signatures`, at a site that has no other place for it.
+pub(crate) const REQUIRE_SIGNATURES: &str = "require-signatures";
+
 /// Read access to a site.
 pub trait Keyring {
     /// Error of the store.
@@ -43,6 +46,14 @@ pub trait Keyring {
     /// Returns the streams that this site has dropped.
     fn dropped_streams(&self) -> Result<BTreeSet<StreamId>, Self::Error> {
         Ok(BTreeSet::new())
+    }
+    /// Returns true if a release before 0.4.0 has made this database or store, so that it may have unsigned history.
+    fn is_updated(&self) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
+    /// Returns the setting `require_signatures`; None for `auto`.
+    fn require_signatures(&self) -> Result<Option<bool>, Self::Error> {
+        Ok(self.note(REQUIRE_SIGNATURES)?.as_deref().map(parse).transpose()?)
     }
     /// Returns the events of the system stream with the key [`DEFINITIONS_KEY`], in any order.
     fn definitions(&self) -> Result<Vec<Event>, Self::Error>;

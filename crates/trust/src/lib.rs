@@ -24,6 +24,7 @@
 //! | [`revocation`] | revoke, and who has heard of it |
 //! | [`late`] | events that a revocation does not name, and their reverts |
 //! | [`lost`] | events of this site that only others hold after a restore |
+//! | [`signatures`] | signed events |
 //! | `roll` | the facts about other sites that forgetting needs |
 //! | `health` | the health check `keys` |
 //! | `denial` | the error type |
@@ -50,6 +51,7 @@ mod register;
 pub mod report;
 pub mod revocation;
 mod roll;
+pub mod signatures;
 pub mod stored;
 pub mod tls;
 

@@ -5,8 +5,8 @@
 //! each other.
 //!
 //! Invariants: a hello that shows such events is noted until they are held or given up, whatever becomes of its sender.
-//! Single events are not signed, so a peer with accept = own brings them only after a person has named it, and only
-//! until those that it had shown by then have arrived.
+//! A peer with accept = own brings them with this site's signatures. Without, it brings them only after a person has
+//! named it, and only until those that it had shown by then have arrived.
 
 use data_encoding::HEXLOWER;
 use gundb_core::{Clock, SiteId, as_text};
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, read_note};
 use crate::register::{Register, site_of_peer};
+use crate::signatures::Author;
 use crate::{Change, Decided, Denial, Keyring};
 
 /// Start of the names of the notes with events that this site does without.
@@ -44,6 +45,9 @@ struct Holder {
     /// Events that a person wants back from it.
     #[serde(with = "as_text")]
     wanted: Clock,
+    /// Events that it would bring with their signatures, by its last hello.
+    #[serde(with = "as_text", default)]
+    offers: Clock,
 }
 
 /// The lost events as of now.
@@ -59,11 +63,11 @@ pub(crate) struct Lost {
 
 impl Lost {
     pub fn read<K: Keyring>(keyring: &K) -> Result<Lost, K::Error> {
-        Lost::with_hello(keyring, keyring.site(), &Clock::new())
+        Lost::with_hello(keyring, keyring.site(), &Clock::new(), &Clock::new())
     }
 
     /// Like [`Lost::read`], after a hello in which a site says that it holds these events of this one.
-    pub fn with_hello<K: Keyring>(keyring: &K, site: SiteId, holds: &Clock) -> Result<Lost, K::Error> {
+    pub fn with_hello<K: Keyring>(keyring: &K, site: SiteId, holds: &Clock, offers: &Clock) -> Result<Lost, K::Error> {
         let own = keyring.site();
         let mut holders: Vec<Holder> = read_note(keyring, &note_name(own))?.unwrap_or_default();
         if holders.is_empty() && holds.is_empty() {
@@ -82,10 +86,13 @@ impl Lost {
                 is_changed |= !shown.difference(&holder.holds).is_empty();
                 holder.holds = lost(&holder.holds).join(&shown);
                 holder.wanted = lost(&holder.wanted);
+                if !holds.is_empty() && lost(&holder.offers) != lost(offers) {
+                    (holder.offers, is_changed) = (lost(offers), true);
+                }
             }
             None if shown.is_empty() => {}
             None => {
-                holders.push(Holder { site, holds: shown, wanted: Clock::new() });
+                holders.push(Holder { site, holds: shown, wanted: Clock::new(), offers: lost(offers) });
                 is_changed = true;
             }
         }
@@ -109,9 +116,15 @@ impl Lost {
         self.holders.iter().map(|holder| (holder.site, self.count(&holder.holds)))
     }
 
-    /// Returns the sites from which events are being taken back.
+    /// Returns the sites from which events are being taken back. A named one excludes all others.
     pub fn sources(&self) -> impl Iterator<Item = SiteId> {
-        self.holders.iter().filter(|holder| self.count(&holder.wanted) > 0).map(|holder| holder.site)
+        let is_named = !self.wanted().is_empty();
+        let brings = move |holder: &&Holder| self.count(if is_named { &holder.wanted } else { &holder.offers }) > 0;
+        self.holders.iter().filter(brings).map(|holder| holder.site)
+    }
+
+    fn wanted(&self) -> Clock {
+        Clock::from_iter(self.holders.iter().flat_map(|holder| holder.wanted.iter())).difference(&self.settled)
     }
 
     /// Returns the number of lost events.
@@ -153,7 +166,12 @@ pub fn recovery<K: Keyring>(keyring: &K, peer: &str, accepts_any: bool) -> Resul
     Ok(lost.recovery(&register, site, accepts_any && !has_open_code))
 }
 
-/// Lets a site bring the lost events that it has shown. Returns their number.
+/// Returns the lost events that a person has asked for, which need no signatures.
+pub fn wanted<K: Keyring>(keyring: &K) -> Result<Clock, K::Error> {
+    Ok(Lost::read(keyring)?.wanted())
+}
+
+/// Lets a site bring the lost events that it has shown, also without signatures. Returns their number.
 pub fn take_back<K: Keyring>(keyring: &K, name: &str) -> Decided<u64, K> {
     let (register, mut lost) = (Register::read(keyring)?, Lost::read(keyring)?);
     let site = register.find(keyring, name)?;
@@ -168,14 +186,15 @@ pub fn take_back<K: Keyring>(keyring: &K, name: &str) -> Decided<u64, K> {
     holder.wanted = holder.holds.clone();
     let wanted = holder.wanted.clone();
     lost.is_changed = true;
-    Ok((lost.count(&wanted), lost.changes()))
+    Ok((lost.count(&wanted), [lost.changes(), Author::read(keyring, lost.own)?.reconsider()].concat()))
 }
 
 /// Does without the lost events that other sites have shown so far. Returns their number.
 pub fn give_up<K: Keyring>(keyring: &K) -> Decided<u64, K> {
     let lost = Lost::read(keyring)?;
     let note = given_up_note(lost.own, &lost.all()).map(|(name, note)| Change::Note(name, Some(note)));
-    Ok((lost.total(), note.into_iter().chain([Change::ReviewSessions]).collect()))
+    let refusal = Author::read(keyring, lost.own)?.reconsider();
+    Ok((lost.total(), note.into_iter().chain(refusal).chain([Change::ReviewSessions]).collect()))
 }
 
 /// Returns the name and the text of the note by which the events of the site `own` in a clock never count as lost; None

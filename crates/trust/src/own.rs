@@ -13,6 +13,7 @@ use crate::credentials::Voucher;
 use crate::key::hex;
 use crate::keyring::{json, parse};
 use crate::register::{Known, Register};
+use crate::signatures::Author;
 use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, password_verifier};
 
 /// Maximum number of earlier keys by which a peer that was away recognises the site.
@@ -122,6 +123,12 @@ impl Secrets {
         Ok(())
     }
 
+    /// Returns the vouchers of each earlier key for the next, the oldest first.
+    pub fn successions(&self) -> impl DoubleEndedIterator<Item = Voucher> {
+        let voucher = |text: &String| Voucher::decode(HEXLOWER.decode(text.as_bytes()).ok()?.as_slice()).ok();
+        self.successions.iter().filter_map(voucher)
+    }
+
     pub fn change(&self) -> Change {
         Change::Secrets(json(self))
     }
@@ -136,7 +143,7 @@ pub(crate) fn secrets<K: Keyring>(keyring: &K) -> Decided<Option<Secrets>, K> {
         return Ok((None, Vec::new()));
     }
     let secrets = Secrets::new(keyring.site(), &Secret(keyring.random()?));
-    let changes = vec![secrets.change()];
+    let changes = [vec![secrets.change()], Author::drawn(keyring, keyring.site(), secrets.secret()?.key())?].concat();
     Ok((Some(secrets), changes))
 }
 
@@ -173,8 +180,7 @@ pub fn own_keys<K: Keyring>(keyring: &K) -> Decided<OwnKeys, K> {
             changes.push(secrets.change());
         }
     }
-    let succession = |text: &String| Voucher::decode(HEXLOWER.decode(text.as_bytes()).ok()?.as_slice()).ok();
-    own.vouchers.extend(secrets.successions.iter().filter_map(succession));
+    own.vouchers.extend(secrets.successions());
     own.openers.extend(secrets.former.as_deref().and_then(hex).map(Secret));
     for invite in &own.codes {
         let verifier = invite.has_password.then(|| password_verifier(&invite.own_password(&secret)));
@@ -203,5 +209,10 @@ pub fn new_identity<K: Keyring>(keyring: &K, new: SiteId) -> Decided<(), K> {
     known.is_former_self = true;
     // Others may not have seen the original's key yet.
     known.key = Secrets::read(keyring)?.map(|secrets| secrets.secret()).transpose()?.map(|own| own.key()).or(known.key);
-    Ok(((), vec![known.change(), Secrets::new(new, &Secret(keyring.random()?)).change()]))
+    let secret = Secret(keyring.random()?);
+    Ok((
+        (),
+        [vec![known.change(), Secrets::new(new, &secret).change()], Author::drawn(keyring, new, secret.key())?]
+            .concat(),
+    ))
 }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::keyring::{json, parse, peer_note, read_note};
 use crate::own::Secrets;
+use crate::signatures::policy::PeerSigning;
 use crate::{Change, Denial, DenialKind, Expected, Fingerprint, Key, Keyring, Terms};
 
 pub(crate) const ADMITTED: &str = "SiteAdmitted";
@@ -41,6 +42,8 @@ pub(crate) struct Known {
     pub terms: Option<Terms>,
     /// The ways that had accept = any when it last came by them.
     pub trusted_by: BTreeSet<String>,
+    #[serde(default)]
+    pub signing: PeerSigning,
     /// True if this site is a copy of it, with a new identity.
     pub is_former_self: bool,
     /// True if it said in its last hello that it has lost its key.
@@ -61,6 +64,7 @@ impl Known {
             ways: BTreeSet::new(),
             terms: None,
             trusted_by: BTreeSet::new(),
+            signing: PeerSigning::default(),
             is_former_self: false,
             lacks_key: false,
             refused: None,
@@ -148,7 +152,7 @@ pub(crate) struct Register {
 }
 
 /// Returns the events of a type whose data can be parsed. Any site can write others.
-fn of_type<T: for<'a> Deserialize<'a>>(events: &[Event], kind: &str) -> Vec<Defined<T>> {
+pub(crate) fn of_type<T: for<'a> Deserialize<'a>>(events: &[Event], kind: &str) -> Vec<Defined<T>> {
     let parsed = |event: &Event| {
         Some(Defined { dot: event.dot, hlc: event.hlc, data: serde_json::from_str(&event.data).ok()?, counts: false })
     };

@@ -326,6 +326,14 @@ async fn a_dump_restored_beside_its_original_asks_before_it_exchanges_anything()
     assert_eq!(there.value("SELECT count(*) FROM moves WHERE key LIKE 'test%'").await, "0");
     session.run("SELECT gundb.new_identity('test')").await;
     comes_to(&session, CONNECTED, "connected").await;
+    // A dump has no key, so nobody can sign what it has written in the original's name.
+    comes_to(&there, "SELECT count(*) FROM gundb.health WHERE message LIKE '%without a signature%'", "1").await;
+    there.run("ALTER SYSTEM SET gundb.require_signatures = off").await;
+    there.run("SELECT pg_reload_conf()").await;
+    comes_to(&there, "SHOW gundb.require_signatures", "off").await;
+    // A session offers refused events again only after a minute.
+    test.stop(Stop::Fast);
+    test.launch();
     comes_to(&there, "SELECT count(*) > 0 FROM moves WHERE key LIKE 'test%'", "t").await;
 }
 

@@ -186,6 +186,7 @@ fn later_hello() -> Vec<u8> {
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
         abridgement: Default::default(),
+        signing: Vec::new(),
     })
 }
 

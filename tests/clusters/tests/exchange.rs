@@ -39,6 +39,7 @@ fn nobody() -> Hello {
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
         abridgement: Default::default(),
+        signing: Vec::new(),
     }
 }
 

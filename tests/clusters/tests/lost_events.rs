@@ -44,7 +44,7 @@ async fn put_back(server: &Cluster, backup: Cluster) -> Session {
 
 /// The device that brings the events back may write to one stream only, and has tried another.
 #[tokio::test(flavor = "multi_thread")]
-async fn revocation_and_order_come_back_from_a_named_device_by_any_way() {
+async fn revocation_and_order_come_back_from_a_device_by_themselves_by_any_way() {
     for way in ["postgres", "grpc", "stick"] {
         let server = Cluster::listening(&Postgres::fifteen(), &[]);
         let access = "host all all 127.0.0.1/32 scram-sha-256\nlocal all all trust\nlocal replication all trust\n";
@@ -97,20 +97,22 @@ async fn revocation_and_order_come_back_from_a_named_device_by_any_way() {
         if way == "stick" {
             gundb(&good, &["sync", "--once"]);
         }
-        says(sync(&good), "the peer has lost events of its own");
-        says(hub.value(KEYS).await, "CRITICAL This site has lost");
-        until(&hub, "SELECT count(*) = 1 FROM notes").await;
-        visit(&hub, "bob").await;
-        says(sync(&stolen), "the peer has lost events of its own");
-
         assert_eq!(hub.refusal("SELECT gundb.take_back_events('stolen')").await, "55000");
-        says(gundb(&store, &["take-back", "good"]), "will come back");
+        if way == "stick" {
+            carry();
+            says(hub.value(KEYS).await, "CRITICAL This site has lost");
+        } else {
+            sync(&good);
+        }
+        visit(&hub, "bob").await;
+        sync(&stolen);
         eventually(async || {
             let said = sync(&good);
             (!gundb(&good, &["read", "visits"]).contains("bob!")).then_some(said)
         })
         .await;
         until(&hub, "SELECT count(*) = 0 FROM visits WHERE data->>'who' = 'ada!'").await;
+        until(&hub, "SELECT count(*) = 1 FROM notes").await;
         assert_eq!(hub.value("SELECT count(*) FROM bulk").await, "150", "{way}");
         assert_eq!(hub.value("SELECT count(*) FROM visits WHERE type = 'Forbidden'").await, "0", "{way}");
         assert_eq!(hub.value("SELECT name FROM gundb.revocation WHERE counts").await, "stolen");
@@ -120,7 +122,8 @@ async fn revocation_and_order_come_back_from_a_named_device_by_any_way() {
     }
 }
 
-/// The hub dials one of the sites, and the other has an open session when the hub learns of its loss.
+/// The hub dials one of the sites, and the other has an open session when the hub learns of its loss. The lost
+/// events have no signatures, so they do not come back by themselves.
 #[tokio::test(flavor = "multi_thread")]
 async fn open_sessions_stop_and_go_on_once_the_events_are_taken_back_or_given_up() {
     let settings = [("gundb.reconnect_max", "1")];
@@ -145,12 +148,13 @@ async fn open_sessions_stop_and_go_on_once_the_events_are_taken_back_or_given_up
         hub.run("SELECT gundb.resume_peer('depot')").await;
         visit(&hub, "lost").await;
         exchange(&hub).await;
+        depot.run("DELETE FROM gundb.signature").await;
         hub = put_back(&server, backup).await;
         van.run("SELECT gundb.resume_peer('hub')").await;
         until(&van, "SELECT gundb.sync_now('hub')").await;
 
         hub.run("SELECT gundb.resume_peer('depot')").await;
-        until(&hub, &format!("SELECT ({KEYS}) LIKE 'CRITICAL%depot%'")).await;
+        until(&hub, &format!("SELECT ({KEYS}) LIKE 'CRITICAL%by depot without a signature%'")).await;
         visit(&hub, "new").await;
         until(&van, "SELECT NOT gundb.sync_now('hub') AND last_error LIKE '%has lost events%' FROM gundb.peer_status")
             .await;

@@ -43,6 +43,7 @@ mod scripted;
 mod secrets;
 mod served;
 mod served_couriers;
+mod signatures;
 mod tables;
 mod transport;
 mod trust;

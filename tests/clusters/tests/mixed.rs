@@ -182,6 +182,37 @@ async fn gateway_works_when_it_or_its_database_or_its_peer_is_old() {
     }
 }
 
+/// Case 11 of `docs/proof.md`, with each version in the middle.
+#[test]
+#[ignore = "needs the last release: make test-mixed"]
+fn events_pass_a_relay_of_the_other_version_and_get_their_signatures_after_its_update() {
+    let health = |store: &str| String::from_utf8(output(store, &["health"]).stdout).expect("text");
+    for (ends, middle) in [(presently as Run, previously as Run), (previously, presently)] {
+        let home = tempfile::tempdir().expect("a directory");
+        let row = [(ends, "author"), (middle, "relay"), (ends, "reader")];
+        let row = row.map(|(run, name)| (run, name, device(run, home.path(), name)));
+        for pair in row.windows(2) {
+            let stick = tempfile::tempdir_in(home.path()).expect("a directory").keep();
+            for ((run, _, store), (_, peer, _)) in pair.iter().zip(pair.iter().rev()) {
+                run(store, &["peer", "add", peer, &format!("file://{}", stick.display())]);
+            }
+        }
+        for (run, _, store) in row.iter().cycle().take(12) {
+            run(store, &["sync", "--once"]);
+        }
+        assert_eq!(ends(&row[0].2, &["digest", "moves"]), ends(&row[2].2, &["digest", "moves"]));
+        assert_eq!(ends(&row[2].2, &["--json", "read", "moves"]).lines().count(), 3);
+
+        for (_, _, store) in row.iter().cycle().take(18) {
+            presently(store, &["append", "moves", "Moved"]);
+            presently(store, &["sync", "--once"]);
+        }
+        for said in row.map(|(_, _, store)| health(&store)) {
+            assert!(said.contains("No key has a problem.") || said.contains("but can be now"), "{said}");
+        }
+    }
+}
+
 /// Waits until a query returns true.
 async fn until(session: &Session, query: &str) {
     let begun = Instant::now();

@@ -172,6 +172,7 @@ fn hello() -> String {
         bundle_bytes_max: 1 << 20,
         now_ms: 0,
         abridgement: Default::default(),
+        signing: Vec::new(),
     }))
 }
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 const MARKER: &str = "Tuberculosis";
-const KEYS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'keys'";
+pub const KEYS: &str = "SELECT status || ' ' || message FROM gundb.health WHERE \"check\" = 'keys'";
 
 pub async fn site(server: &Cluster, name: &str) -> Session {
     let site = server.database(name).await;
@@ -29,7 +29,7 @@ async fn until_events(site: &Session, count: usize) {
     until(site, &format!("SELECT count(*) = {count} FROM moves WHERE type = '{MARKER}'")).await;
 }
 
-async fn until_says(site: &Session, sql: &str, part: &str) {
+pub async fn until_says(site: &Session, sql: &str, part: &str) {
     eventually(async || Some(site.rows(sql).await.concat().concat()).filter(|said| !said.contains(part))).await;
 }
 
@@ -42,13 +42,13 @@ pub async fn link(from: &Session, to: &Session, server: &Cluster) {
 }
 
 /// Runs the program, and returns its output with its errors.
-fn gundb(store: impl AsRef<Path>, arguments: &[&str]) -> Result<String, String> {
+pub fn gundb(store: impl AsRef<Path>, arguments: &[&str]) -> Result<String, String> {
     let output = output(store.as_ref().to_str().expect("a path"), arguments);
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     if output.status.success() { Ok(said) } else { Err(said) }
 }
 
-fn dump(server: &Cluster, database: &str) -> String {
+pub fn dump(server: &Cluster, database: &str) -> String {
     String::from_utf8(server.client("pg_dump").arg(database).output().expect("pg_dump").stdout).expect("text")
 }
 

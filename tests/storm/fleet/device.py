@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from uuid import UUID
 
 from storm.fleet.database import VIEW, Database, Doses
@@ -149,6 +150,16 @@ class Device:
 
     def has_heard_of_revocation(self, site: str) -> bool:
         return site in self.read("revoked")
+
+    def forged_bundles(self) -> list[bytes]:
+        """Returns what a relay can make of the device's events without its key: all of them, and one more."""
+        with TemporaryDirectory(dir=self.store.parent) as directory:
+            copy, bundles = Path(directory, "store"), Path(directory, "bundles")
+            shutil.copytree(self.store, copy, ignore=shutil.ignore_patterns("secret.key"))
+            command = [self.command[0], f"--store={copy}"]
+            run_program([*command, "append", "prices", "Forged"])
+            run_program([*command, "bundle", "export", str(bundles)])
+            return [file.read_bytes() for file in sorted(bundles.iterdir())]
 
     def back_up(self) -> None:
         self.note("-- its directory is copied")

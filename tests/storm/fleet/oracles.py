@@ -21,6 +21,7 @@ class Breach(Enum):
     LEAK = "event that a revoked device got"
     SILENT_SITE = "site that is silent for too long beside a green health"
     NOT_ONCE = "id that a consumer got twice, or never"
+    FORGED = "forged event that a site took"
     VIEW = "shared view that is missing, or differs from its events or from another site's"
 
 
@@ -29,6 +30,8 @@ def check_step(world: World) -> None:
     revoked_devices_get_nothing(world)
     silence_is_reported(world)
     consumers_get_ids_once(world)
+    for site in world.deceived:
+        raise Finding(Breach.FORGED, f"{site.name} took an event that its author had not signed")
 
 
 def destroyed_texts_show_nowhere(world: World) -> None:

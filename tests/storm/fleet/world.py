@@ -65,6 +65,8 @@ class World:
         # The latest time at which the hub may have had a sign of life, and devices with one that is still on a stick.
         self.last_contact: dict[Device, float] = {}
         self.on_the_way: set[Device] = set()
+        # Sites that have taken a forged event.
+        self.deceived: set[Database] = set()
 
     def begin(self) -> None:
         self.hub.session.run("SELECT FROM gundb.track_table('patient')")
@@ -217,8 +219,23 @@ class World:
             self.exchange_with_north()
         elif not device.is_stopped:
             self.exchange_with(device)
+            if device in self.admitted() and dice.chance("forge", 25):
+                self.forge(device, dice.pick("victim", (self.hub, self.north)))
         elif device.way == "stick":
             self.read_stick(device)
+
+    def forge(self, device: Device, site: Database) -> None:
+        """Brings a site that knows a device an event in its name. The site then rolls back, to stay as it was."""
+        knows = "SELECT true FROM gundb.definition WHERE site = %s LIMIT 1"
+        if device in self.revocations or not site.session.ask(knows, device.site):
+            return
+        site.note(f"-- is brought a forged event of {device.name}")
+        bundles = device.forged_bundles()
+        with site.session.connection.transaction(force_rollback=True):
+            for bundle in bundles:
+                site.session.ask("SELECT gundb.import_bundle(%s)", bundle)
+            if site.session.ask("SELECT true FROM prices WHERE type = 'Forged'"):
+                self.deceived.add(site)
 
     def settle(self, _: Dice) -> None:
         """Lets all that can exchange events do so, often enough for orders and their acknowledgements."""
@@ -265,12 +282,13 @@ class World:
         for device, revocation in self.revocations.items():
             if revocation.after is None and is_trusted and member.has_heard_of_revocation(device.site):
                 revocation.after = self.serial
-        if is_trusted and isinstance(member, Device) and member in self.holders_of_lost_events():
+        if is_trusted and isinstance(member, Device) and self.must_be_named(member):
             self.hub.session.run(f"SELECT gundb.take_back_events('{member.site}')")
 
-    def holders_of_lost_events(self) -> list[Device]:
-        _, _, holders = self.hub.health("keys")[1].partition("Held by:")
-        return [device for device in self.joined() if f" {device.name} (" in holders]
+    def must_be_named(self, device: Device) -> bool:
+        """Returns whether a device holds lost events of the hub that do not come back by themselves."""
+        _, _, said = self.hub.health("keys")[1].partition("Held by:")
+        return f" {device.name} (" in said and "without a signature" in said
 
     def end_loss(self) -> None:
         """Repeats the revocations that a restore has undone, and gives up the events that have not come back."""

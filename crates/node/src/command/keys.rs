@@ -20,6 +20,14 @@ pub struct Key {
     /// Print it as the program age reads it: the recipient, or with --recovery the identity
     #[arg(long)]
     age: bool,
+    /// Let a new key of another site sign its events, here and at the sites that this one has invited
+    #[arg(long, num_args = 2, action = clap::ArgAction::Set, value_names = ["SITE", "KEY"])]
+    #[arg(conflicts_with_all = ["recovery", "age"])]
+    accept: Vec<String>,
+    /// Set whether the events of sites that sign count here only with their signatures
+    #[arg(long, value_name = "WHEN", value_parser = ["on", "off", "auto"])]
+    #[arg(conflicts_with_all = ["recovery", "age", "accept"])]
+    require_signatures: Option<String>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -55,7 +63,7 @@ pub struct Revoked {
 
 #[derive(Debug, clap::Args)]
 pub struct TakeBack {
-    /// Name or UUID of the peer that is to bring the events; it must be in the right hands
+    /// Name or UUID of the peer that is to bring the events, also unsigned ones; it must be in the right hands
     #[arg(required_unless_present = "give_up")]
     site: Option<String>,
     /// Do without the events instead, and send to devices again
@@ -65,6 +73,16 @@ pub struct TakeBack {
 
 impl Key {
     pub fn run(self, context: &mut Context) -> Result<()> {
+        if let [site, key] = self.accept.as_slice() {
+            writable(context)?.accept_key(site, key)?;
+            return context.out.tell(json!({ "site": site, "key": key }), format!("this key now signs for {site}"));
+        }
+        if let Some(setting) = self.require_signatures {
+            writable(context)?.require_signatures((setting != "auto").then_some(setting == "on"))?;
+            return context
+                .out
+                .tell(json!({ "require_signatures": setting }), format!("require signatures: {setting}"));
+        }
         let site = open(context, Context::open_beside_daemon)?;
         let for_age = |prefix, bytes: [u8; 32]| {
             let text = bech32::encode::<Bech32>(Hrp::parse_unchecked(prefix), &bytes);

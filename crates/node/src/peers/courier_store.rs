@@ -127,7 +127,7 @@ impl CourierStore for LocalCourierStore<'_> {
     }
 
     fn import_buffered(&self) -> Result<(), StoreError> {
-        open_buffered(self.store, &self.origin, &self.limits, &mut Counts::default()).map(drop)
+        open_buffered(self.store, &self.limits, &mut Counts::default()).map(drop)
     }
 
     fn export<'a>(
@@ -138,7 +138,7 @@ impl CourierStore for LocalCourierStore<'_> {
     ) -> Result<Box<dyn Bundles + 'a>, StoreError> {
         // The hello is only needed for the sender's identity and filters, so its time does not matter.
         let scope = scope(&self.hello(0)?, theirs);
-        let export = Export::within(self.store, scope, presumed)?.with_bytes_max(bytes_max);
+        let export = Export::within(self.store, scope, presumed)?.answering(theirs).with_bytes_max(bytes_max);
         Ok(Box::new(StoreBundles { export, store: self.store }))
     }
 
@@ -169,7 +169,7 @@ impl Bundles for StoreBundles<'_> {
         let bundle = self.export.next(self.store)?;
         Ok(bundle.map(|bundle| {
             let bytes = encode_bundle(&bundle, LEVEL);
-            (bundle, bytes)
+            (bundle.bundle, bytes)
         }))
     }
 }

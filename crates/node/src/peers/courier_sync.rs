@@ -526,7 +526,7 @@ fn is_hello(bytes: &[u8]) -> bool {
 /// Returns the hello that an invited device will send, so that the first trip already brings it all events.
 fn newcomer(mine: &Hello) -> Hello {
     let (site, push, pull) = (SiteId(Uuid::max()), Filter::all(), Filter::all());
-    Hello { site, push, pull, accept: Accept::Any, clock: Clock::new(), ..mine.clone() }
+    Hello { site, push, pull, accept: Accept::Any, clock: Clock::new(), signing: Vec::new(), ..mine.clone() }
 }
 
 /// Returns true if the hello differs from the earlier one apart from the time, or is due as a daily sign of life.

@@ -335,7 +335,7 @@ impl Site for Edge {
     }
 
     fn retry_pending(&self, accept: bool) -> Result<u64> {
-        open_buffered(self, &by_hand(), &Edge::limits(), &mut Counts::default())?;
+        open_buffered(self, &Edge::limits(), &mut Counts::default())?;
         Edge::retry_pending(self, accept)
     }
 
@@ -364,7 +364,7 @@ impl Edge {
         let mut export = Export::begin(self, filter, since)?;
         while let Some(bundle) = export.next_numbered(self, &next_number)? {
             let bytes = encode_bundle(&bundle, LEVEL);
-            found((bundle, bytes))?;
+            found((bundle.bundle, bytes))?;
         }
         Ok(())
     }

@@ -32,6 +32,8 @@ pub enum Task {
     RestoreRevoked { name: String, before_ms: Option<u64>, ids: Option<Vec<Uuid>> },
     TakeBackEvents { name: String },
     GiveUpEvents,
+    AcceptKey { name: String, key: String },
+    RequireSignatures { setting: Option<bool> },
     ResetPeer { name: String },
     SelfCheck,
     NextBundleNumber,
@@ -59,6 +61,8 @@ impl Task {
             }
             Task::TakeBackEvents { name } => json!(edge.take_back_events(&name)?),
             Task::GiveUpEvents => json!(edge.give_up_events()?),
+            Task::AcceptKey { name, key } => json!(edge.accept_key(&name, &key)?),
+            Task::RequireSignatures { setting } => json!(edge.require_signatures(setting)?),
             Task::ResetPeer { name } => json!(edge.reset_peer(&name)?),
             Task::SelfCheck => json!(Site::self_check(edge)?),
             Task::NextBundleNumber => json!(edge.next_bundle_number()?),

@@ -4,10 +4,10 @@ use gundb_core::timestamp::Micros;
 use gundb_core::{Clock, Hlc};
 use gundb_replication::Counts;
 use gundb_replication::courier::envelope::open_imported;
-use gundb_trust::{Denial, Expected, Key, late, lost, parcel, revocation};
+use gundb_trust::{Denial, Expected, Key, late, lost, parcel, revocation, signatures};
 use uuid::Uuid;
 
-use crate::error::Result;
+use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
 use crate::site::postgres::bundles;
 use crate::site::postgres::connection::{Connection, Record, Value};
@@ -35,6 +35,9 @@ pub trait Trust {
     fn restore_revoked(&self, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Result<u64>;
     fn take_back_events(&self, name: &str) -> Result<u64>;
     fn give_up_events(&self) -> Result<u64>;
+    fn accept_key(&self, name: &str, key: &str) -> Result<()>;
+    /// Sets `require_signatures`. None is `auto`.
+    fn require_signatures(&self, setting: Option<bool>) -> Result<()>;
     fn export_sealed(
         &self,
         receiver: &str,
@@ -112,6 +115,14 @@ impl Trust for Edge {
 
     fn give_up_events(&self) -> Result<u64> {
         self.decide(|keys| lost::give_up(keys))
+    }
+
+    fn accept_key(&self, name: &str, key: &str) -> Result<()> {
+        self.decide(|keys| signatures::accept_key(keys, name, key))
+    }
+
+    fn require_signatures(&self, setting: Option<bool>) -> Result<()> {
+        self.decide(|_| Ok(((), vec![signatures::set_required(setting)])))
     }
 
     fn export_sealed(
@@ -203,6 +214,15 @@ impl Trust for Connection {
 
     fn give_up_events(&self) -> Result<u64> {
         self.value("SELECT gundb.give_up_events()::text", &[])
+    }
+
+    fn accept_key(&self, name: &str, key: &str) -> Result<()> {
+        self.rows("SELECT FROM gundb.accept_key($1, $2)", &[Value::Text(name), Value::Text(key)]).map(drop)
+    }
+
+    fn require_signatures(&self, _: Option<bool>) -> Result<()> {
+        Err(Error::new(Kind::Usage, "at a PostgreSQL site this is a setting of the server")
+            .hint("Set gundb.require_signatures by ALTER SYSTEM, and run SELECT pg_reload_conf();"))
     }
 
     fn export_sealed(

@@ -8,29 +8,31 @@ use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, LaneHead, Receiver, Verdict, Wait};
-use gundb_core::bundle::{Bundle, EpochPart, From, WireLimits, decode_bundle, encode_bundle};
+use gundb_core::bundle::{Bundle, EpochPart, From, SignedBundle, WireLimits, decode_signed_bundle, encode_bundle};
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::forget::is_order;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
-use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, LaneKey, Run, SiteId, StreamId, StreamName, Transaction,
     TransactionId,
 };
 use gundb_replication::session::receiver::{Delivery, Stage};
+use gundb_replication::signatures::{Signatures, Verifier};
 use gundb_replication::{ApplyState, Origin, Pending, PendingId, Plan, plan};
+use gundb_trust::Change;
 use uuid::Uuid;
 
 use crate::error::{Error, Result};
 use crate::store::append::{DATA_BYTES_MAX, json_limits};
-use crate::store::epochs;
 use crate::store::forget::upkeep::come_again;
+use crate::store::keys::Keys;
 use crate::store::reader::{Reader, WriteTables};
 use crate::store::refusal::Refusal;
-use crate::store::tables::{EventAddress, transaction_bytes, waiter_bytes};
+use crate::store::tables::{EventAddress, refused_bytes, transaction_bytes, waiter_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
 use crate::store::writer_state::WriterState;
+use crate::store::{epochs, signatures};
 
 /// Compression level of bundles that are stored temporarily.
 const KEPT_LEVEL: i32 = 1;
@@ -117,19 +119,32 @@ impl ApplyState for LocalState<'_> {
     }
 }
 
-/// Applies a delivery and the pending transactions that it unblocks. Returns the verdict on each delivered transaction.
-pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>> {
-    let delivery = completed(writing, origin, delivery)?;
-    let Delivery { transactions, epochs, refused, comes_again, .. } = delivery;
-    if origin.accept == Accept::Any {
-        add_definers(writing, &transactions)?;
-    } else {
-        let events = transactions.iter().flat_map(|transaction| &transaction.events);
-        writing.untrusted.extend(events.filter(|event| is_order(event)).map(|event| event.dot));
+/// The result of a delivery.
+pub struct Applied {
+    /// The verdict on each of its transactions.
+    pub verdicts: Vec<Verdict>,
+    /// True if open sessions must ask again how their peers are to be treated.
+    pub reviews_sessions: bool,
+}
+
+/// Applies a delivery and the pending transactions that it unblocks.
+pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: Delivery) -> Result<Applied> {
+    let mut delivery = completed(writing, origin, delivery)?;
+    let mut verifier = Verifier::new(&Keys::of(&*writing), origin)?;
+    verifier.check(&Keys::of(&*writing), &mut delivery)?;
+    let Delivery { transactions, epochs, refused, comes_again, signatures, .. } = delivery;
+    let is_trusted = origin.accept == Accept::Any;
+    if is_trusted {
+        writing.add_definers(&signatures.definers(&transactions))?;
     }
+    let events = transactions.iter().flat_map(|transaction| &transaction.events);
+    writing.orders.extend(events.filter(|event| is_order(event)).map(|event| (event.dot, is_trusted)));
     come_again(writing, &transactions)?;
     let delivered = transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false });
-    judge_and_write(writing, delivered.collect(), &epochs, refused, comes_again)
+    let verdicts = judge_and_write(writing, delivered.collect(), &epochs, refused, comes_again)?;
+    let (verdicts, writes) = verifier.finish(&Keys::of(&*writing), verdicts)?;
+    let reviews_sessions = writes.changes.contains(&Change::ReviewSessions);
+    signatures::write(writing, writes).map(|()| Applied { verdicts, reviews_sessions })
 }
 
 /// Tries waiting transactions again. Those with stamps up to `accept` are applied even if their time has not come.
@@ -233,10 +248,7 @@ fn write(writing: &mut StoreTransaction<'_, '_>, plan: Plan) -> Result<()> {
     }
     for evidence in &plan.refused {
         writing.change();
-        let (dot, chain) = evidence.key();
-        let mut key = [0; 64];
-        key[..48].copy_from_slice(&dot.to_bytes());
-        key[48..].copy_from_slice(&chain.0);
+        let key = refused_bytes(&evidence.event.dot, &evidence.event.chain);
         writing.tables.refused.insert(&key, Refusal::of(&evidence.problem).encode().as_str())?;
     }
     for waiter in &plan.done {
@@ -268,7 +280,7 @@ fn keep(writing: &mut StoreTransaction<'_, '_>, incoming: &Incoming) -> Result<(
     let Some(waiter) = PendingId::of(&incoming.transaction) else { return Ok(()) };
     writing.change();
     let mut bytes = vec![u8::from(incoming.accepted)];
-    bytes.extend(framed(incoming.transaction.clone(), Vec::new()));
+    bytes.extend(framed(incoming.transaction.clone(), Vec::new(), Vec::new()));
     writing.tables.pending.insert(&waiter_bytes(&waiter), bytes.as_slice())?;
     Ok(())
 }
@@ -306,7 +318,7 @@ pub fn waiting_transactions(reader: &impl Reader) -> Result<Vec<Transaction>> {
 }
 
 /// Encodes a transaction, or a part of one, as a bundle.
-fn framed(transaction: Transaction, epochs: Vec<EpochRecord>) -> Vec<u8> {
+fn framed(transaction: Transaction, epochs: Vec<EpochRecord>, signatures: Vec<u8>) -> Vec<u8> {
     let id = transaction.id;
     let whole = |EpochRecord { epoch, clock }| EpochPart { epoch, base: None, clock };
     let bundle = Bundle {
@@ -318,14 +330,15 @@ fn framed(transaction: Transaction, epochs: Vec<EpochRecord>) -> Vec<u8> {
         transactions: vec![transaction],
         part: None,
     };
-    encode_bundle(&bundle, KEPT_LEVEL)
+    encode_bundle(&SignedBundle { bundle, signatures }, KEPT_LEVEL)
 }
 
-fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>)> {
-    let bundle = decode_bundle(bytes, &limits()).map_err(Error::damaged)?;
+fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>, Signatures)> {
+    let SignedBundle { bundle, signatures } = decode_signed_bundle(bytes, &limits()).map_err(Error::damaged)?;
     let epochs = bundle.epochs.into_iter().map(|part| EpochRecord { epoch: part.epoch, clock: part.clock });
     let transaction = bundle.transactions.into_iter().next();
-    Ok((transaction.ok_or_else(|| Error::damaged("a transaction that is kept is empty"))?, epochs.collect()))
+    let transaction = transaction.ok_or_else(|| Error::damaged("a transaction that is kept is empty"))?;
+    Ok((transaction, epochs.collect(), Signatures::decode(&signatures)))
 }
 
 /// Stores a part of a transaction until the last part arrives.
@@ -334,7 +347,10 @@ pub fn stage(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, stage: Sta
         delete_parts(writing, &origin.peer)?;
     }
     writing.change();
-    let bytes = framed(Transaction::new(stage.transaction, stage.events), stage.epochs);
+    // A part has its events lane by lane, and a stored bundle needs them in total order.
+    let mut events = stage.events;
+    events.sort_unstable_by(Event::cmp_total);
+    let bytes = framed(Transaction::new(stage.transaction, events), stage.epochs, stage.signatures);
     writing.tables.part.insert((origin.peer.as_str(), stage.index), bytes.as_slice())?;
     Ok(())
 }
@@ -350,10 +366,11 @@ fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delive
     let Some(whole) = delivery.completes else { return Ok(delivery) };
     let (mut events, mut epochs) = (Vec::new(), Vec::new());
     for bytes in writing.tables.parts(&origin.peer)? {
-        let (part, told) = unframed(&bytes)?;
+        let (part, told, signatures) = unframed(&bytes)?;
         if part.id == whole {
             events.extend(part.events);
             epochs.extend(told);
+            delivery.signatures.append(signatures);
         }
     }
     delete_parts(writing, &origin.peer)?;
@@ -366,16 +383,4 @@ fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delive
         last.events = events;
     }
     Ok(delivery)
-}
-
-/// Trusts the authors of definitions that come from a peer with the right to define.
-fn add_definers(writing: &mut StoreTransaction<'_, '_>, transactions: &[Transaction]) -> Result<()> {
-    let events = transactions.iter().flat_map(|transaction| &transaction.events);
-    for event in events.filter(|event| event.dot.stream == system_stream() || is_order(event)) {
-        if !writing.tables.is_definer(&event.dot.site.0)? {
-            writing.change();
-            writing.tables.definer.insert(event.dot.site.0.as_bytes(), ())?;
-        }
-    }
-    Ok(())
 }

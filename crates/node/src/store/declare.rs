@@ -6,6 +6,8 @@ use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::upcast::{UPCAST_DEFINED, Upcast, UpcastError};
 use gundb_core::{Json, Limits, STREAM_DECLARED, StreamName};
+use gundb_replication::signatures::before_new_identity;
+use gundb_trust::signatures::{has_secret, signing_key};
 use serde_json::json;
 
 use crate::error::{Error, Kind, Result};
@@ -94,6 +96,9 @@ impl Edge {
     pub fn new_identity(&self, name: &str) -> Result<()> {
         let site = uuid::Builder::from_random_bytes(crate::store::transaction::random()?).into_uuid();
         if self.directory().is_some() {
+            let key = self.decide(|keys| if has_secret(keys)? { signing_key(keys) } else { Ok((None, Vec::new())) })?;
+            let writes = self.read_keys(|keys| before_new_identity(keys, key))?;
+            self.writer.call(true, move |writing| super::signatures::write(writing, writes.clone()))?;
             self.decide(|keys| gundb_trust::new_identity(keys, gundb_core::SiteId(site)))?;
         }
         self.writer.call(true, move |writing| {

@@ -120,6 +120,10 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
         self.log.clock()
     }
 
+    fn is_updated(&self) -> Result<bool> {
+        Ok(self.log.parts().0.meta(meta_keys::SIGNS)?.is_none())
+    }
+
     fn definitions(&self) -> Result<Vec<Event>> {
         self.log.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
     }
@@ -216,7 +220,7 @@ fn put_invitation(folder: &Path, invitation: &Invitation) -> Result<()> {
     write(&folder.join(format!("{}.json", invitation.key.fingerprint())), &text)
 }
 
-fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>) -> Result<()> {
+pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>) -> Result<()> {
     changes.into_iter().try_for_each(|change| match change {
         Change::Note(name, Some(note)) => writing.put_meta(&meta_keys::trust(&name), note.as_bytes()),
         Change::Note(name, None) => writing.remove_meta(&meta_keys::trust(&name)),

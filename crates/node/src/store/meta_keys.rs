@@ -1,11 +1,16 @@
 //! Keys of the table `meta`.
 
-use gundb_core::{Dot, StreamId};
+use data_encoding::BASE64_NOPAD;
+use gundb_core::{Dot, LaneKey, StreamId};
 use uuid::Uuid;
+
+use crate::store::tables::lane_bytes;
 
 /// Version of the file format, one byte.
 pub const FORMAT: &str = "format";
 pub const SITE: &str = "site";
+/// Exists if a release that signs its events has made the store.
+pub const SIGNS: &str = "signs";
 /// The last run.
 pub const RUN: &str = "run";
 /// The last epoch of that run.
@@ -87,4 +92,9 @@ pub fn invited(peer: &str) -> String {
 /// Key of a note about the keys of sites.
 pub fn trust(name: &str) -> String {
     format!("trust {name}")
+}
+
+/// Key of the proofs of a block of a lane.
+pub fn proofs(lane: &LaneKey, block: u64) -> String {
+    format!("proofs {} {block:09x}", BASE64_NOPAD.encode(&lane_bytes(lane)))
 }

@@ -22,6 +22,7 @@
 //! | `restamp` | recovery from a wrong clock |
 //! | `forget` | orders to forget, and acknowledgements |
 //! | `keys` | this site's key, those of others, invitations and revocations |
+//! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
 //! | `compact` | compaction of the file |
 //! | `read`, `page` | single events and digests; pages of events |
@@ -46,6 +47,7 @@ pub mod refusal;
 pub(crate) mod reports;
 pub(crate) mod restamp;
 mod shutdown_token;
+mod signatures;
 mod sync;
 pub mod tables;
 pub mod transaction;
@@ -87,9 +89,10 @@ use crate::view::self_check::Schedule;
 
 /// File name within the store's directory.
 pub(crate) const FILE: &str = "gundb.redb";
-/// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, and 3, which
-/// has no notes of contested keys, are still read; a file opened for writing is marked with this version.
-const FORMAT: u8 = 4;
+/// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, 3, which has no
+/// notes of contested keys, and 4, which has no proofs, are still read; a file opened for writing is marked with this
+/// version.
+const FORMAT: u8 = 5;
 const FORMAT_UNPACKED: u8 = 1;
 
 #[derive(Debug, Clone, Copy)]
@@ -316,6 +319,7 @@ fn begin(database: &Database) -> Result<()> {
         let site = uuid::Builder::from_random_bytes(transaction::random()?).into_uuid();
         tables.meta.insert(meta_keys::FORMAT, [FORMAT].as_slice())?;
         tables.meta.insert(meta_keys::SITE, site.as_bytes().as_slice())?;
+        tables.meta.insert(meta_keys::SIGNS, [].as_slice())?;
         tables.meta.insert(meta_keys::FORGETS_SINCE, transaction::now_ms().to_be_bytes().as_slice())?;
         tables.meta.insert(meta_keys::GROUP, 1u64.to_be_bytes().as_slice())?;
         tables.stream.insert(gundb_core::StreamId::of_name(SYSTEM_STREAM).0.as_bytes(), (1, SYSTEM_STREAM))?;

@@ -108,6 +108,8 @@ pub trait Reader {
     fn letter(&self, key: &[u8; 39]) -> Result<Option<Vec<u8>>>;
     /// Returns true if the site's definitions are trusted here.
     fn is_definer(&self, site: &Uuid) -> Result<bool>;
+    /// Returns all such sites.
+    fn definers(&self) -> Result<BTreeSet<SiteId>>;
     /// Returns a consumer's stream and position.
     fn consumer(&self, name: &str) -> Result<Option<Vec<u8>>>;
     /// Returns the name of each consumer, with its stream and position.
@@ -430,6 +432,11 @@ macro_rules! reader {
 
             fn letter(&self, key: &[u8; 39]) -> Result<Option<Vec<u8>>> {
                 catch_corruption(|| Ok(self.letter.get(key)?.map(|bundle| bundle.value().to_vec())))
+            }
+
+            fn definers(&self) -> Result<BTreeSet<SiteId>> {
+                let site = |bytes: &[u8; 16]| SiteId(Uuid::from_bytes(*bytes));
+                catch_corruption(|| self.definer.iter()?.map(|entry| Ok(site(entry?.0.value()))).collect())
             }
 
             fn is_definer(&self, site: &Uuid) -> Result<bool> {

@@ -12,6 +12,7 @@ use gundb_core::apply::{BlockedTransactions, Incoming, LaneHead, Verdict};
 use gundb_core::forget::{LogMut, for_sending};
 use gundb_core::restamp::{ahead_ms, check_accept, dismissible, restamp, transactions};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
+use gundb_replication::signatures::before_removal;
 use redb::ReadableTable;
 use uuid::Uuid;
 
@@ -193,6 +194,9 @@ fn restamp_all(writing: &mut StoreTransaction<'_, '_>) -> Result<Restamped> {
             ends.insert(transaction, greatest);
         }
     }
+    let firsts = lanes.iter().filter_map(|ahead| ahead.events.iter().map(|event| event.dot).min());
+    let writes = before_removal(&keys::Keys::of(&*writing), firsts)?;
+    super::signatures::write(writing, writes)?;
     let mut events = Vec::new();
     for ahead in lanes {
         events.extend(take_out(writing, ahead)?);

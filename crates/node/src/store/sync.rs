@@ -12,10 +12,12 @@ use gundb_core::{Clock, Epoch, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
+use gundb_replication::signatures::Signer;
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
 };
 use gundb_tls::Rustls;
+use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
 use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 
@@ -61,7 +63,9 @@ impl Store for Edge {
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
         let origin = origin.clone();
-        Ok(self.writer.call(true, move |writing| apply::apply(writing, &origin, delivery.clone()))?)
+        let applied = self.writer.call(true, move |writing| apply::apply(writing, &origin, delivery.clone()))?;
+        self.session_reviews.fetch_add(applied.reviews_sessions.into(), Ordering::AcqRel);
+        Ok(applied.verdicts)
     }
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), StoreError> {
@@ -110,6 +114,21 @@ impl Store for Edge {
 
     fn trust_generation(&self) -> Result<u64, StoreError> {
         Ok(self.shown().definitions.trust_events + self.session_reviews.load(Ordering::Acquire))
+    }
+
+    fn announcement(&self) -> Result<Option<Announcement>, StoreError> {
+        Ok(Some(self.read_keys(|keys| Announcement::of(keys))?))
+    }
+
+    fn signing_key(&self) -> Result<Option<SigningKey>, StoreError> {
+        Ok(match self.directory().and(self.thread.as_ref()) {
+            Some(_) => self.decide(|keys| signing_key(keys))?,
+            None => self.read_keys(|keys| stored_signing_key(keys))?,
+        })
+    }
+
+    fn sign(&self, signer: &mut Signer, page: &Page) -> Result<(), StoreError> {
+        Ok(self.read_keys(|keys| signer.sign(keys, page))?)
     }
 
     fn reporter(&self) -> Option<&dyn Reporter<StoreError>> {

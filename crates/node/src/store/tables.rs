@@ -26,7 +26,7 @@
 //! Invariant: numbers in keys are big-endian, so that keys sort by number.
 
 use gundb_core::sync::message::Accept;
-use gundb_core::{Epoch, Lane, LaneKey, Run, Seq, SiteId, StreamId, TransactionId};
+use gundb_core::{Chain, Dot, Epoch, Lane, LaneKey, Run, Seq, SiteId, StreamId, TransactionId};
 use gundb_replication::{BundleId, PendingId};
 use redb::TableDefinition;
 use uuid::Uuid;
@@ -155,6 +155,10 @@ pub fn numbered_bytes(site: SiteId, run: Run, number: u64) -> [u8; 30] {
 pub fn letter_bytes(id: &BundleId, part: u64) -> [u8; 39] {
     let accept = [u8::from(id.accept == Accept::Any)];
     joined(&[&numbered_bytes(id.site, id.run, id.number), &part.to_be_bytes(), &accept])
+}
+
+pub fn refused_bytes(dot: &Dot, chain: &Chain) -> [u8; 64] {
+    joined(&[&dot.to_bytes(), &chain.0])
 }
 
 pub fn waiter_bytes(waiter: &PendingId) -> [u8; 86] {

@@ -30,8 +30,8 @@ pub struct StoreTransaction<'w, 't> {
     changes: u64,
     /// True if definitions were stored, which must then be reloaded.
     defines: bool,
-    /// Orders to forget that come from a peer with accept = own.
-    pub untrusted: BTreeSet<Dot>,
+    /// Orders to forget that a peer brings now, each with whether that peer has accept = any.
+    pub orders: BTreeMap<Dot, bool>,
 }
 
 /// Origin of stored events.
@@ -74,7 +74,7 @@ pub fn random_run() -> Result<Run> {
 
 impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn new(tables: &'w mut WriteTables<'t>, state: &'w mut WriterState) -> StoreTransaction<'w, 't> {
-        StoreTransaction { tables, state, changes: 0, defines: false, untrusted: BTreeSet::new() }
+        StoreTransaction { tables, state, changes: 0, defines: false, orders: BTreeMap::new() }
     }
 
     /// Returns the number of changes so far.
@@ -261,6 +261,18 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         }
         self.state.definitions = Arc::new(definitions);
         Ok(())
+    }
+
+    /// Lets the definitions of these sites count, also those that are stored already.
+    pub fn add_definers(&mut self, sites: &BTreeSet<gundb_core::SiteId>) -> Result<()> {
+        for site in sites {
+            if *site != self.state.site && !crate::store::reader::Reader::is_definer(self.tables, &site.0)? {
+                self.change();
+                self.tables.definer.insert(site.0.as_bytes(), ())?;
+                self.defines |= !self.state.clock.lanes(*site, system_stream()).is_empty();
+            }
+        }
+        if self.defines { self.store_events(&[], EventSource::Others).map(drop) } else { Ok(()) }
     }
 
     /// Adds a stream to the store.

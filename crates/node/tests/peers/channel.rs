@@ -158,7 +158,7 @@ fn old_peer_is_named_until_it_speaks_tls_and_then_cannot_go_back() {
     assert_eq!(meet(&WithoutTls(&trawler), &harbour).unwrap().len(), 1);
     assert_eq!(meet(&harbour, &WithoutTls(&stranger)).unwrap().len(), 1);
     assert_eq!(harbour.clock(), stranger.clock());
-    assert_eq!(health(&harbour), "Peers whose sessions use the encryption of 0.3, not TLS: stranger, trawler.");
+    assert!(health(&harbour).contains("sessions use the encryption of 0.3, not TLS: stranger, trawler."));
     meet(&trawler, &harbour).unwrap();
     meet(&harbour, &stranger).unwrap();
     assert_eq!(health(&harbour), "No key has a problem.");
@@ -201,8 +201,7 @@ fn any_message_that_is_altered_or_emptied_ends_the_session() {
         *bytes.last_mut()? ^= 1;
         Some(bytes)
     };
-    let tampers: [fn(Vec<u8>) -> Option<Vec<u8>>; 2] = [altered, |_| None];
-    for tamper in tampers {
+    for tamper in [altered, |_| None] {
         for at in 0.. {
             let ((_home, [trawler, harbour, _]), mut count) = (sites(), 0);
             let met = meet_through(&trawler, &harbour, |number, bytes| {

@@ -5,7 +5,8 @@
 
 use crate::epoch_deltas::EpochDeltas;
 use crate::session::receiver::{Delivery, content, not_its_own};
-use gundb_core::bundle::{Bundle, EpochPart, From, Part};
+use crate::signatures::Signatures;
+use gundb_core::bundle::{Bundle, EpochPart, From, Part, SignedBundle};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, EpochRecord, Event, Run, SiteId, Transaction};
 
@@ -82,9 +83,11 @@ pub fn forbids(bundle: &Bundle, accept: Accept) -> Option<String> {
 
 /// Returns the content of a bundle that was carried here, to be applied. None if it contains epochs that only a session
 /// can read.
-pub fn delivery(bundle: Bundle) -> Option<Delivery> {
+pub fn delivery(bundle: impl Into<SignedBundle>) -> Option<Delivery> {
+    let SignedBundle { bundle, signatures } = bundle.into();
+    let signatures = Signatures::decode(&signatures);
     let epochs = EpochDeltas::default().decode(&bundle.epochs, |_| None)?;
-    Some(Delivery { transactions: bundle.transactions, epochs, ..Delivery::default() })
+    Some(Delivery { transactions: bundle.transactions, epochs, signatures, ..Delivery::default() })
 }
 
 /// Returns the events that a bundle, or a part, requires and that `holds` does not cover; None for a bundle of a

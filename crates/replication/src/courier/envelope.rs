@@ -4,12 +4,13 @@
 //! A sealed parcel that this site cannot open is never given up for removal. No bundle is sealed for a device while
 //! this site lacks events of its own.
 
+use gundb_core::SiteId;
 use gundb_core::bundle::{
-    Frame, Kind, WireLimits, decode_bundle, decode_hello, encode_bundle, reports_of, sealed_file, with_reports,
+    Frame, Kind, WireLimits, decode_bundle, decode_hello, decode_signed_bundle, encode_bundle, reports_of, sealed_file,
+    with_reports,
 };
 use gundb_core::report::CURRENT_MS;
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, SiteId};
 use gundb_trust::parcel::{self, Opened};
 use gundb_trust::{AuthMethod, Claim, Denial, Expected, PeerIdentity, Recipient, Recovery};
 use uuid::Uuid;
@@ -131,7 +132,7 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
         }
         if visitor.name.is_none() && admitted.recovery == Recovery::TakingBack {
             let own = self.store.identity().map_err(SessionError::Store)?.site;
-            let bundle = recovery::own_bundle(decode_bundle(&opened.message, &self.limits)?, own);
+            let bundle = recovery::own_bundle(decode_signed_bundle(&opened.message, &self.limits)?, own);
             return Ok(bundle.map(|bundle| encode_bundle(&bundle, 1)));
         }
         Ok(Some(opened.message))
@@ -163,16 +164,28 @@ fn visitor<S: Store + ?Sized>(
     expected: Option<Expected>,
     limits: &WireLimits,
 ) -> Result<PeerIdentity, SessionError<S::Error>> {
-    let (site, holds, name) = match Frame::read(&opened.message)?.kind {
+    let (site, (holds, offers, announcement), name) = match Frame::read(&opened.message)?.kind {
         Kind::Hello => {
             let hello = decode_hello(&opened.message, limits)?;
             (hello.site, recovery::own_events(store, &hello).map_err(SessionError::Store)?, Some(hello.name))
         }
-        _ => (decode_bundle(&opened.message, limits)?.site, Clock::new(), None),
+        _ => (decode_bundle(&opened.message, limits)?.site, Default::default(), None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
     let accepts_any = accept == Accept::Any;
-    Ok(PeerIdentity { site, name, claim, way, is_over_tls: false, accepts_any, expected, role: None, holds })
+    Ok(PeerIdentity {
+        site,
+        name,
+        claim,
+        way,
+        is_over_tls: false,
+        accepts_any,
+        expected,
+        role: None,
+        holds,
+        offers,
+        announcement,
+    })
 }
 
 /// Returns the bundle in what a site's owner imports. A sealed one must be for this site, and have its sender's key.

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::courier::bundles::{delivery, forbids, lacks, whole};
 use crate::session::receiver::Delivery;
+use crate::signatures::Signatures;
 use crate::{Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::{Bundle, From, Part, WireError, WireLimits, decode_bundle};
+use gundb_core::bundle::{Bundle, From, Part, SignedBundle, WireError, WireLimits, decode_signed_bundle};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event, Run, SiteId, StreamId};
 
@@ -94,15 +95,16 @@ pub trait BundleBuffer: Store {
         id: &BundleId,
         limits: &WireLimits,
     ) -> Result<Option<(u64, Verdict)>, Self::Error> {
-        let mut parts = Vec::new();
+        let (mut parts, mut signatures) = (Vec::new(), Signatures::default());
         while let Some(bytes) = self.buffered_bundle(id, Some(parts.len() as u64))? {
-            let Ok(part) = decode_bundle(&bytes, limits) else { return Ok(None) };
-            parts.push(part);
+            let Ok(part) = decode_signed_bundle(&bytes, limits) else { return Ok(None) };
+            signatures.append(Signatures::decode(&part.signatures));
+            parts.push(part.bundle);
         }
         let Some(bundle) = whole(parts) else { return Ok(None) };
         let events = bundle.event_count();
         let Some(delivery) = delivery(bundle) else { return Ok(None) };
-        Ok(self.apply_bundle(origin, delivery)?.pop().map(|verdict| (events, verdict)))
+        Ok(self.apply_bundle(origin, Delivery { signatures, ..delivery })?.pop().map(|verdict| (events, verdict)))
     }
 }
 
@@ -144,7 +146,7 @@ pub fn import_bundle<S: BundleBuffer + ?Sized>(
     bytes: &[u8],
     limits: &WireLimits,
 ) -> Result<Counts, SessionError<S::Error>> {
-    let bundle = decode_bundle(bytes, limits)?;
+    let bundle = decode_signed_bundle(bytes, limits)?;
     if !matches!(bundle.from, From::Clock(_)) {
         let why = "belongs to a session between two sites, so it cannot be imported";
         return Err(WireError::Malformed { field: "from", entry: None, why }.into());
@@ -155,7 +157,7 @@ pub fn import_bundle<S: BundleBuffer + ?Sized>(
 fn import<S: BundleBuffer + ?Sized>(
     store: &S,
     origin: &Origin,
-    mut bundle: Bundle,
+    mut bundle: SignedBundle,
     bytes: &[u8],
     limits: &WireLimits,
 ) -> Result<Counts, S::Error> {
@@ -163,21 +165,22 @@ fn import<S: BundleBuffer + ?Sized>(
     let holds = store.clock()?;
     if is_held(&bundle, &holds) {
         counts.known = events;
-        // The store may hold some of them shortened without an order, and fills those in.
+        // The store may hold some of them shortened without an order, or without signatures, and fills those in.
         if forbids(&bundle, origin.accept).is_none() {
             bundle.transactions.iter_mut().for_each(|part| part.events.sort_by(Event::cmp_total));
-            store.apply_bundle(origin, Delivery { transactions: bundle.transactions, ..Delivery::default() })?;
+            let (signatures, transactions) = (Signatures::decode(&bundle.signatures), bundle.bundle.transactions);
+            store.apply_bundle(origin, Delivery { transactions, signatures, ..Delivery::default() })?;
         }
     } else if let Some(why) = forbids(&bundle, origin.accept) {
         counts.refused.push(why);
     } else if bundle.part.is_none() && is_covered(store, &bundle, &holds, origin.accept)? {
         apply(store, origin, bundle, &mut counts)?;
-        open_buffered(store, origin, limits, &mut counts)?;
+        open_buffered(store, limits, &mut counts)?;
     } else {
         let id = BundleId::new(&bundle, origin.accept);
         store.buffer(&id, bundle.part, bytes)?;
         // Other bundles may have waited for a part, but not for a bundle that itself waits.
-        let is_applied = bundle.part.is_some() && open_buffered(store, origin, limits, &mut counts)?.contains(&id);
+        let is_applied = bundle.part.is_some() && open_buffered(store, limits, &mut counts)?.contains(&id);
         if !is_applied {
             counts.pending += events;
         }
@@ -189,7 +192,6 @@ fn import<S: BundleBuffer + ?Sized>(
 /// identities of those that it applied.
 pub fn open_buffered<S: BundleBuffer + ?Sized>(
     store: &S,
-    origin: &Origin,
     limits: &WireLimits,
     counts: &mut Counts,
 ) -> Result<BTreeSet<BundleId>, S::Error> {
@@ -200,7 +202,7 @@ pub fn open_buffered<S: BundleBuffer + ?Sized>(
         for Buffered { id, first_part, is_complete } in store.buffered()? {
             let bytes = store.buffered_bundle(&id, first_part)?;
             // The bundle was read before it was buffered. If that fails now, nobody can use it any more.
-            let Some(bundle) = bytes.and_then(|bytes| decode_bundle(&bytes, limits).ok()) else {
+            let Some(bundle) = bytes.and_then(|bytes| decode_signed_bundle(&bytes, limits).ok()) else {
                 store.forget_buffered(&id)?;
                 continue;
             };
@@ -216,8 +218,9 @@ pub fn open_buffered<S: BundleBuffer + ?Sized>(
             if !is_complete || !is_covered(store, &bundle, clock, id.accept)? {
                 continue;
             }
-            // The importer at the time decides whose events the bundle may bring, not the current one.
-            let origin = Origin { accept: id.accept, ..origin.clone() };
+            // The importer at the time decides whose events the bundle may bring, not the current one. Its name was not
+            // kept, and evidence must not blame another.
+            let origin = Origin { accept: id.accept, peer: String::new() };
             if first_part.is_none() {
                 apply(store, &origin, bundle, counts)?;
             } else if let Some((events, verdict)) = store.apply_parts(&origin, &id, limits)? {
@@ -236,7 +239,7 @@ pub fn open_buffered<S: BundleBuffer + ?Sized>(
 fn apply<S: BundleBuffer + ?Sized>(
     store: &S,
     origin: &Origin,
-    bundle: Bundle,
+    bundle: SignedBundle,
     counts: &mut Counts,
 ) -> Result<(), S::Error> {
     let events: Vec<u64> = bundle.transactions.iter().map(|transaction| transaction.events.len() as u64).collect();

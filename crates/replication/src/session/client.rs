@@ -19,7 +19,7 @@ use crate::session::sender::{Sender, Turn};
 use crate::session::{abridgement, has_come};
 use crate::withheld;
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::Bundle;
+use gundb_core::bundle::{Bundle, SignedBundle};
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
 use gundb_core::{Clock, STREAM_DECLARED};
 
@@ -55,7 +55,7 @@ pub enum Reply {
     /// Answers a push.
     Receipt(Receipt),
     /// Answers a pull.
-    Bundle(Option<Bundle>),
+    Bundle(Option<SignedBundle>),
 }
 
 /// The next thing to do.

@@ -11,10 +11,11 @@ use crate::session::handshake::{Dialled, Guard};
 use crate::session::has_come;
 use crate::session::negotiation::Offer;
 use crate::session::server_session::StoreState;
+use crate::signatures::Signer;
 use crate::{Exchanged, LinkConfiguration, Origin, SessionError, Store};
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{
-    Bundle, WireError, WireLimits, decode_bundle, decode_hello, decode_receipt, decode_reports, encode_bundle,
+    WireError, WireLimits, decode_hello, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
     encode_hello, encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Accept, Hello, Mismatch};
@@ -36,6 +37,8 @@ pub struct ClientSession {
     keys: Option<Keys>,
     guard: Guard,
     reporting: Reporting,
+    /// Set by the first read of a session.
+    signer: Option<Signer>,
 }
 
 /// The exchange of reports in one session.
@@ -126,6 +129,7 @@ impl ClientSession {
             keys: None,
             guard: Guard::default(),
             reporting: Reporting::default(),
+            signer: None,
         }
     }
 
@@ -225,7 +229,7 @@ impl ClientSession {
                 Some(Action::Close(mismatch)) => return Ok(Some(Next::Close(mismatch))),
                 Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(store, what)?))),
                 Some(Action::Greet) => {
-                    self.reporting = Reporting::default();
+                    (self.reporting, self.signer) = (Reporting::default(), None);
                     let mut mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
                     if let Some(keys) = &mut self.keys {
                         let greeted = Dialled::greet(store, &self.origin.peer, mine).map_err(SessionError::Store)?;
@@ -236,7 +240,7 @@ impl ClientSession {
                     continue;
                 }
                 Some(Action::Read(_)) if self.guard.is_mute() => Ok(Outcome::Read(Page::nothing())),
-                Some(Action::Read(query)) => store.read(&query).map(Outcome::Read),
+                Some(Action::Read(query)) => self.signer().read(store, &query).map(Outcome::Read),
                 Some(Action::Apply(delivery)) => self.guard.apply(store, &self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
                     Outcome::Applied(verdicts)
@@ -246,6 +250,11 @@ impl ClientSession {
             self.outcome = Some(outcome.map_err(SessionError::Store)?);
             return Ok(None);
         }
+    }
+
+    fn signer(&mut self) -> &mut Signer {
+        let new = || self.client.peer().map(|theirs| Signer::for_session(&theirs.signing)).unwrap_or_default();
+        self.signer.get_or_insert_with(new)
     }
 
     /// Returns the time of the next exchange of reports, unless one is under way.
@@ -423,6 +432,7 @@ impl ClientSession {
                 Request::Hello(bytes)
             }
             (Call::Push(bundle), _) => {
+                let bundle = self.signer().attach(bundle);
                 self.exchanged.sent += bundle.event_count();
                 Request::Push(self.guard.channel.seal(encode_bundle(&bundle, self.configuration.compression)))
             }
@@ -441,8 +451,8 @@ impl ClientSession {
                 Reply::Receipt(receipt)
             }
             Response::Bundle(bytes) => {
-                let bundle = bytes.map(|bytes| decode_bundle(&bytes, &self.limits)).transpose()?;
-                self.exchanged.received += bundle.as_ref().map_or(0, Bundle::event_count);
+                let bundle = bytes.map(|bytes| decode_signed_bundle(&bytes, &self.limits)).transpose()?;
+                self.exchanged.received += bundle.as_ref().map_or(0, |bundle| bundle.event_count());
                 Reply::Bundle(bundle)
             }
         })

@@ -10,7 +10,7 @@ use crate::session::client::{Action, PULLS_MAX, RETRY_MS, RETRY_SOON_MS};
 use crate::session::has_come;
 use crate::session::receiver::{Check, LocalState, Receiver};
 use crate::session::sender::{GATHER_MS, HOLD_MS, Sender};
-use gundb_core::bundle::Bundle;
+use gundb_core::bundle::{Bundle, SignedBundle};
 use gundb_core::sync::message::{Hello, Outcome, Receipt};
 use gundb_core::{Clock, LaneKey, Seq};
 
@@ -45,7 +45,7 @@ pub(super) struct Exchange {
     /// The next page to push.
     ready: Option<Queued<Page>>,
     /// Pulled bundles that have not been checked yet.
-    arrived: VecDeque<Queued<Bundle>>,
+    arrived: VecDeque<Queued<SignedBundle>>,
     /// Time at which a bundle last overtook its causes.
     raced_ms: Option<u64>,
     applying: bool,
@@ -151,7 +151,7 @@ impl Exchange {
         self.retry_if_refused(now_ms);
     }
 
-    pub(super) fn bundle(&mut self, bundle: Option<Bundle>, now_ms: u64) {
+    pub(super) fn bundle(&mut self, bundle: Option<SignedBundle>, now_ms: u64) {
         match bundle {
             Some(bundle) => {
                 let asks = bundle.transactions.is_empty();

@@ -126,9 +126,21 @@ impl Guard {
     ) -> Result<Guard, SessionError<S::Error>> {
         let (hello, signer, is_over_tls) = (&verified.hello, verified.signer.as_ref(), verified.is_over_tls);
         let (site, name, accepts_any) = (hello.site, Some(hello.name.clone()), accept == Accept::Any);
-        let holds = recovery::own_events(store, hello).map_err(SessionError::Store)?;
+        let (holds, offers, announcement) = recovery::own_events(store, hello).map_err(SessionError::Store)?;
         let (claim, role) = (claim(signer, site)?, role.map(str::to_owned));
-        let visitor = PeerIdentity { site, name, claim, way, is_over_tls, accepts_any, expected, role, holds };
+        let visitor = PeerIdentity {
+            site,
+            name,
+            claim,
+            way,
+            is_over_tls,
+            accepts_any,
+            expected,
+            role,
+            holds,
+            offers,
+            announcement,
+        };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
         let admitted = store.admit(&visitor).map_err(SessionError::Store)??;
         let peer_withholds = recovery::announced(hello);

@@ -58,6 +58,9 @@ pub(super) struct Verified {
 /// This site's keys, and the channel that they have secured. None if one of the sites has no keys.
 pub(super) type Secured = Option<(OwnKeys, Channel)>;
 
+/// The first call to a peer, and the offer that waits for its answer.
+pub type Opening = (Vec<u8>, Option<Offer>);
+
 /// The state of the site that answers, between the two calls of a handshake.
 #[derive(Debug, Default)]
 pub struct Acceptor(Option<(OwnKeys, tls::Server)>);
@@ -83,11 +86,7 @@ pub struct Caller {
 
 impl Offer {
     /// Returns the first call to a peer. Without keys in the store that is the hello as it is, and there is no offer.
-    pub fn start<S: Store + ?Sized>(
-        store: &S,
-        peer: &str,
-        hello: Vec<u8>,
-    ) -> Result<(Vec<u8>, Option<Offer>), SessionError<S::Error>> {
+    pub fn start<S: Store + ?Sized>(store: &S, peer: &str, hello: Vec<u8>) -> Result<Opening, SessionError<S::Error>> {
         let Some(provider) = store.tls() else { return Offer::without_tls(store, peer, hello) };
         let Some(own) = store.own_keys().map_err(SessionError::Store)? else { return Ok((hello, None)) };
         let (client_hello, client) = tls::Client::start(provider, Arc::new(LocalKey::of_client(&own)))?;
@@ -116,7 +115,7 @@ impl Offer {
         store: &S,
         peer: &str,
         hello: Vec<u8>,
-    ) -> Result<(Vec<u8>, Option<Offer>), SessionError<S::Error>> {
+    ) -> Result<Opening, SessionError<S::Error>> {
         let Some(own) = store.own_keys().map_err(SessionError::Store)? else { return Ok((hello, None)) };
         if store.speaks_tls(peer).map_err(SessionError::Store)? {
             return Err(Denial::needs_tls(peer).into());

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::epoch_deltas::EpochDeltas;
 use crate::session::abridgement::{Relevance, is_abridged};
+use crate::signatures::Signatures;
 use gundb_core::apply::{BlockedTransactions, Verdict, firsts};
-use gundb_core::bundle::{Bundle, From, Part};
+use gundb_core::bundle::{Bundle, From, Part, SignedBundle};
 use gundb_core::sync::filter::Flow;
 use gundb_core::sync::message::{Abridgement, Accept, Hello, Outcome, Receipt, Refused};
 use gundb_core::{
@@ -111,6 +112,8 @@ pub struct Delivery {
     /// The sender repeats transactions that are refused for a gap, as in a session. If not set, transactions with
     /// stamps too far ahead wait, however many they are.
     pub comes_again: bool,
+    /// The signatures of the bundle.
+    pub signatures: Signatures,
 }
 
 /// A part of a transaction, to be stored.
@@ -124,6 +127,8 @@ pub struct Stage {
     pub events: Vec<Event>,
     /// The epochs that the events refer to, unless they came with an earlier part.
     pub epochs: Vec<EpochRecord>,
+    /// The encoded [`Signatures`] of the part. They are verified when the last part has come.
+    pub signatures: Vec<u8>,
 }
 
 /// Returns why a peer with accept = own may not bring something of another site.
@@ -175,7 +180,8 @@ impl Receiver {
     }
 
     /// Checks a bundle.
-    pub fn check(&mut self, bundle: Bundle, local: &impl LocalState) -> Check {
+    pub fn check(&mut self, bundle: impl Into<SignedBundle>, local: &impl LocalState) -> Check {
+        let SignedBundle { bundle, signatures } = bundle.into();
         let holds = local.clock();
         let told = self.tell(&holds, local);
         self.shown = self.shown_by(&bundle.transactions, &holds);
@@ -191,7 +197,7 @@ impl Receiver {
         };
         // A peer with accept = own may not bring epochs of other sites either.
         epochs.retain(|record| self.accept == Accept::Any || record.epoch.site == self.peer.0);
-        if bundle.part.is_none() && bundle.transactions.is_empty() {
+        if bundle.part.is_none() && bundle.transactions.is_empty() && signatures.is_empty() {
             return answer(Outcome::Taken, told);
         }
         let events = bundle.transactions.iter().flat_map(|transaction| &transaction.events);
@@ -200,10 +206,11 @@ impl Receiver {
             Pending { number, holds, told, content: Clock::new(), delivered: Vec::new(), ids, refusals: Vec::new() };
         let closed = self.closed_streams(&bundle.transactions, local);
         if let Some(part) = bundle.part {
-            return self.part(part, bundle.transactions, epochs, pending, &closed);
+            return self.part(part, bundle.transactions, epochs, signatures, pending, &closed);
         }
         self.parts = None;
-        let mut delivery = Delivery { epochs, comes_again: true, ..Delivery::default() };
+        let signatures = Signatures::decode(&signatures);
+        let mut delivery = Delivery { epochs, signatures, comes_again: true, ..Delivery::default() };
         for transaction in bundle.transactions {
             let first = self.first_missing(&transaction.events, &pending.content, &pending.holds);
             pending.content.extend(transaction.events.iter().map(|event| event.dot));
@@ -379,6 +386,7 @@ impl Receiver {
         part: Part,
         transactions: Vec<Transaction>,
         epochs: Vec<EpochRecord>,
+        signatures: Vec<u8>,
         mut pending: Pending,
         closed: &BTreeMap<StreamId, String>,
     ) -> Check {
@@ -418,9 +426,10 @@ impl Receiver {
             let refused = self.refused.clone();
             // If this is the only part, any stored parts were left by an earlier session.
             let completes = (part.index > 0).then_some(id);
-            Check::Apply(Delivery { transactions: vec![transaction], epochs, refused, completes, comes_again: true })
+            let (transactions, signatures) = (vec![transaction], Signatures::decode(&signatures));
+            Check::Apply(Delivery { transactions, epochs, refused, completes, comes_again: true, signatures })
         } else {
-            Check::Stage(Stage { transaction: id, index: part.index, events: transaction.events, epochs })
+            Check::Stage(Stage { transaction: id, index: part.index, events: transaction.events, epochs, signatures })
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::session::has_come;
 use crate::session::receiver::{Check, LocalState, Receiver};
 use crate::session::sender::{HOLD_MS, Sender, Turn};
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::Bundle;
+use gundb_core::bundle::{Bundle, SignedBundle};
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
 
 // Earlier name.
@@ -43,7 +43,7 @@ impl Server {
 
     /// Checks a bundle that was pushed. After a delivery is applied, call [`Server::applied`]; after a part is
     /// stored, [`Server::staged`].
-    pub fn push(&mut self, bundle: Bundle, local: &impl LocalState) -> Check {
+    pub fn push(&mut self, bundle: impl Into<SignedBundle>, local: &impl LocalState) -> Check {
         let check = self.receiver.check(bundle, local);
         self.sender.learn(self.receiver.shown());
         check

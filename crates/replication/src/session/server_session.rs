@@ -12,11 +12,12 @@ use crate::session::negotiation::{Accepted, Acceptor};
 use crate::session::receiver::{Check, LocalState};
 use crate::session::sender::BUNDLE_BYTES;
 use crate::session::server::{Pulled, Server};
+use crate::signatures::Signer;
 use crate::{LinkConfiguration, Origin, SessionError, Store, withheld};
 use gundb_core::apply::{Refusal, Verdict};
 use gundb_core::bundle::{
-    Bundle, Frame, Kind, WireLimits, decode_bundle, decode_receipt, decode_reports, encode_bundle, encode_hello,
-    encode_receipt, encode_reports,
+    Frame, Kind, SignedBundle, WireLimits, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
+    encode_hello, encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
 use gundb_core::{Clock, Epoch, StreamId};
@@ -64,6 +65,7 @@ struct OpenSession {
     origin: Origin,
     theirs: Hello,
     told: SentReports,
+    signer: Signer,
 }
 
 /// The store as the receiving end of a session reads it. Nothing is read unless it is asked for, and the clock is read
@@ -189,7 +191,8 @@ impl ServerSession {
         self.session = None;
         let server = Server::hello(mine, &theirs)?;
         let theirs = Hello { clock: Clock::new(), ..theirs };
-        self.session = Some(OpenSession { server, origin, theirs, told: SentReports::default() });
+        let signer = Signer::for_session(&theirs.signing);
+        self.session = Some(OpenSession { server, origin, theirs, told: SentReports::default(), signer });
         Ok(())
     }
 
@@ -197,7 +200,7 @@ impl ServerSession {
     pub fn push<S: Store + ?Sized>(&mut self, store: &S, bundle: &[u8]) -> Result<Vec<u8>, SessionError<S::Error>> {
         let mut session = self.session.take().ok_or(SessionError::NoSession)?;
         self.guard.check(store)?;
-        let bundle = decode_bundle(&self.guard.channel.open(bundle)?, &self.limits)?;
+        let bundle = decode_signed_bundle(&self.guard.channel.open(bundle)?, &self.limits)?;
         self.guard.allow(&bundle)?;
         self.exchanged.received += bundle.event_count();
         let mut receipt = session.push(store, &self.guard, bundle, &mut self.exchanged)?;
@@ -232,7 +235,7 @@ impl ServerSession {
         let receipt = message.map(|bytes| decode_receipt(&bytes, &self.limits)).transpose()?;
         let bundle = if self.guard.is_mute() { None } else { session.pull(store, receipt.as_ref(), now_ms)? };
         self.session = Some(session);
-        self.exchanged.sent += bundle.as_ref().map_or(0, Bundle::event_count);
+        self.exchanged.sent += bundle.as_ref().map_or(0, |bundle| bundle.event_count());
         let message = bundle.map(|bundle| encode_bundle(&bundle, self.configuration.compression));
         Ok(self.guard.channel.seal_optional(message))
     }
@@ -277,7 +280,7 @@ impl OpenSession {
         &mut self,
         store: &S,
         guard: &Guard,
-        bundle: Bundle,
+        bundle: SignedBundle,
         exchanged: &mut Exchanged,
     ) -> Result<Receipt, SessionError<S::Error>> {
         let local = StoreState::of(store);
@@ -303,15 +306,15 @@ impl OpenSession {
         store: &S,
         receipt: Option<&Receipt>,
         now_ms: u64,
-    ) -> Result<Option<Bundle>, SessionError<S::Error>> {
+    ) -> Result<Option<SignedBundle>, SessionError<S::Error>> {
         let mut pulled = self.server.pull(receipt, now_ms);
         loop {
             match pulled {
                 Pulled::Read(query) => {
-                    let page = store.read(&query).map_err(SessionError::Store)?;
+                    let page = self.signer.read(store, &query).map_err(SessionError::Store)?;
                     pulled = self.server.read(page, now_ms);
                 }
-                Pulled::Answer(bundle) => return Ok(bundle),
+                Pulled::Answer(bundle) => return Ok(bundle.map(|bundle| self.signer.attach(bundle))),
             }
         }
     }

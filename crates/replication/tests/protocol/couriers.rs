@@ -14,7 +14,7 @@ use crate::strategies::cases;
 /// Exports a site's events for receivers that hold `since`.
 fn export(from: &Site, since: Clock) -> Vec<Bundle> {
     let mut export = Export::begin(&from.store, Filter::all(), &since).unwrap().with_bytes_max(PAGE_BYTES);
-    std::iter::from_fn(|| export.next(&from.store).unwrap()).collect()
+    std::iter::from_fn(|| export.next(&from.store).unwrap()).map(|signed| signed.bundle).collect()
 }
 
 fn import(to: &mut Site, bundle: Bundle) {

@@ -135,6 +135,7 @@ impl Site {
             bundle_bytes_max: 1 << 20,
             now_ms: self.now_ms,
             abridgement: Default::default(),
+            signing: Vec::new(),
         })
     }
 
@@ -155,6 +156,8 @@ impl Site {
             expected: None,
             role: None,
             holds,
+            offers: Clock::new(),
+            announcement: None,
         }
     }
 

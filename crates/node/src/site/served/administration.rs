@@ -90,6 +90,14 @@ impl Trust for Served {
         self.run(&Task::GiveUpEvents)
     }
 
+    fn accept_key(&self, name: &str, key: &str) -> Result<()> {
+        self.run(&Task::AcceptKey { name: name.to_owned(), key: key.to_owned() })
+    }
+
+    fn require_signatures(&self, setting: Option<bool>) -> Result<()> {
+        self.run(&Task::RequireSignatures { setting })
+    }
+
     fn export_sealed(
         &self,
         receiver: &str,

@@ -27,17 +27,27 @@ pub struct ReadLog {
 /// Access to what a snapshot and the write transaction both have.
 pub trait Parts {
     fn parts(&self) -> (&dyn Reader, SiteId, &Definitions);
+    /// Returns the clock of all events held, without reading the file.
+    fn cached_clock(&self) -> &Clock;
 }
 
 impl Parts for ReadLog {
     fn parts(&self) -> (&dyn Reader, SiteId, &Definitions) {
         (&self.snapshot, self.shown.site, &self.shown.definitions)
     }
+
+    fn cached_clock(&self) -> &Clock {
+        &self.shown.clock
+    }
 }
 
 impl Parts for StoreTransaction<'_, '_> {
     fn parts(&self) -> (&dyn Reader, SiteId, &Definitions) {
         (self.tables, self.state.site, &self.state.definitions)
+    }
+
+    fn cached_clock(&self) -> &Clock {
+        &self.state.clock
     }
 }
 

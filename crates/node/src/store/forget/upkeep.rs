@@ -21,7 +21,7 @@ pub fn stored(writing: &mut StoreTransaction<'_, '_>, stream: StreamId, events: 
     let mut ids = BTreeSet::new();
     for order in events.iter().filter(|event| is_order(event)) {
         let is_trusted = order.dot.site == writing.state.site
-            || !writing.untrusted.contains(&order.dot) && writing.tables.is_definer(&order.dot.site.0)?;
+            || writing.orders.get(&order.dot).copied().unwrap_or(writing.tables.is_definer(&order.dot.site.0)?);
         ids.append(&mut learn(writing, order, is_trusted, now_ms())?);
     }
     if writing.state.forgetting.contains(&stream) {

@@ -114,6 +114,14 @@ impl Keyring for Keys {
         Ok(catalog::left_streams()?.iter().map(|name| StreamId::of_name(name)).collect())
     }
 
+    fn is_updated(&self) -> Result<bool> {
+        catalog::has_unsigned_runs()
+    }
+
+    fn require_signatures(&self) -> Result<Option<bool>> {
+        Ok(crate::settings::require_signatures())
+    }
+
     fn definitions(&self) -> Result<Vec<Event>> {
         self.log()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
     }

@@ -1,0 +1,146 @@
+//! Findings about signatures, for the health check `keys`.
+
+use std::collections::BTreeSet;
+
+use gundb_core::health::Status;
+use gundb_core::{Dot, SiteId};
+
+use super::{Author, are_required, policy};
+use crate::health::names;
+use crate::register::Register;
+use crate::{Keyring, Tool};
+
+/// Time for which a refused key or event is reported, unless it comes again. An invented one never gets its proof.
+const REPORTED_MS: u64 = 30 * 86_400_000;
+
+/// A status, a message and advice.
+type Found = (Status, String, String);
+
+/// Returns the findings. `is_present` is false for this site, and for those that are revoked or retired.
+pub(crate) fn findings<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    is_present: impl Fn(SiteId) -> bool,
+    tool: Tool,
+) -> Result<Vec<Found>, K::Error> {
+    let (is_required, mut found) = (are_required(keyring)?, Vec::new());
+    let old_peers = register.known.values().filter(|known| !known.signing.signs && !known.ways.is_empty());
+    let (mut unsigned, mut with_gaps) = (BTreeSet::from_iter(old_peers.map(|known| known.site)), Vec::new());
+    let mut unchecked = Vec::new();
+    for mut author in Author::all(keyring)? {
+        if author.has_history && is_present(author.site()) {
+            let held = keyring.clock()?;
+            let is_partial = |head: &Dot| (1..head.seq).contains(&held.get(head.site, head.stream, head.lane));
+            if author.history(keyring)?.heads.keys().any(is_partial) {
+                unchecked.push(register.name_of(keyring, author.site())?);
+            }
+        }
+        found.extend(differing_history(keyring, register, &mut author)?);
+        found.extend(refusal(keyring, register, &author, tool)?);
+        if author.has_declared() {
+            unsigned.remove(&author.site());
+        } else if author.unsigned_from.is_some() {
+            unsigned.insert(author.site());
+        }
+        if is_present(author.site()) && !author.gaps(keyring)?.is_empty() {
+            let name = register.name_of(keyring, author.site())?;
+            with_gaps.push(match &author.unsigned_from {
+                Some(peer) => format!("{name} (by {})", peer_name(keyring, peer)?),
+                None => name,
+            });
+        }
+    }
+    let unsigned = unsigned.into_iter().filter(|site| is_present(*site)).map(|site| register.name_of(keyring, site));
+    let mut unsigned = unsigned.collect::<Result<Vec<_>, _>>()?;
+    unsigned.sort();
+    with_gaps.sort();
+    if !unsigned.is_empty() {
+        found.push((Status::Ok, format!("Events of these sites come unsigned: {}.", names(&unsigned)), String::new()));
+    }
+    if !unchecked.is_empty() {
+        unchecked.sort();
+        let message = format!("Early events of these sites are unverified until all have come: {}.", names(&unchecked));
+        found.push((Status::Ok, message, String::new()));
+    }
+    if !with_gaps.is_empty() {
+        let message = format!("Some events of these sites are here without their signatures: {}.", names(&with_gaps));
+        let advice = "The signatures follow from any peer that has them. Update the sites in between.";
+        found.push(match is_required {
+            true => (Status::Warning, message, advice.to_owned()),
+            false => (Status::Ok, message, String::new()),
+        });
+    }
+    if !is_required {
+        let command = match tool {
+            Tool::Sql => "ALTER SYSTEM SET gundb.require_signatures = on; SELECT pg_reload_conf();",
+            Tool::Shell => "\"gundb key --require-signatures on\".",
+        };
+        let message = match unsigned.is_empty() && with_gaps.is_empty() {
+            true => format!("Signatures are not required, but can be now: run {command}"),
+            false => "Signatures are not required.".to_owned(),
+        };
+        found.push((Status::Ok, message, String::new()));
+    }
+    Ok(found)
+}
+
+/// Returns a name for the source of a delivery, which is a peer, a grant followed by "/" and a site, or nothing.
+pub fn peer_name<K: Keyring>(keyring: &K, peer: &str) -> Result<String, K::Error> {
+    match peer.rsplit_once('/').and_then(|(_, site)| site.parse().ok()) {
+        Some(site) => Register::read(keyring)?.name_of(keyring, site),
+        None => Ok(if peer.is_empty() { "an import" } else { peer }.to_owned()),
+    }
+}
+
+fn differing_history<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    author: &mut Author,
+) -> Result<Option<Found>, K::Error> {
+    let Some(dot) = author.differing.as_ref().and_then(|dot| dot.parse().ok()) else { return Ok(None) };
+    let signed = author.history(keyring)?.heads.get(&dot).copied();
+    if keyring.event(&dot)?.is_none_or(|held| Some(held.chain) == signed) {
+        return Ok(None);
+    }
+    let name = register.name_of(keyring, author.site())?;
+    let message = format!("The events of {name} that are stored here differ from the history that it has signed.");
+    let advice = "To find the event, compare the two sites: see \"Recover from a fork\" in the manual.";
+    Ok(Some((Status::Critical, message, advice.to_owned())))
+}
+
+fn refusal<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    author: &Author,
+    tool: Tool,
+) -> Result<Option<Found>, K::Error> {
+    let is_recent = |at_ms: u64| keyring.now_ms().saturating_sub(at_ms) < REPORTED_MS;
+    let unproven = match author.open_refusal(keyring)?.filter(|unproven| is_recent(unproven.at_ms)) {
+        Some(unproven) if keyring.event(&unproven.dot)?.is_none() => Some(unproven),
+        _ => None,
+    };
+    if let Some((key, _)) = author.offered.filter(|(_, at_ms)| is_recent(*at_ms))
+        && !policy::vouched_keys(keyring, register, author)?.contains(&key)
+    {
+        let (name, key) = (register.name_of(keyring, author.site())?, key.fingerprint());
+        let command = match tool {
+            Tool::Sql => format!("SELECT gundb.accept_key('{}', 'KEY');", name.replace('\'', "''")),
+            Tool::Shell => format!("\"gundb key --accept {} KEY\".", author.site()),
+        };
+        let advice = format!("If it has a new key, print the key there and run {command} Otherwise they are forged.");
+        let message = format!("Events of {name} have come with the key {key}, which does not count here.");
+        return Ok(Some((if unproven.is_some() { Status::Critical } else { Status::Warning }, message, advice)));
+    }
+    let Some(unproven) = unproven else { return Ok(None) };
+    let (name, way) = (register.name_of(keyring, author.site())?, peer_name(keyring, &unproven.peer)?);
+    let message = format!("Events of {name} have come by {way} without a signature that counts, and must come again.");
+    let advice = match (author.site() == register.own, tool) {
+        (true, Tool::Sql) => "If you trust that site, name it to gundb.take_back_events.".to_owned(),
+        (true, Tool::Shell) => "If you trust that site, name it to \"gundb take-back\".".to_owned(),
+        _ => format!(
+            "Update gundb at the sites between {name} and this one, or connect the two by another way. If that \
+             does not help, see \"Events that nobody can sign\" in the manual."
+        ),
+    };
+    Ok(Some((Status::Warning, message, advice)))
+}

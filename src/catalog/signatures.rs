@@ -1,0 +1,69 @@
+//! The proofs of other sites' events, in `gundb.signature`.
+//!
+//! Unsafe: a lookup without a statement.
+
+use super::argument::{chains, dots, int8s, uuids};
+use super::peers::{ask, change};
+use crate::catalog::{keeps_signatures, lookup};
+use crate::error::Result;
+use crate::pg::datum;
+use crate::pg::spi::{self, Mode, arg};
+use gundb_core::{Chain, Dot, LaneKey, SiteId};
+use pgrx::pg_sys::{self, Datum};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Returns whether this database has had a run under a release without signatures.
+pub fn has_unsigned_runs() -> Result<bool> {
+    let statement = "SELECT FROM gundb.own_run WHERE signs IS NULL LIMIT 1";
+    Ok(!keeps_signatures()? || ask(|spi| Ok(!spi.run(statement, &[], Mode::Read, 1)?.is_empty()))?)
+}
+
+/// Returns the proofs of a block of a lane, in the active snapshot.
+pub fn proofs(lane: &LaneKey, block: u64) -> Result<Option<Vec<u8>>> {
+    let (stream, mut found) = (SiteId(lane.stream.0), None);
+    let mut conditions = vec![lookup::is_site(0, &lane.site), lookup::is_site(1, &stream)];
+    for (column, value) in [(2, lane.lane.to_bits() as i64), (3, block as i64)] {
+        conditions.extend(lookup::is_between(column, value, value));
+    }
+    // SAFETY: the columns of the table and its index; the last is a varlena.
+    unsafe {
+        lookup::each(("signature", "signature_pkey"), conditions, |[_, _, _, _, proofs]| {
+            let whole = proofs.map(|proofs| Datum::from(pg_sys::pg_detoast_datum_packed(proofs.cast_mut_ptr())));
+            found = whole.map(|whole| datum::bytes_of(whole).to_vec());
+            Ok(())
+        })?;
+    }
+    Ok(found)
+}
+
+/// Stores the proofs of blocks, in place of earlier ones.
+pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
+    const ROWS_AT_ONCE: usize = 1_000;
+    let statement = "INSERT INTO gundb.signature SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5)
+                     ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = excluded.proofs";
+    Vec::from_iter(blocks).chunks(ROWS_AT_ONCE).try_for_each(|rows| {
+        let arguments = [
+            uuids(rows.iter().map(|((lane, _), _)| lane.site.0.as_bytes())),
+            uuids(rows.iter().map(|((lane, _), _)| lane.stream.0.as_bytes())),
+            int8s(rows.iter().map(|((lane, _), _)| lane.lane.to_bits())),
+            int8s(rows.iter().map(|((_, block), _)| *block)),
+            arg::array(pg_sys::BYTEAOID, rows.iter().map(|(_, proofs)| Some(datum::varlena(proofs)))),
+        ];
+        spi::as_owner(|| spi::connect(|spi| spi.run(statement, &arguments, Mode::Latest, 0).map(drop)))
+    })
+}
+
+/// Gives a refused event another reason.
+pub fn set_refusal_reason(dot: &Dot, chain: &Chain, reason: &str) -> Result<()> {
+    let arguments = [dots([dot].into_iter())?, chains([chain].into_iter())?, arg::text(reason)];
+    change("UPDATE gundb.refused SET reason = $3 WHERE dot = ANY ($1) AND chain = ANY ($2)", &arguments).map(drop)
+}
+
+/// Returns the other sites whose definitions count here.
+pub fn definers() -> Result<BTreeSet<SiteId>> {
+    ask(|spi| {
+        let rows = spi.run("SELECT site FROM gundb.definer", &[], Mode::Read, 0)?;
+        Ok(rows.iter().filter_map(|row| row.uuid(1)).map(|site| SiteId(Uuid::from_bytes(site))).collect())
+    })
+}
