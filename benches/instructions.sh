@@ -2,7 +2,9 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view update bulk read query · arrive live
+#   instructions.sh [ROW ...]   insert view update bulk read query · arrive live relay
+#
+#   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
 #
 # The whole server runs under callgrind, so each process has a profile of its own. A session starts a new profile by
 # calling pg_jit_available(), and a background process when it reloads the configuration. The data is made before, at
@@ -10,7 +12,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly all_rows='insert view update bulk read query arrive live'
+readonly all_rows='insert view update bulk read query arrive live relay'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
     [[ " $all_rows " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
@@ -385,6 +387,49 @@ two_sites() {
     for database in "${from[@]}" "${to[@]}"; do printf '\\q\n' >&"${questions[$database]}"; done
 }
 
+# --- catching up, directly and through a relay ------------------------------------------------------------------------
+
+# catch_up FIGURE EVENTS: the sender of that way has a backlog, and its peer is paused. Also records bytes per event.
+catch_up() {
+    local sender=${from[$1]} receiver=${to[$1]} sent received
+    local disk="SELECT sum(pg_total_relation_size(oid)) FROM pg_class
+                 WHERE relkind = 'r' AND (relnamespace = 'gundb'::regnamespace OR relname = 'hot')"
+    local line="SELECT coalesce(bytes_sent + bytes_received, 0) FROM gundb.peer_status WHERE peer = 'there'"
+    local disk_before line_before
+    disk_before=$(ask "$receiver" "$disk") line_before=$(ask "$sender" "$line")
+    ask "$sender" 'SELECT pg_reload_conf()' >/dev/null
+    sleep 2
+    ask "$sender" "SELECT gundb.resume_peer('there')" >/dev/null
+    until_true "$sender" "gundb.sync_now('there', '10 min')"
+    exchange "$1" until_true "$receiver" "count(*) >= $2 FROM hot"
+    record "k-$1" "$2" "$sent" "$received"
+    printf '%s\t1\t%d\n' "bytes-disk-$1" "$((($(ask "$receiver" "$disk") - disk_before) / $2))" \
+        "bytes-line-$1" "$((($(ask "$sender" "$line") - line_before) / $2))" | tee -a "$out/results.tsv" >&2
+}
+
+three_sites() {
+    local database events=$((40 * n))
+    start
+    connect_sites author relay 0
+    create_database behind
+    prepare -d behind -c "SELECT gundb.grant_peer('postgres', accept => 'any')"
+    prepare -d relay -c "SELECT gundb.add_peer('there', 'postgres://postgres@127.0.0.1:$PGPORT/behind')"
+    await behind "to_regclass('hot') IS NOT NULL"
+    for database in author relay; do prepare -d $database -c "SELECT gundb.pause_peer('there')"; done
+    cluster_restart counted
+    PGDATABASE=author transactions "INSERT INTO hot $one" --client=8 --transactions="$((events / 8))"
+    restart_counted
+    # Marks must differ from the keys of the backlog.
+    mark=$((mark + 1000))
+    from=([catch-up]=author [relayed]=relay) to=([catch-up]=relay [relayed]=behind)
+    for database in author relay behind; do connect $database; done
+    catch_up catch-up "$events"
+    catch_up relayed "$events"
+    for database in author relay behind; do printf '\\q\n' >&"${questions[$database]}"; done
+}
+
 if wants insert view update bulk read query; then one_site; fi
 if wants arrive live; then two_sites; fi
-python3 "$here/report.py" /dev/null "$out/results.tsv" | tee "$out/report.md"
+if wants relay; then three_sites; fi
+python3 "$here/report.py" /dev/null "$out/results.tsv" <(sed 's/^/before-/' "${BENCH_BEFORE:-/dev/null}") |
+    tee "$out/report.md"

@@ -161,6 +161,20 @@ ROWS = [
             ("from commit to visible, 200 streams", "live-many", "live-native", "logical replication", 0.45),
         )
     ),
+    Row("catching up, an event", "k-catch-up", unit=" k"),
+    Row("… through a relay", "k-relayed", unit=" k"),
+    *(
+        Row(f"signed: {title}", figure, f"before-{figure}", "unsigned", unit, bar, at_most=unit == " B")
+        for title, figure, unit, bar in (
+            ("one INSERT", "k-insert", " k", 0.995),
+            ("catching up", "k-catch-up", " k", 0.95),
+            ("… through a relay", "k-relayed", " k", 0.95),
+            ("from commit to visible", "k-live-gundb", " k", 0.8),
+            ("disk", "bytes-disk-catch-up", " B", 1.03),
+            ("bytes on the line", "bytes-line-catch-up", " B", 1.05),
+            ("… through a relay", "bytes-line-relayed", " B", 1.05),
+        )
+    ),
     # What no bar stands for, and what explains the rows above.
     Row("not waiting for the disk: INSERT of one, 8 clients", "insert-8_off", "plain-8_off"),
     Row("not waiting for the disk: append() of one, 8 clients", "append-8_off", "plain-8_off"),
