@@ -298,7 +298,7 @@ pub fn receipt(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Marku
             (totals(&order.states))
             (facts(printed))
             (sites(&order, &order.lines, |_| html! {}))
-            p.buttons { button #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
+            p.buttons { button.primary #print type="button" { "Print" } noscript { "To print this page, use your browser's menu." } }
         }
     })
 }
