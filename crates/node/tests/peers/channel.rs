@@ -161,7 +161,8 @@ fn old_peer_is_named_until_it_speaks_tls_and_then_cannot_go_back() {
     assert!(health(&harbour).contains("sessions use the encryption of 0.3, not TLS: stranger, trawler."));
     meet(&trawler, &harbour).unwrap();
     meet(&harbour, &stranger).unwrap();
-    assert_eq!(health(&harbour), "No key has a problem.");
+    // A site declares that it signs with its next event.
+    assert_eq!(health(&harbour), "Events of these sites come unsigned: stranger, trawler.");
     assert_refused(meet(&WithoutTls(&trawler), &harbour), "has used TLS before");
     assert_refused(meet(&harbour, &WithoutTls(&stranger)), "not from gundb");
     harbour.reset_peer("server").unwrap();
