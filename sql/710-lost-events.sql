@@ -9,7 +9,7 @@ CREATE FUNCTION gundb.take_back_events(name text) RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_take_back_events';
 COMMENT ON FUNCTION gundb.take_back_events(text) IS
     'After a restore, lets a peer bring the events that this site has written and lost, and returns their number. '
-    'Only events without signatures need this. They arrive with the next exchange, whatever the peer may send '
+    'Only unsigned or destroyed ones need this. They arrive with the next exchange, whatever the peer may send '
     'otherwise. name: its name or UUID. It is believed about what this site wrote, so name only one that is in the '
     'right hands. Error 55000 if it has shown no such events.';
 

@@ -40,7 +40,7 @@ pub struct LaneProof {
     pub first: Dot,
     /// The hash before that event.
     pub before: Hash,
-    /// For each event: 0 if its transaction goes on in the lane; else 1 more than the distance from its stamp to the
+    /// Each event's end: 0 if its transaction goes on in the lane; else 1 more than the distance from its stamp to the
     /// transaction's greatest.
     pub ends: Vec<u64>,
     /// The events after the body, up to the signed one.
