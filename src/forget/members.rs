@@ -3,7 +3,6 @@
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::forget::referring;
-use crate::forget::restored::{restored_ms, state_and_reason};
 use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
@@ -15,7 +14,7 @@ use crate::{catalog, settings, sql_function, tracking};
 use gundb_core::SiteId;
 use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
 use gundb_core::health::{Commands, Finding, Status};
-use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement};
+use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement, restored_ms, state_and_reason};
 use gundb_core::sync::filter::Filter;
 use gundb_core::upcast::Upcasts;
 use gundb_transport::url::PeerUrl;

@@ -12,7 +12,6 @@
 //! | `lives`, `claims` | the rows that a key has had; the rows that have had a value to which others refer |
 //! | `all` | SQL functions that list and forget all that a key reaches |
 //! | `referring` | the tables that keep an order open |
-//! | `restored` | orders whose content was appended again |
 //! | `members` | acknowledgements, `gundb.forgotten`, receipts and the health checks |
 
 mod all;
@@ -24,4 +23,3 @@ pub mod members;
 mod reach;
 pub mod referring;
 mod request;
-mod restored;

@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::log::stamp;
 use crate::pg::relation;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
-use gundb_core::forget::for_sending;
+use gundb_core::forget::{for_sending, has_outline};
 use gundb_core::page::LaneKey;
 use gundb_core::{Event, Seq, StreamId};
 use gundb_replication::Coordinates;
@@ -60,8 +60,11 @@ pub fn coordinates(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq
 /// Reads the fields of events that their proofs depend on.
 pub fn marks(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<Mark>> {
     let mut marks = Vec::new();
-    each(table, lane, seqs, |&Stored { mark, xact, chain, .. }| {
-        marks.push(Mark { seq: mark.seq, hlc: mark.hlc, xact, epoch: mark.epoch, chain });
+    each(table, lane, seqs, |stored @ &Stored { mark, xact, chain, .. }| {
+        marks.push(match has_outline(stored.kind) {
+            true => Mark::of(&event(lane.stream, stored)?),
+            false => Mark { seq: mark.seq, hlc: mark.hlc, xact, epoch: mark.epoch, chain, outline: None },
+        });
         Ok(true)
     })?;
     Ok(marks)

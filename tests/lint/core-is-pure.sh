@@ -7,8 +7,8 @@ cd "$(dirname "$0")/../.."
 # Direct dependencies that core may use. Before you add a crate, check that it is pure, small and maintained. (prost:
 # sites exchange protobuf, so that other programs can read it. zstd: works only in memory; written in C, and widely
 # fuzzed. ring: its random numbers are not used.)
-readonly allowed='blake3 curve25519-dalek data-encoding gundb-core gundb-replication gundb-trust jsonschema num-bigint
-    prost ring serde serde_json sqlparser strsim thiserror time uuid zeroize zstd'
+readonly allowed='blake3 curve25519-dalek data-encoding ed25519-dalek gundb-core gundb-replication gundb-trust
+    jsonschema num-bigint prost ring serde serde_json sqlparser strsim thiserror time uuid zeroize zstd'
 # Crates that must not be indirect dependencies either.
 readonly forbidden='async-std chrono hyper libpq-sys mio pgrx pgrx-pg-sys postgres rand reqwest rustls
     socket2 tempfile tokio tokio-postgres ureq'

@@ -1,14 +1,16 @@
 //! Signed events: the seeds of CI, and the cases of `docs/proof.md`. `make sim KIND=signatures` runs more seeds.
 
 use gundb_core::bundle::SignedBundle;
-use gundb_core::forget::Content;
+use gundb_core::forget::{Content, FORGOTTEN, Order};
 use gundb_core::sync::filter::Filter;
-use gundb_core::{Dot, Hlc};
+use gundb_core::{Dot, Event, Hlc};
+use gundb_replication::memory::NewEvent;
 use gundb_replication::signatures::{Signatures, SignedLog, before_removal};
 use gundb_sim::Counts;
 use gundb_sim::signatures::{Attack, Link, Mutation, Release, STREAMS, Site, run};
 use gundb_trust::signatures::{accept_key, set_required};
 use gundb_trust::{Change, own_keys};
+use uuid::Uuid;
 
 const NOW_MS: u64 = 1_000_000;
 const WELL: &str = "OK No key has a problem.";
@@ -273,4 +275,23 @@ fn event_in_a_place_that_is_held_cannot_move_the_end_of_a_transaction() {
     });
     says(&link.stick(&relay, &site).unwrap().concat(), "end or epochs are not those");
     assert_eq!(count(&site), 1);
+}
+
+#[test]
+fn shortened_order_cannot_name_other_events() {
+    let order = |id| Order { events: [(Uuid::from_u128(id), Content::default())].into(), ..Order::default() };
+    let keeping = Order { keep: vec!["qty".to_owned()], ..order(1) };
+    for (told, is_taken) in [(order(1), true), (order(2), false), (keeping, false)] {
+        let [author, relay, site] = row();
+        let data = Order { key: Some("P-1".to_owned()), ..order(1) }.event(Uuid::nil()).data;
+        let dot = author.store.append_at(NOW_MS, [NewEvent { stream: "orders", lane: 0, kind: FORGOTTEN, data }])[0];
+        sync(&[&author, &relay]);
+        let mut link = altering(|bundle| {
+            for event in bundle.transactions.iter_mut().flat_map(|transaction| &mut transaction.events) {
+                *event = Event { data: told.event(event.id).data, ..Content::default().in_place_of(event) };
+            }
+        });
+        link.stick(&relay, &site).unwrap();
+        assert_eq!(site.held().unwrap().covers(&dot), is_taken, "{told:?}");
+    }
 }

@@ -72,7 +72,7 @@ fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Resu
         names(&holders)
     );
     let sources = lost.sources().map(|site| register.name_of(keyring, site)).collect::<Result<Vec<_>, _>>()?;
-    if !sources.is_empty() {
+    if !sources.is_empty() && signatures::Author::read(keyring, register.own)?.refused_event(keyring)?.is_none() {
         message += &format!(" The next exchange takes them back from {}.", names(&sources));
     }
     let advice = format!(

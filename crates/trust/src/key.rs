@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use curve25519_dalek::{MontgomeryPoint, edwards::CompressedEdwardsY};
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
-use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
+use ed25519_dalek::{Signature, Signer, SigningKey, Verifier, VerifyingKey};
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize, Zeroizing};
 
@@ -55,7 +55,7 @@ impl Secret {
 
     /// Returns the public key.
     pub fn key(&self) -> Key {
-        Key(self.pair().and_then(|pair| pair.public_key().as_ref().try_into().ok()).unwrap_or_default())
+        Key(self.pair().verifying_key().to_bytes())
     }
 
     /// Returns the secret X25519 key.
@@ -65,12 +65,11 @@ impl Secret {
     }
 
     pub(crate) fn sign(&self, message: &[u8]) -> Vec<u8> {
-        self.pair().map(|pair| pair.sign(message).as_ref().to_vec()).unwrap_or_default()
+        self.pair().sign(message).to_bytes().to_vec()
     }
 
-    /// Returns None for no seed of this length.
-    pub(crate) fn pair(&self) -> Option<Ed25519KeyPair> {
-        Ed25519KeyPair::from_seed_unchecked(&self.0).ok()
+    pub(crate) fn pair(&self) -> SigningKey {
+        SigningKey::from_bytes(&self.0)
     }
 }
 
@@ -93,7 +92,9 @@ impl Key {
     }
 
     pub(crate) fn verifies(&self, message: &[u8], signature: &[u8]) -> bool {
-        self.recipient().is_some() && UnparsedPublicKey::new(&ED25519, &self.0).verify(message, signature).is_ok()
+        let key = VerifyingKey::from_bytes(&self.0).ok().filter(|key| !key.is_weak());
+        key.zip(Signature::from_slice(signature).ok())
+            .is_some_and(|(key, signature)| key.verify(message, &signature).is_ok())
     }
 }
 

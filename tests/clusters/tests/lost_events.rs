@@ -122,6 +122,37 @@ async fn revocation_and_order_come_back_from_a_device_by_themselves_by_any_way()
     }
 }
 
+/// No signature covers the values that an order keeps, so a device is not believed about those.
+#[tokio::test(flavor = "multi_thread")]
+async fn destroyed_events_come_back_by_themselves_unless_their_order_keeps_values() {
+    let settings = [("gundb.reconnect_max", "1"), ("gundb.forget_after", "0")];
+    let [server, other] = [(); 2].map(|()| Cluster::start(&Postgres::fifteen(), &settings));
+    let (mut hub, van) = (hub(&server).await, other.database("van").await);
+    hub.run("CREATE ROLE van LOGIN; SELECT gundb.grant_peer('van')").await;
+    van.run(&format!(
+        "SELECT gundb.set_site_name('van'), gundb.add_peer('hub', '{}')",
+        url(server.home(), "van", "hub")
+    ))
+    .await;
+    for (orders, person, keep) in [(1, "ada", "{}"), (2, "bob", "{who}")] {
+        until(&van, "SELECT gundb.sync_now('hub')").await;
+        let backup = server.base_backup(&["-X", "fetch"]);
+        visit(&hub, person).await;
+        hub.run(&format!("SELECT gundb.forget('visits', key => '{person}', keep => '{keep}')")).await;
+        let keyless = format!("SELECT count(*) = {orders} FROM visits WHERE data ? 'had_key' AND NOT data ? 'of'");
+        until(&van, &keyless).await;
+        hub = put_back(&server, backup).await;
+        if keep != "{}" {
+            until(&hub, &format!("SELECT ({KEYS}) LIKE 'CRITICAL%without a signature%'")).await;
+            assert!(!hub.value(KEYS).await.contains("The next exchange"));
+            hub.run("SELECT gundb.take_back_events('van')").await;
+        }
+        until(&hub, &keyless).await;
+        until(&hub, &format!("SELECT ({KEYS}) LIKE 'OK%'")).await;
+        until(&hub, "SELECT count(key) = 0 FROM visits").await;
+    }
+}
+
 /// The hub dials one of the sites, and the other has an open session when the hub learns of its loss. The lost
 /// events have no signatures, so they do not come back by themselves.
 #[tokio::test(flavor = "multi_thread")]

@@ -12,6 +12,7 @@
 //! | `content` | the content of an event; shortened events |
 //! | `keep` | the parts of events that stay |
 //! | `order` | an order as the data of an event |
+//! | `outline` | the part of an order or a revert that no shortening changes |
 //! | `record` | a site's notes about orders |
 //! | `hide` | hiding of events that orders name |
 //! | `request` | the owner's actions: forget, stop, approve, restore |
@@ -28,6 +29,7 @@ mod keep;
 mod late;
 mod order;
 mod other_keys;
+mod outline;
 mod recall;
 mod record;
 mod request;
@@ -49,6 +51,7 @@ pub use keep::Keep;
 pub(crate) use late::late_dots;
 pub use order::{Order, is_order};
 pub use other_keys::{OtherKey, former_keys, later_key};
+pub use outline::{has_outline, is_blank, outline};
 pub use recall::{RECALLED, Recall, Unanswered};
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{

@@ -10,6 +10,7 @@
 //! | `obstacles` | requests as they stand now, with the readers that may have their content |
 //! | `moved_values` | values that an order drops because its site lacked an upcast |
 //! | `receipt` | events and time of destruction at each site |
+//! | `restored` | orders whose content was appended again |
 //! | `retirement` | the end of a membership |
 //! | `standing` | state of a request at each site |
 //! | `stability` | the time up to which all members hold all events |
@@ -19,6 +20,7 @@ mod moved_values;
 mod obstacles;
 mod recalls;
 mod receipt;
+mod restored;
 mod retirement;
 mod stability;
 mod standing;
@@ -34,6 +36,7 @@ pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
+pub use restored::{restored_ms, state_and_reason};
 pub use retirement::{SITE_RETIRED, retired};
 pub use stability::Stability;
 pub use standing::ErasureState;

@@ -158,8 +158,8 @@ impl SharedViews {
         let problem = |view: &SharedView| {
             let what = if view.content == Content::Withdrawn { "the withdrawal of version" } else { "version" };
             format!(
-                "{what} {} is ignored here, because a site with accept = own wrote it, but it counts at that site and \
-                 at those that get it from here; define a higher version here",
+                "{what} {} is ignored here, because a site with accept = own wrote it, but it counts at that site; \
+                 define a higher version here",
                 view.version
             )
         };

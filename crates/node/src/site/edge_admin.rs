@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::forget::{EVENTS_MAX, Log, Request, is_order};
+use gundb_core::members::{restored_ms, state_and_reason};
 use gundb_core::self_check::Checked;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Event, SiteId, StreamId, quantity};
@@ -15,7 +16,6 @@ use crate::site::admin::{
     Admin, Admission, Code, Consumer, Difference, ORDER_STATES, OrderSummary, Preview, Reached, SITE_ADMITTED,
 };
 use crate::site::forgetting::Forgetting;
-use crate::site::restored::{restored_ms, state_and_reason};
 use crate::site::trust::Trust;
 use crate::store::Edge;
 

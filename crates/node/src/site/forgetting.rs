@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use gundb_core::forget::{Decision, ForgetError, Target};
-use gundb_core::members::ReceiptLine;
+use gundb_core::members::{ReceiptLine, restored_ms, state_and_reason};
 use gundb_core::timestamp::Micros;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::site::admin::{Admin, Admission};
 use crate::site::postgres::connection::{Connection, Record, Value};
-use crate::site::restored::{restored_ms, state_and_reason};
 use crate::store::Edge;
 
 /// Columns of [`Forgetting::orders`], as in `gundb.forgotten`.

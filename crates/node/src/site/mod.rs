@@ -9,7 +9,6 @@
 //! | `edge` | an edge store as a site |
 //! | `edge_health` | the facts for its health checks |
 //! | [`forgetting`] | orders to forget, at either kind of site |
-//! | `restored` | orders of an edge store whose content was appended again |
 //! | [`inspect`], `edge_inspect` | reads for people who look around |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
@@ -27,7 +26,6 @@ pub mod forgetting;
 pub mod inspect;
 mod peer_status;
 pub mod postgres;
-mod restored;
 pub(crate) mod served;
 pub(crate) mod task;
 pub mod trust;

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use gundb_core::apply::Problem;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, Transaction};
-use gundb_trust::signatures::{Hash, Leaf, context};
+use gundb_trust::signatures::{Hash, Leaf, context, outline_hash};
 use gundb_trust::{Change, Keyring};
 
 /// Maximum number of epochs that are read at once. Their clocks may be large.
@@ -20,12 +20,15 @@ pub struct Mark {
     pub xact: Hlc,
     pub epoch: u64,
     pub chain: Chain,
+    /// Its [`outline_hash`].
+    pub outline: Option<Hash>,
 }
 
 impl Mark {
     /// Returns the mark of an event.
     pub fn of(event: &Event) -> Mark {
-        Mark { seq: event.dot.seq, hlc: event.hlc, xact: event.xact, epoch: event.epoch, chain: event.chain }
+        let Event { dot, hlc, xact, epoch, chain, .. } = *event;
+        Mark { seq: dot.seq, hlc, xact, epoch, chain, outline: outline_hash(event) }
     }
 }
 
@@ -105,7 +108,7 @@ impl Contexts {
         self.read(log, groups().filter_map(<[Mark]>::first).map(epoch))?;
         let mut leaves = Vec::with_capacity(marks.len());
         for (context, group) in groups().map_while(|group| Some((self.get(&epoch(group.first()?))?, group))) {
-            leaves.extend(group.iter().map(|mark| Leaf { chain: mark.chain, context }));
+            leaves.extend(group.iter().map(|mark| Leaf::new(mark.chain, context, mark.outline)));
         }
         Ok(leaves)
     }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::{Clock, Dot, Event, LaneKey, Seq, SiteId, Transaction};
-use gundb_trust::signatures::{Author, Gap, Hash, LaneProof, Leaf, lane_of};
+use gundb_trust::signatures::{Author, Gap, Hash, LaneProof, Leaf, lane_of, outline_hash};
 
 use super::block::StoredProof;
 use super::log::{Contexts, Mark, SignedLog, Writes};
@@ -132,8 +132,9 @@ impl Proven {
 
     pub fn find(&self, event: &Event) -> Finding {
         let context = self.contexts.get(&event.epoch_id());
+        let told = context.map(|context| Leaf::new(event.chain, context, outline_hash(event)));
         match self.signed(&event.dot) {
-            Some((leaf, end)) if leaf.chain == event.chain && Some(leaf.context) == context => Finding::Signed(end),
+            Some((leaf, end)) if Some(*leaf) == told => Finding::Signed(end),
             Some(_) => Finding::Contradicted,
             None => match self.contradicted.get(&lane_of(&event.dot)) {
                 Some(first) if *first <= event.dot.seq => Finding::Contradicted,

@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::{Problem, Refusal, Verdict, firsts};
-use gundb_core::forget::is_shortened;
+use gundb_core::forget::{is_blank, is_shortened};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, SiteId, Transaction};
@@ -243,8 +243,10 @@ impl Verifier {
             let checked = match self.proven.find(event) {
                 _ if is_shortened(event) && event.dot.stream == system_stream() => Err(SHORTENED),
                 Finding::Contradicted => Err(CONTRADICTED),
-                // No signature covers what is left of a forgotten event.
-                Finding::Signed(_) if is_shortened(event) && self.is_unasked(log, event)? => Err(UNSIGNED),
+                // No signature covers the values that are left of a forgotten event.
+                Finding::Signed(_) if is_shortened(event) && self.is_unasked(log, event)? && !is_blank(event) => {
+                    Err(UNSIGNED)
+                }
                 Finding::Signed(end) => Ok((Some(end), false)),
                 Finding::Unsigned if self.is_unasked(log, event)? => Err(UNSIGNED),
                 Finding::Unsigned => self.unsigned(log, event)?.map(|lacks_signature| (None, lacks_signature)),

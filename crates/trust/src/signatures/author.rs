@@ -41,7 +41,7 @@ pub struct Gap {
 
 /// An event that was refused because it had no signature that counts.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Unproven {
+pub(crate) struct Unproven {
     #[serde(with = "as_text")]
     pub dot: Dot,
     pub peer: String,
@@ -275,6 +275,14 @@ impl Author {
     pub(super) fn open_refusal<K: Keyring>(&self, keyring: &K) -> Result<Option<&Unproven>, K::Error> {
         let Some(unproven) = &self.unproven else { return Ok(None) };
         Ok((read_note(keyring, &format!("{DECIDED}{}", self.site))? != Some(unproven.at_ms)).then_some(unproven))
+    }
+
+    /// Returns that refusal, unless its event has arrived since.
+    pub(crate) fn refused_event<K: Keyring>(&self, keyring: &K) -> Result<Option<&Unproven>, K::Error> {
+        match self.open_refusal(keyring)? {
+            Some(unproven) if keyring.event(&unproven.dot)?.is_none() => Ok(Some(unproven)),
+            _ => Ok(None),
+        }
     }
 
     /// Returns the changes that store the note.

@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ed25519_dalek::Signer;
 use gundb_core::{Chain, Clock, Dot, SiteId, StreamId};
 use prost::Message;
-use ring::signature::Ed25519KeyPair;
 use uuid::Uuid;
 
 use super::{Author, policy};
@@ -14,7 +14,7 @@ use crate::credentials::Voucher;
 use crate::key::SIGNATURE_BYTES;
 use crate::own::{Secrets, secrets};
 use crate::register::Register;
-use crate::{Decided, Denial, Key, Keyring};
+use crate::{Decided, Key, Keyring};
 
 const PURPOSE: &[u8] = b"gundb declaration\0";
 /// Maximum bytes of the vouchers, and of the earlier keys.
@@ -68,7 +68,7 @@ pub(super) struct Declaration {
 pub struct SigningKey {
     pub(super) site: SiteId,
     pub(super) key: Key,
-    pub(super) pair: Ed25519KeyPair,
+    pub(super) pair: ed25519_dalek::SigningKey,
     /// The site's declaration for this key.
     pub declaration: Vec<u8>,
     /// Its [id](declaration_id).
@@ -147,8 +147,8 @@ pub fn has_lost_secret<K: Keyring>(keyring: &K) -> Result<bool, K::Error> {
 /// call ends the unsigned history.
 pub fn signing_key<K: Keyring>(keyring: &K) -> Decided<Option<SigningKey>, K> {
     let (Some(secrets), mut changes) = secrets(keyring)? else { return Ok((None, Vec::new())) };
-    let (site, secret, register) = (keyring.site(), secrets.secret()?, Register::read(keyring)?);
-    let (key, mut author) = (secret.key(), Author::read(keyring, site)?);
+    let (site, pair, register) = (keyring.site(), secrets.secret()?.pair(), Register::read(keyring)?);
+    let (key, mut author) = (Key(pair.verifying_key().to_bytes()), Author::read(keyring, site)?);
     let (mut history, mut inviter) = (author.history(keyring)?.clone(), policy::inviter(keyring, &register)?);
     if !author.has_declared() && keyring.is_updated()? {
         let heads = Vec::from_iter(keyring.clock()?.of_site(site).iter());
@@ -171,8 +171,7 @@ pub fn signing_key<K: Keyring>(keyring: &K) -> Decided<Option<SigningKey>, K> {
         dropped_streams: history.dropped.iter().flat_map(|stream| stream.0.into_bytes()).collect(),
     };
     let mut declaration = [site.0.as_bytes().as_slice(), &body.encode_to_vec()].concat();
-    let pair = secret.pair().ok_or_else(|| Denial::damaged("this site's secret key is damaged"))?;
-    declaration.extend_from_slice(pair.sign(&[PURPOSE, &declaration].concat()).as_ref());
+    declaration.extend(pair.sign(&[PURPOSE, &declaration].concat()).to_bytes());
     author.keys.insert(key);
     author.learn(keyring, &[&declaration])?;
     changes.extend(author.into_changes());

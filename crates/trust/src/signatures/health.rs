@@ -115,10 +115,7 @@ fn refusal<K: Keyring>(
     tool: Tool,
 ) -> Result<Option<Found>, K::Error> {
     let is_recent = |at_ms: u64| keyring.now_ms().saturating_sub(at_ms) < REPORTED_MS;
-    let unproven = match author.open_refusal(keyring)?.filter(|unproven| is_recent(unproven.at_ms)) {
-        Some(unproven) if keyring.event(&unproven.dot)?.is_none() => Some(unproven),
-        _ => None,
-    };
+    let unproven = author.refused_event(keyring)?.filter(|unproven| is_recent(unproven.at_ms));
     if let Some((key, _)) = author.offered.filter(|(_, at_ms)| is_recent(*at_ms))
         && !policy::vouched_keys(keyring, register, author)?.contains(&key)
     {

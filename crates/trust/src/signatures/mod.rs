@@ -24,4 +24,4 @@ pub use declaration::{
 };
 pub use health::peer_name;
 pub use policy::{accept_key, are_required, set_required};
-pub use proof::{BLOCK, Hash, LaneProof, Leaf, START, block_of, context, lane_of};
+pub use proof::{BLOCK, Hash, LaneProof, Leaf, START, block_of, context, lane_of, outline_hash};

@@ -6,9 +6,10 @@
 //!
 //! Invariant: a proof has at least one event, and lies within one block.
 
-use gundb_core::{Chain, Dot, EpochRecord, LaneKey, Seq, SiteId};
+use ed25519_dalek::Signer;
+use gundb_core::forget::{has_outline, outline};
+use gundb_core::{Chain, Dot, EpochRecord, Event, LaneKey, Seq, SiteId};
 use prost::encoding::{decode_varint, encode_varint};
-use ring::signature::{ED25519, UnparsedPublicKey};
 
 use super::SigningKey;
 use crate::Key;
@@ -29,7 +30,7 @@ pub type Hash = [u8; 16];
 pub struct Leaf {
     /// The event's chain.
     pub chain: Chain,
-    /// The [`context`] of its epoch.
+    /// The [`context`] of its epoch, with its outline if it has one.
     pub context: Hash,
 }
 
@@ -59,6 +60,7 @@ enum Domain {
     Step,
     Lane,
     Pair,
+    Outline,
 }
 
 /// Hashes parts with `N - 1` bytes in all.
@@ -88,17 +90,30 @@ pub fn context(record: &EpochRecord) -> Hash {
     hash::<25>(Domain::Context, &[&record.epoch.number.to_be_bytes(), &record.clock.tree_digest()])
 }
 
+/// Returns the hash of the [outline] of an order or a revert. A chain says nothing about it once the event is shortened.
+#[inline]
+pub fn outline_hash(event: &Event) -> Option<Hash> {
+    has_outline(&event.kind).then(|| blake3::hash(outline(event).as_bytes()))?.as_bytes().first_chunk().copied()
+}
+
 /// Returns the number of the block that has a seq, from 0.
 pub fn block_of(seq: Seq) -> u64 {
     seq.saturating_sub(1) / BLOCK
 }
 
 /// Returns the lane of an event.
+#[inline]
 pub fn lane_of(dot: &Dot) -> LaneKey {
     LaneKey { site: dot.site, stream: dot.stream, lane: dot.lane }
 }
 
 impl Leaf {
+    /// Returns the leaf of an event. `outline` is its [`outline_hash`].
+    #[inline]
+    pub fn new(chain: Chain, context: Hash, outline: Option<Hash>) -> Leaf {
+        Leaf { chain, context: outline.map_or(context, |outline| hash::<33>(Domain::Outline, &[&context, &outline])) }
+    }
+
     /// Returns the hash after this event. `end` is its entry of [`LaneProof::ends`].
     pub fn step(&self, before: &Hash, end: u64) -> Hash {
         hash::<57>(Domain::Step, &[before, &self.chain.0, &self.context, &end.to_be_bytes()])
@@ -151,7 +166,7 @@ impl LaneProof {
 
     /// Returns true if the proof's key has signed this root.
     pub fn verifies(&self, root: &Hash) -> bool {
-        UnparsedPublicKey::new(&ED25519, &self.key.0).verify(&statement(self.first.site, root), &self.signature).is_ok()
+        self.key.verifies(&statement(self.first.site, root), &self.signature)
     }
 
     /// Appends the proof's bytes.
@@ -190,8 +205,7 @@ impl SigningKey {
         let Some(root) = build_tree(proofs) else { return };
         let signature = self.pair.sign(&statement(self.site, &root));
         for (proof, _) in proofs {
-            proof.key = self.key;
-            proof.signature.copy_from_slice(signature.as_ref());
+            (proof.key, proof.signature) = (self.key, signature.to_bytes());
         }
     }
 }

@@ -1,11 +1,9 @@
 //! Orders whose content was appended again. Acknowledgements speak only of the originals, so the log has to tell.
-//!
-//! Invariant: the extension (`src/forget/restored.rs`) gives the same answers.
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::{Log, Request, is_shortened, restored_id};
-use gundb_core::members::ErasureState;
+use super::ErasureState;
+use crate::forget::{Log, Request, is_shortened, restored_id};
 
 /// Returns the time of a restore of any of these requests, at any site. Looks up one id for each forgotten event.
 pub fn restored_ms<'a, L: Log>(
