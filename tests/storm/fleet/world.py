@@ -95,12 +95,14 @@ class World:
     def may_write(self, member: Member, marker: str) -> bool:
         """A site writes no more about a person once it holds the order, or has reported that it has nothing to forget.
 
-        So the order covers each such text. A restored site has lost both, and may write again.
+        So the order covers each such text. A restored site has lost both, and may write again if it still has an event
+        about the person. Without one, nobody may know the key any more, and the text begins a new life of it.
         """
         if marker not in self.orders:
             return True
         done = "SELECT site FROM gundb.forgotten WHERE id = %s AND state = 'destroyed'"
-        has_reported = member not in self.restored and member.name in self.hub.session.ask(done, self.orders[marker])
+        knows_key = member in self.restored and "visits" in member.places_with(marker)
+        has_reported = not knows_key and member.name in self.hub.session.ask(done, self.orders[marker])
         return not has_reported and self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
