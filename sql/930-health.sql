@@ -12,7 +12,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
                     copies, clocks, adoption, rebuild, foreign_keys, standing, tables, self_check, forgotten,
-                    history, keys, reports, consumers}'::text[])
+                    history, keys, reports, consumers, retention}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -198,6 +198,9 @@ BEGIN
 
     WHEN 'forgotten', 'history' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_members(check_health.name);
+
+    WHEN 'retention' THEN
+        SELECT * INTO status, message, what_to_do FROM gundb.judge_retention();
 
     WHEN 'keys' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_keys();

@@ -124,6 +124,7 @@ BEGIN
              gundb.detach_stream(text), gundb.define_event(text, text, jsonb, integer, regprocedure),
              gundb.set_site_name(text), gundb.create_view(text, text, json, text, text[], text, text[], boolean),
              gundb.create_reducer_view(text, text, regprocedure, jsonb, text),
+             gundb.set_retention(text, interval, text, boolean), gundb.accept_gap(text),
              gundb.track_table(regclass, text), gundb.untrack_table(regclass),
              gundb.track_table_with(regclass, text[], text[], boolean, text), gundb.once(text, text),
              gundb.track_schema(text, text[], boolean, boolean, boolean, boolean, text[], jsonb)
@@ -222,6 +223,8 @@ DROP FUNCTION gundb.encrypt_secrets();
 ANALYZE pg_catalog.pg_user_mapping;
 
 -- include 810-forget-all.sql
+
+-- include 820-retention.sql
 
 COMMENT ON COLUMN gundb.forgotten.state IS
     'open: the site may still show content. hidden: it will destroy the content. stopped: it waits for its owner. '

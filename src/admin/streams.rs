@@ -102,6 +102,7 @@ sql_function! {
         let table = own_table(name)?;
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
+        crate::retention::refuse_if_relied_on(name)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             // Prevents dots of the dropped stream from being issued again, if a stream of the same name is declared
@@ -122,6 +123,7 @@ sql_function! {
         let table = own_table(name)?;
         catalog::refuse_if_viewed(name)?;
         catalog::refuse_if_tracked(name)?;
+        crate::retention::refuse_if_relied_on(name)?;
         as_table_owner(table, || {
             catalog::lock_table(table)?;
             shared::database()?.raise_lane_floor();
@@ -145,6 +147,7 @@ fn note_removal(name: &str) -> Result<()> {
 fn leave(name: &str) -> Result<()> {
     catalog::delete_orphaned_spans()?;
     catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
+    catalog::clear_retention(name)?;
     catalog::leave_stream(name)?;
     transaction::with(|t| t.peers_changed = true);
     Ok(())
@@ -274,6 +277,7 @@ sql_function! {
             let streams = catalog::lock_all_streams()?;
             for stream in streams.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
                 as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
+                catalog::clear_retention(&stream.name)?;
             }
             for view in catalog::views()? {
                 catalog::clear_view_states(view.number)?;

@@ -10,7 +10,9 @@ use crate::state::shared::{self, Running};
 use crate::state::stream::{self, Stream};
 use crate::view::duplicate_ids::Probe;
 use gundb_core::apply::{BlockedTransactions, LaneHead, Receiver, Refusal};
+use gundb_core::retention::Hole;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, Run, SiteId, StreamId, TransactionId};
+use gundb_trust::signatures::lane_of;
 use pgrx::pg_sys;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -209,6 +211,13 @@ impl Receiver for LocalState {
         // SAFETY: as above.
         let event = unsafe { open.scan.borrow_mut().event(&dot.site, dot.lane, dot.seq) };
         event.map(|event| event.chain)
+    }
+
+    fn holes(&self, dot: &Dot) -> Vec<Hole> {
+        if self.failure.borrow().is_some() {
+            return Vec::new();
+        }
+        self.or_note(spi::with_latest_snapshot(|| catalog::holes_of_lane(&lane_of(dot))))
     }
 
     fn has_stream(&self, stream: StreamId) -> bool {

@@ -249,6 +249,29 @@ pub fn old_epochs(before: Hlc) -> Result<Option<OldEpochs>> {
     })
 }
 
+/// Returns the blocks of another site's run that have epochs in a range. This site's own are left to [`old_epochs`],
+/// which then finds them again.
+pub fn epochs_to_thin(first: Epoch, last: u64) -> Result<OldEpochs> {
+    let Epoch { site, run, number } = first;
+    let [of_run, first, last] = [run.number(), number, last].map(|number| arg::int8(number as i64));
+    let args = [arg::uuid(site.0.as_bytes()), of_run, first, last];
+    let in_range = "site = $1 AND run = $2 AND number < $4 AND number >= (
+        SELECT coalesce(max(b.number), 0) FROM gundb.epoch_block b WHERE b.site = $1 AND b.run = $2 AND b.number <= $3)";
+    spi::connect(|spi| {
+        let again =
+            format!("UPDATE gundb.epoch_block SET thinned = false WHERE {in_range} AND since IS NOT NULL AND thinned");
+        spi.run(&again, &args, Mode::Latest, 0)?;
+        let all = format!("SELECT number, clock, since, later FROM gundb.epoch_block WHERE {in_range} ORDER BY number");
+        let mut old = OldEpochs { site, run, blocks: Vec::new(), beginnings: Vec::new() };
+        for row in spi.run(&all, &args, Mode::Latest, 0)?.iter().take_while(|row| row.hlc(3).is_none()) {
+            let block = block(row)?;
+            old.beginnings.extend(block.beginnings().map_err(damaged)?);
+            old.blocks.push(block);
+        }
+        Ok(old)
+    })
+}
+
 /// Replaces old epochs by those to keep, and those to which rows add.
 pub fn thin_epochs(old: &OldEpochs, mut kept: BTreeSet<u64>) -> Result<()> {
     let run = [arg::uuid(old.site.0.as_bytes()), arg::int8(old.run.number() as i64)];

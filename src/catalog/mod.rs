@@ -36,6 +36,7 @@ mod reducers;
 mod referring_rows;
 mod reports;
 mod restamp;
+mod retention;
 mod runs;
 mod secrets;
 mod self_check;
@@ -90,6 +91,7 @@ pub use reducers::*;
 pub use referring_rows::*;
 pub use reports::*;
 pub use restamp::*;
+pub use retention::*;
 pub use runs::*;
 pub use secrets::{
     conceal_statement, delete_peer_secrets, encrypt_secrets, lock_secrets, peer_secret, set_peer_secret,

@@ -37,12 +37,18 @@ pub fn proofs(lane: &LaneKey, block: u64) -> Result<Option<Vec<u8>>> {
     Ok(found)
 }
 
-/// Stores the proofs of blocks, in place of earlier ones.
+/// Stores the proofs of blocks, in place of earlier ones, and deletes the empty blocks.
 pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
     const ROWS_AT_ONCE: usize = 1_000;
     let statement = "INSERT INTO gundb.signature SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5)
                      ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = excluded.proofs";
-    Vec::from_iter(blocks).chunks(ROWS_AT_ONCE).try_for_each(|rows| {
+    let (empty, blocks): (Vec<_>, Vec<_>) = blocks.iter().partition(|(_, proofs)| proofs.is_empty());
+    for ((lane, block), _) in empty {
+        let [site, stream] = [&lane.site.0, &lane.stream.0].map(|id| arg::uuid(id.as_bytes()));
+        let arguments = [site, stream, arg::int8(lane.lane.to_bits() as i64), arg::int8(*block as i64)];
+        change("DELETE FROM gundb.signature WHERE (site, stream, lane, block) = ($1, $2, $3, $4)", &arguments)?;
+    }
+    blocks.chunks(ROWS_AT_ONCE).try_for_each(|rows| {
         let arguments = [
             uuids(rows.iter().map(|((lane, _), _)| lane.site.0.as_bytes())),
             uuids(rows.iter().map(|((lane, _), _)| lane.stream.0.as_bytes())),

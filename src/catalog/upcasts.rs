@@ -11,7 +11,9 @@ use pgrx::pg_sys::Oid;
 /// Returns the upcasts that this site and trusted sites have defined for a stream, as of now.
 pub fn upcasts(stream: &str) -> Result<Upcasts> {
     let events = trusted_definitions(Some(stream), &DEFINITION_TYPES)?;
-    Ok(Upcasts::of(events.iter().map(|event| (event.kind.as_str(), event.data.as_str()))))
+    let mut upcasts = Upcasts::of(events.iter().map(|event| (event.kind.as_str(), event.data.as_str())));
+    upcasts.since = spi::with_latest_snapshot(|| super::window(stream))?;
+    Ok(upcasts)
 }
 
 /// An event of the system stream.

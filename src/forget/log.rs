@@ -4,7 +4,7 @@
 
 use crate::apply::in_replica_mode;
 use crate::catalog::lock_wait::Deadline;
-use crate::catalog::{self, DueEvent, StreamTable};
+use crate::catalog::{self, Backlog, DueEvent, StreamTable};
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{heads, run};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
@@ -19,8 +19,9 @@ use crate::state::{shared, transaction};
 use crate::view::online_build::with_stream;
 use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
+use gundb_core::retention::{Hole, RetainedLog};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Clock, Dot, Epoch, Event, Json, Limits, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -128,9 +129,8 @@ impl Log for Database {
         self.reading(|| catalog::epoch_clock(&epoch.site, epoch.run, epoch.number))
     }
 
-    fn event(&self, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
-        let at = |stream: &Stream| EventScan::Lane { index: stream.primary_key, site, lane, after: seq - 1 };
-        Ok(self.scan(stream, 1, None, at)?.pop())
+    fn event(&self, dot: &Dot) -> Result<Option<Event>> {
+        Ok(self.event_from(dot)?.filter(|event| event.dot == *dot))
     }
 
     fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>> {
@@ -163,6 +163,42 @@ impl Log for Database {
 
     fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>> {
         self.reading(|| catalog::originals(dots))
+    }
+}
+
+impl RetainedLog for Database {
+    fn event_from(&self, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
+        let at = |stream: &Stream| EventScan::Lane { index: stream.primary_key, site, lane, after: seq - 1 };
+        Ok(self.scan(stream, 1, None, at)?.pop())
+    }
+
+    fn holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>> {
+        self.reading(|| catalog::holes(stream))
+    }
+
+    fn since(&self, stream: &str) -> Result<Option<Hlc>> {
+        self.reading(|| catalog::window(stream))
+    }
+
+    fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {
+        let (id, mut consumers) = (StreamId::of_name(stream), Vec::new());
+        let awaiting = if self.table(id).is_none() { catalog::consumers_awaiting(stream)? } else { Vec::new() };
+        for Backlog { name, streams, done, .. } in catalog::backlogs()? {
+            if streams.iter().any(|read| read == stream) || awaiting.contains(&name) {
+                let parked = self.events_of_ids(id, &catalog::parked_ids(&name, stream)?)?;
+                let parked = BTreeSet::from_iter(parked.iter().map(|event| event.dot));
+                // A parked event can be an anchor, which stays.
+                let until_parked =
+                    |last: Dot| parked.range(Dot { seq: 0, ..last }..last).next().copied().unwrap_or(last);
+                consumers.push((name, done.iter().map(until_parked).collect()));
+            }
+        }
+        Ok(consumers)
+    }
+
+    fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {
+        let recorded = catalog::order_records(None)?.into_iter().map(|record| record.dot);
+        Ok(recorded.filter(|dot| dot.stream == stream).chain(catalog::due_orders(stream)?).collect())
     }
 }
 

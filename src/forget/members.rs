@@ -1,4 +1,6 @@
 //! Acknowledgements, retired sites, and their effect as people see it: `gundb.forgotten` and two health checks.
+//!
+//! Unsafe: makes a commit synchronous.
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
@@ -72,8 +74,10 @@ fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
     Ok(found)
 }
 
-/// Appends an acknowledgement.
+/// Appends an acknowledgement. Other sites drop events on its word, so the commit waits for the disk.
 pub fn acknowledge(statement: &Statement) -> Result<()> {
+    // SAFETY: sets a flag.
+    unsafe { pgrx::pg_sys::ForceSyncCommit() };
     catalog::append_definition(&statement.event(run::site()?, Uuid::nil()))
 }
 

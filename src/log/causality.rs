@@ -260,6 +260,10 @@ pub fn missing(dot: &Dot) -> Result<String> {
 
 /// The error for a clock that covers an event which is not here.
 pub fn not_held(dot: &Dot) -> Result<Error> {
+    if catalog::holes(Some(dot.stream))?.iter().any(|hole| hole.has(dot)) {
+        return Ok(Error::new(state::MISSING_DEPENDENCY, "the clock ends at an event that this site no longer keeps")
+            .hint("Use a later clock, or ask a site that keeps all events."));
+    }
     Ok(Error::new(state::MISSING_DEPENDENCY, "the clock covers an event that has not arrived at this site")
         .detail(missing(dot)?)
         .hint("Wait for it with SELECT gundb.wait_for(clock);"))

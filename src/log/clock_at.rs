@@ -82,7 +82,7 @@ fn stamp_after(at: i64) -> Option<Hlc> {
 }
 
 /// The time of a stamp, in PostgreSQL's microseconds.
-fn time_of(stamp: Hlc) -> i64 {
+pub fn time_of(stamp: Hlc) -> i64 {
     stamp.millis() as i64 * 1_000 - MICROSECONDS_1970_TO_2000
 }
 

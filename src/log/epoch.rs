@@ -86,6 +86,21 @@ pub fn thin(before: Hlc) -> Result<bool> {
     })
 }
 
+/// Deletes the epochs from `first` up to the number `end` to which no event refers any more. Nobody may apply events of
+/// their site meanwhile.
+pub fn release(first: Epoch, end: u64) -> Result<()> {
+    if first.number >= end || catalog::has_staged_transactions()? {
+        return Ok(());
+    }
+    advisory::lock_epoch_blocks()?;
+    as_owner(|| {
+        let old = catalog::epochs_to_thin(first, end)?;
+        let Some(mut kept) = used(&old)? else { return Ok(()) };
+        kept.extend(old.beginnings.iter().map(|(number, _)| *number).filter(|number| *number >= end));
+        catalog::thin_epochs(&old, kept)
+    })
+}
+
 /// Returns the epochs that events refer to, or None if a stream's lock would have to be waited for.
 fn used(old: &OldEpochs) -> Result<Option<BTreeSet<u64>>> {
     let mut used = BTreeSet::new();

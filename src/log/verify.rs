@@ -13,7 +13,7 @@ use crate::state::stream;
 use gundb_core::chain::{Header, content_hash};
 use gundb_core::forget::{Log, NO_SALT, UNEXPLAINED, unexplained};
 use gundb_core::sync::filter::SYSTEM_STREAM;
-use gundb_core::{Chain, Lane, SiteId, StreamId};
+use gundb_core::{Chain, Dot, Lane, SiteId, StreamId};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -92,7 +92,10 @@ fn lane_problem(spi: &Spi, table: &StreamTable, site: &SiteId, lane: Lane, head:
             let damaged = || internal("an event has a NULL coordinate");
             let seq = row.int8(1).ok_or_else(damaged)? as u64;
             if seq != done + 1 {
-                return Ok(Some((done + 1, format!("missing: the next event is {seq}"))));
+                match catalog::chain_before(done, &Dot { site: *site, stream: table.stream, lane, seq })? {
+                    Some(before) => chain = before,
+                    None => return Ok(Some((done + 1, format!("missing: the next event is {seq}")))),
+                }
             }
             let kind = row.text(6).ok_or_else(damaged)?;
             let text = |column| -> Result<String> {

@@ -10,10 +10,12 @@
 //!
 //! Unsafe: a scan that sees uncommitted rows; waits for transactions.
 
+use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
 use crate::pg::datum::{self, stored_lane, to_stored, uuid_bytes};
 use crate::pg::scan::{self, column};
+use crate::pg::spi;
 use crate::state::stream::Stream;
 use crate::state::writers;
 use gundb_core::{Hlc, Run, SiteId};
@@ -58,6 +60,18 @@ impl Expectation<'_> {
     /// # Safety
     /// `relation` is the stream's open table.
     pub unsafe fn check(&self, relation: pg_sys::Relation, stream: &Stream) -> Result<Option<Error>> {
+        let conflict = unsafe { self.conflict(relation, stream)? };
+        if spi::with_latest_snapshot(|| catalog::holes(Some(stream.id)))?.iter().any(|hole| hole.is_taken()) {
+            let message = format!("cannot check expected_version in stream \"{}\"", stream.name);
+            return Err(Error::new(state::WRONG_STATE, message)
+                .detail("The version is the number of a key's events, and this site does not keep them all.")
+                .hint("Append at a site that keeps all events, or omit expected_version.")
+                .into());
+        }
+        Ok(conflict)
+    }
+
+    unsafe fn conflict(&self, relation: pg_sys::Relation, stream: &Stream) -> Result<Option<Error>> {
         let Expectation { key, version: expected, .. } = *self;
         let conflict = |what: String, detail: String| {
             Error::new(state::VERSION_CONFLICT, format!("key \"{key}\" of stream \"{}\" {what}", stream.name))

@@ -12,7 +12,7 @@ use crate::pg::scan::{Scan, Visibility};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::sync::filter::SYSTEM_STREAM;
-use gundb_core::{Hlc, Run, SiteId, StreamId};
+use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -97,12 +97,18 @@ sql_function! {
     }
 }
 
-/// Counts the events of a stream from the heads of its lanes, which have no gaps. A binary search finds the first event
-/// since a stamp.
+/// Counts the events of a stream from the heads of its lanes and its holes. A binary search finds the first event since a
+/// stamp.
 fn rows(table: &StreamTable, since: Hlc) -> Result<Rows> {
     let (mut lanes, mut rows) = (Vec::new(), Rows { all: 0, since: 0 });
+    // Monitoring waits for no lock.
+    let holes =
+        if super::ensure_readable(&["hole"]).is_ok() { catalog::holes(Some(table.stream))? } else { Vec::new() };
+    let holes = BTreeMap::from_iter(holes.iter().filter(|hole| hole.is_taken()).map(|hole| (hole.anchor, hole.first)));
     heads::each(Some(table), Visibility::Snapshot, |_, site, lane, head| {
-        rows.all += head.seq;
+        let at = |seq| Dot { site, stream: table.stream, lane, seq };
+        let dropped = holes.range(at(0)..=at(head.seq)).map(|(anchor, first)| anchor.seq - first).sum();
+        rows.all += head.seq.saturating_sub(dropped);
         if head.hlc >= since {
             lanes.push((site, lane, head.seq));
         }

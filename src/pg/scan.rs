@@ -514,8 +514,8 @@ impl Scan {
             let (mut low, mut high, mut found) = (0, head.seq, None);
             while high - low > 1 {
                 let middle = low + (high - low) / 2;
-                match self.event(site, lane, middle) {
-                    Some(row) if row.hlc < before => (low, found) = (middle, Some(row)),
+                match self.event_from(site, lane, middle) {
+                    Some(row) if row.hlc < before => (low, found) = (row.seq, Some(row)),
                     _ => high = middle,
                 }
             }
@@ -555,11 +555,10 @@ impl Scan {
             let (mut low, mut high) = (after, head);
             while high.seq - low > 1 {
                 let middle = low + (high.seq - low) / 2;
-                match unsafe { self.event(site, lane, middle) } {
+                match unsafe { self.event_from(site, lane, middle) } {
                     Some(row) if row.epoch < next => low = middle,
-                    Some(row) => high = row,
-                    // Only a damaged index has a gap. Keep all epochs, since the lost event may have referred to any of
-                    // them.
+                    Some(row) => high = Head { seq: middle, ..row },
+                    // The index is damaged. Keep all epochs, since a lost event may have referred to any of them.
                     None => return used.extend(between),
                 }
             }
@@ -576,6 +575,27 @@ impl Scan {
     /// The table is open, as for `head`.
     pub unsafe fn event(&mut self, site: &SiteId, lane: Lane, seq: u64) -> Option<Head> {
         unsafe { self.find(site, lane, seq).map(|_| self.row()) }
+    }
+
+    /// Like [`Scan::event`], but returns the anchor for a seq in a hole.
+    ///
+    /// # Safety
+    /// The table is open, as for `head`.
+    pub unsafe fn event_from(&mut self, site: &SiteId, lane: Lane, seq: u64) -> Option<Head> {
+        let site = *site.0.as_bytes();
+        unsafe {
+            let mut keys = [
+                equals_site(&site),
+                compares(column::LANE, Strategy::Equal, to_stored(lane.to_bits())),
+                compares(column::SEQ, Strategy::Equal, seq as i64),
+            ];
+            // A range costs more, since a B-tree tests all entries of a page.
+            if !self.first(&mut keys, true) {
+                keys[2] = compares(column::SEQ, Strategy::Greater, seq as i64);
+                self.first(&mut keys, true).then_some(())?;
+            }
+            Some(self.row())
+        }
     }
 
     /// Returns the id of one event of a lane.

@@ -33,7 +33,7 @@ pub fn apply(origin: &Origin, mut delivery: receiver::Delivery) -> Result<Vec<Ve
 pub fn apply_whole(origin: &Origin, mut delivery: receiver::Delivery, rest: Delivery) -> Result<Vec<Verdict>> {
     let mut verifier = verifier(origin, delivery.signatures.authors(&delivery.transactions))?;
     if let Some(verifier) = &mut verifier {
-        keyring::read(|keys| verifier.check(keys, &mut delivery))?;
+        signatures::write(keyring::read(|keys| verifier.check(keys, &mut delivery))?)?;
     }
     let receiver::Delivery { transactions, epochs, refused, signatures, .. } = delivery;
     let (definers, system) = (trust(origin, signatures.definers(&transactions))?, system_stream());

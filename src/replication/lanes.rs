@@ -11,12 +11,13 @@ use crate::pg::relation;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use gundb_core::forget::{for_sending, has_outline};
 use gundb_core::page::LaneKey;
-use gundb_core::{Event, Seq, StreamId};
+use gundb_core::{Dot, Event, Seq, StreamId};
 use gundb_replication::Coordinates;
 use gundb_replication::session::sender::bytes_of;
 use gundb_replication::signatures::Mark;
 use pgrx::pg_sys;
 use std::ops::{ControlFlow, RangeInclusive};
+use uuid::Uuid;
 
 /// Maximum rows per read of coordinates.
 const COORDINATES: usize = 50_000;
@@ -68,6 +69,16 @@ pub fn marks(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> 
         Ok(true)
     })?;
     Ok(marks)
+}
+
+/// Reads the dots and the ids of events.
+pub fn ids(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<(Dot, Uuid)>> {
+    let mut ids = Vec::new();
+    each(table, lane, seqs, |stored| {
+        ids.push((stored.mark.dot(lane.stream), stored.id));
+        Ok(true)
+    })?;
+    Ok(ids)
 }
 
 /// Passes events of a lane in their order to `found` until it returns false. A dropped table has none.

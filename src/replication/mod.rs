@@ -49,7 +49,7 @@ mod reports;
 mod restamp;
 pub mod session;
 pub mod settings;
-mod signatures;
+pub mod signatures;
 pub mod status;
 pub mod store;
 mod stream_tables;

@@ -11,6 +11,7 @@ use crate::pg::scan::Visibility;
 use crate::replication::keyring::Keys;
 use crate::replication::lanes;
 use crate::state::transaction;
+use gundb_core::retention::Window;
 use gundb_core::{Clock, Epoch, EpochRecord, Hlc, LaneKey, Run, Seq, SiteId};
 use gundb_replication::signatures::{Evidence, Mark, SignedLog, Writes};
 use gundb_trust::Change;
@@ -41,11 +42,16 @@ impl SignedLog for Keys {
     fn definers(&self) -> Result<BTreeSet<SiteId>> {
         catalog::definers()
     }
+
+    fn own_windows(&self) -> Result<Vec<Window>> {
+        if catalog::retains()? { Window::all(self.log()?) } else { Ok(Vec::new()) }
+    }
 }
 
 /// Makes the engine's writes. They are as durable as the events that they belong to.
 pub fn write(writes: Writes) -> Result<()> {
     catalog::put_proofs(&writes.blocks)?;
+    writes.holes.iter().try_for_each(catalog::put_hole)?;
     for Evidence { dot, chain, reason, transaction, .. } in writes.evidence {
         match transaction.as_ref().map(apply::as_json).transpose()? {
             Some(document) => catalog::record_refused(&[Refused { dot, chain, kind: "fork", reason, document }])?,

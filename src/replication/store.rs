@@ -13,12 +13,13 @@ use crate::replication::{incoming, lanes};
 use crate::state::shared;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
+use gundb_core::retention::{Hole, RetainedLog, Window, is_tracked};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
-use gundb_replication::signatures::Signer;
+use gundb_replication::signatures::{SignedLog, Signer};
 use gundb_replication::{Coordinates, Identity, Origin, Snapshot, Store, StoreError, read};
 use gundb_tls::Rustls;
 use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
@@ -168,6 +169,10 @@ impl Store for Database {
         catalog::keeps_signatures()?.then(|| keyring::read(Announcement::of)).transpose()
     }
 
+    fn windows(&self) -> Result<Vec<Window>> {
+        keyring::read(SignedLog::own_windows)
+    }
+
     fn signing_key(&self) -> Result<Option<SigningKey>> {
         if !catalog::keeps_signatures()? {
             return Ok(None);
@@ -221,6 +226,15 @@ impl Snapshot for ReadSnapshot {
 
     fn spans(&self, site: SiteId, _: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>> {
         catalog::spans(&site, transactions)
+    }
+
+    fn holes(&self, lane: &LaneKey) -> Result<Vec<Hole>> {
+        catalog::holes_of_lane(lane)
+    }
+
+    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>> {
+        let id = StreamId::of_name(stream);
+        keyring::read(|keys| (!is_tracked(keys.log()?, stream)?).then(|| keys.log()?.orders(id)).transpose())
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {

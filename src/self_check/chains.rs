@@ -6,6 +6,7 @@
 //!
 //! Unsafe: open relations.
 
+use crate::catalog;
 use crate::error::Result;
 use crate::log::stamp::canonical;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
@@ -41,13 +42,17 @@ impl ChainCursor {
             && let Some(mut last) = self.lanes.pop()
         {
             let Dot { site, stream, lane, seq: start } = last;
-            let mut chain = Chain::genesis(site, stream, lane);
+            let mut chain = (start == 0).then(|| Chain::genesis(site, stream, lane));
             let verify = |event: &Stored| {
                 if event.mark.seq > start {
-                    (last.seq, budget) = (last.seq + 1, budget - 1);
-                    self.is_damaged = event.mark.seq != last.seq || next_chain(&chain, event)? != event.chain;
+                    let previous = match chain.filter(|_| event.mark.seq == last.seq + 1) {
+                        None => catalog::chain_before(last.seq, &event.mark.dot(stream))?,
+                        held => held,
+                    };
+                    (last.seq, budget) = (event.mark.seq, budget - 1);
+                    self.is_damaged = previous.map(|chain| next_chain(&chain, event)).transpose()? != Some(event.chain);
                 }
-                chain = event.chain;
+                chain = Some(event.chain);
                 Ok(if budget == 0 || self.is_damaged { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             };
             with_stream(table, |relation, stream| {

@@ -45,6 +45,8 @@ pub fn rows_at(call: Call, relation: Oid, clock: Option<Clock>, key: Option<&str
     with_stream(table, |relation, stream| {
         let past = AsOf::new(&view, stream, clock)?;
         // SAFETY: the relation is open.
+        unsafe { past.refuse_before_window(relation)? };
+        // SAFETY: the relation is open.
         unsafe {
             match &wanted {
                 Some(wanted) => past.each_key(relation, Some(wanted), |key, events| {
@@ -186,6 +188,24 @@ impl<'a> AsOf<'a> {
         let clock = build::clock_up_to(stream, clock)?;
         let left_out = catalog::left_out_dots(view.number, Mode::Read)?.into_iter().collect();
         Ok(AsOf { view, stream, clock, left_out })
+    }
+
+    /// Fails for a past moment at which the stream had no event that the view still reads.
+    ///
+    /// # Safety
+    /// `relation` is the stream's open table.
+    unsafe fn refuse_before_window(&self, relation: pg_sys::Relation) -> Result<()> {
+        let Some(since) = self.view.upcasts.since else { return Ok(()) };
+        let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot) };
+        let is_read =
+            |last: Dot| unsafe { scan.event(&last.site, last.lane, last.seq) }.is_some_and(|one| one.hlc >= since);
+        if self.clock.iter().any(is_read) || self.clock == build::clock_up_to(self.stream, None)? {
+            return Ok(());
+        }
+        Err(Error::new(state::MISSING_DEPENDENCY, "this site no longer keeps the events of that moment")
+            .detail(format!("It keeps those of stream \"{}\" since {}.", self.stream.name, since.time_text()))
+            .hint("Ask a site that keeps all events.")
+            .into())
     }
 
     /// Returns the selected events.

@@ -95,6 +95,14 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
     }
     let view = with_current_upcasts(wanted.record)?.with_table(made, catalog::new_view_number()?);
     warn_if_read_twice(&view)?;
+    if view.upcasts.since.is_some() || catalog::drops_events(&view.record.stream)? {
+        let message =
+            format!("the view shows only the events of stream \"{}\" that this site keeps", view.record.stream);
+        boundary::warning_with_hint(
+            message,
+            "See gundb.retention. For totals of all time, use a site that keeps all.",
+        )?;
+    }
     let record = view.record.clone();
     let mut online = OnlineBuild::new(table, view, true, BTreeSet::new());
     online.fill()?;

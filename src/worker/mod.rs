@@ -25,6 +25,7 @@
 //! | `launcher` | the process that starts a worker for each database |
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
+//! | `retention` | dropping of old events |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
 //! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
@@ -43,6 +44,7 @@ mod notices;
 mod orders;
 mod peers;
 mod probes;
+mod retention;
 mod reviews;
 mod revocations;
 mod self_check;
@@ -167,6 +169,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut orders = orders::Orders::new(Instant::now());
+    let mut retention = retention::Retention::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     let mut probes = probes::Probes::default();
@@ -204,6 +207,7 @@ fn work(mine: &Database) -> Result<bool> {
             key_blocks.news(now, &streams);
             waiting_tables.news(now, &streams);
             orders.news(&streams);
+            retention.news(&streams);
             revocations.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
@@ -212,6 +216,7 @@ fn work(mine: &Database) -> Result<bool> {
         let keys_in = key_blocks.run_due(mine.peers_generation())?;
         let (orders_in, tidy_in) =
             (orders.run_due(mine)?, packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?));
+        let tidy_in = tidy_in.min(retention.run_due()?);
         let revocations_in = revocations.run_due(mine)?;
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;

@@ -1,10 +1,10 @@
 //! Judging transactions that were written elsewhere, or by an earlier run of this site: each is taken, held already,
 //! waits, or is refused.
 //!
-//! Invariants: a lane grows only by its next event. A transaction is taken whole or not at all. If one is not taken,
-//! neither is anything that follows it in one of its lanes, nor anything whose author may have seen it. This module
-//! only decides: the receiver says what it holds and does the writing. A transaction that is too large to be held in
-//! memory is judged part by part, in constant memory.
+//! Invariants: a lane grows only by its next event, or by the anchor of a [hole](Hole). A transaction is taken whole or
+//! not at all. If one is not taken, neither is anything that follows it in one of its lanes, nor anything whose author
+//! may have seen it. This module only decides: the receiver says what it holds and does the writing. A transaction that
+//! is too large to be held in memory is judged part by part, in constant memory.
 //!
 //! `apply/judge.rs` does the judging; `apply/blocked.rs` keeps the transactions that were not taken.
 
@@ -20,6 +20,7 @@ use crate::event::{Event, Transaction, TransactionId};
 use crate::hlc::Hlc;
 use crate::id::{Dot, Lane, Run, Seq, SiteId, StreamId};
 use crate::json::Limits;
+use crate::retention::Hole;
 
 pub use blocked::BlockedTransactions;
 pub use judge::{Judge, Judging, SoFar, Waiter};
@@ -41,6 +42,10 @@ pub trait Receiver {
     fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead>;
     /// Returns the chain of an event, if the event is held.
     fn chain(&self, dot: &Dot) -> Option<Chain>;
+    /// Returns the holes in the lane of an event. Called only if the event is neither held nor the next one.
+    fn holes(&self, _dot: &Dot) -> Vec<Hole> {
+        Vec::new()
+    }
     /// Returns whether the events of a stream can be stored here.
     fn has_stream(&self, stream: StreamId) -> bool;
     /// Returns whether the clock of an epoch is known, or was delivered with the transactions.

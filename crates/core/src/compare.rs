@@ -294,16 +294,16 @@ impl Comparison {
                 Outcome::Differs,
                 Some(dot),
                 Some(
-                    "this site lacks the event, but holds later ones of its lane; check it with SELECT * FROM \
-                     gundb.verify();",
+                    "this site lacks the event, but holds later ones of its lane; unless retention has dropped it, check \
+                     the site with SELECT * FROM gundb.verify();",
                 ),
             ),
             Found::NotThere(dot) => (
                 Outcome::Differs,
                 Some(dot),
                 Some(
-                    "the peer lacks the event, but holds later ones of its lane; check the peer with SELECT * FROM \
-                     gundb.verify();",
+                    "the peer lacks the event, but holds later ones of its lane; unless retention has dropped it, check \
+                     the peer with SELECT * FROM gundb.verify();",
                 ),
             ),
             Found::Changed => (Outcome::Differs, None, Some("the stream changed during the comparison; compare again")),

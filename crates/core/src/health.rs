@@ -80,6 +80,8 @@ impl Finding {
 #[derive(Debug, Clone, Copy)]
 pub struct Commands {
     restamp: &'static str,
+    /// The command that gives up missing events, with STREAM in place of the name.
+    pub(crate) accept_gap: &'static str,
     pub(crate) for_peers: &'static str,
     pub(crate) list_sites: &'static str,
     list_pending: &'static str,
@@ -97,6 +99,7 @@ pub struct Commands {
 impl Commands {
     /// Commands of a PostgreSQL site.
     pub const SQL: Commands = Commands {
+        accept_gap: "SELECT gundb.accept_gap('STREAM');",
         restamp: "SELECT * FROM gundb.restamp();",
         for_peers: "For details, run SELECT * FROM gundb.peer_status; To resume a paused peer, run SELECT \
                     gundb.resume_peer(...); If a site may be silent for longer, run SELECT gundb.expect_contact(...); \
@@ -119,6 +122,7 @@ impl Commands {
     };
     /// Commands of an edge node.
     pub const SHELL: Commands = Commands {
+        accept_gap: "\"gundb stream accept-gap STREAM\".",
         restamp: "\"gundb restamp\".",
         for_peers: "For details, run \"gundb peer list\". To resume a paused peer, run \"gundb peer resume NAME\". If a \
                     site may be silent for longer, run \"gundb peer expect NAME TIME\". If it is gone for good, run \

@@ -25,6 +25,7 @@
 //! | [`order`] | sorting events by their contexts |
 //! | [`page`] | pages of whole transactions, merged from lanes |
 //! | [`mod@quantity`] | numbers with their nouns, for messages |
+//! | [`retention`] | dropping of old events |
 //! | [`restamp`] | recovery from a wrong wall clock |
 //! | [`retry`] | delays before something is tried again |
 //! | [`record`] | an event as the value of a key-value store |
@@ -79,6 +80,7 @@ pub mod quantity;
 pub mod record;
 pub mod report;
 pub mod restamp;
+pub mod retention;
 pub mod retry;
 pub mod schema;
 pub mod self_check;

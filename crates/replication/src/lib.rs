@@ -9,6 +9,7 @@
 //! | `store`, `snapshot` | the interface of a storage backend |
 //! | `link_configuration` | the configuration of a link, and the hello made from it |
 //! | [`scope`] | the lanes and transactions that a link carries |
+//! | `holes` | lanes whose old events are dropped, or left out |
 //! | `page_reader` | pages of events to send, read from a snapshot |
 //! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
 //! | [`row_security`] | streams that row-level security stops, as hellos announce them |
@@ -28,6 +29,7 @@
 mod apply_plan;
 pub mod courier;
 mod epoch_deltas;
+mod holes;
 pub mod left_streams;
 mod link_configuration;
 pub mod memory;

@@ -57,6 +57,7 @@ impl LinkConfiguration {
             bundle_bytes_max: self.bundle_bytes_max,
             now_ms,
             signing: store.announcement()?.map(|announcement| announcement.encode()).unwrap_or_default(),
+            windows: store.windows()?,
         })
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use crate::holes::PageHoles;
 use crate::scope::{Page, PageFilter, Query, Range, ReplicationSet};
 use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
@@ -67,6 +68,7 @@ struct PageReader<'a, S> {
     scope: &'a ReplicationSet,
     bytes_max: u64,
     cursors: Vec<Cursor>,
+    holes: PageHoles<'a, S>,
     /// Clocks of epochs that the filter has asked for.
     clocks: BTreeMap<Epoch, Clock>,
 }
@@ -96,6 +98,7 @@ struct Found {
 impl<'a, S: Snapshot> PageReader<'a, S> {
     fn begin(snapshot: &'a S, after: &'a Clock, scope: &'a ReplicationSet, bytes_max: u64) -> Result<Self, S::Error> {
         let (lacking, mut cursors, mut names) = (snapshot.clock()?.difference(after), Vec::new(), BTreeMap::new());
+        let mut holes = PageHoles::new(snapshot, scope);
         for (site, stream) in lacking.origins().filter(|(site, _)| scope.accepts(*site)) {
             let name = match names.entry(stream) {
                 Entry::Occupied(known) => known.into_mut(),
@@ -105,11 +108,12 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
             for &(lane, last) in lacking.lanes(site, stream) {
                 let (lane, fetched) = (LaneKey { site, stream, lane }, after.get(site, stream, lane));
                 if scope.ships(name, &lane) {
+                    holes.skip_old(name, fetched, Dot { site, stream, lane: lane.lane, seq: last })?;
                     cursors.push(Cursor { lane, fetched, last, rows: VecDeque::new(), bytes: 0, unreadable: None });
                 }
             }
         }
-        Ok(PageReader { snapshot, after, scope, bytes_max, cursors, clocks: BTreeMap::new() })
+        Ok(PageReader { snapshot, after, scope, bytes_max, cursors, holes, clocks: BTreeMap::new() })
     }
 
     fn page(mut self) -> Result<Page, S::Error> {
@@ -128,11 +132,14 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
                 let stored = runs.difference(known).filter_map(|run| self.last_epoch_held(*run).transpose());
                 *bases = epochs_of(&stored.collect::<Result<_, _>>()?)?;
             }
+            if let Page::Transactions { holes, .. } = &mut page {
+                *holes = self.holes.finish();
+            }
             return Ok(page);
         };
         let (transaction, ends) = (placed.transaction, placed.greatest_stamp);
         let (epochs, requires) = (epochs_of(&found.epochs)?, filter.requires(ends));
-        Ok(Page::Large { transaction, ends, ranges, epochs, requires })
+        Ok(Page::Large { transaction, ends, ranges, epochs, requires, holes: self.holes.finish() })
     }
 
     /// Returns the last epoch of a run to which an event refers that the receiver holds.
@@ -213,7 +220,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
             let rows = self.snapshot.coordinates(&lane, next, cursor.last)?;
             rows.into_iter().map(|at| Fetched { at, event: None }).collect()
         } else {
-            let events = self.snapshot.events(&lane, next, cursor.last, share)?;
+            let events = self.holes.events(&lane, cursor.fetched, cursor.last, share)?;
             let unreadable = events.iter().find(|event| !self.scope.can_read(event));
             cursor.unreadable = cursor.unreadable.or(unreadable.map(|event| event.dot));
             Fetched::all(events, is_large)

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use gundb_core::forget::is_shortened;
+use gundb_core::retention::{Hole, HoleLimits};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{
@@ -40,6 +41,8 @@ pub struct ReplicationSet {
     /// Set if epochs may be sent as differences from stored ones. Lists the runs that need no such base, since an
     /// epoch of theirs was sent in this session.
     pub runs_with_base: Option<BTreeSet<(SiteId, Run)>>,
+    /// The streams in which the receiver takes holes; None if it will never say, and is offered all.
+    pub holes: Option<BTreeMap<StreamId, HoleLimits>>,
 }
 
 /// Transactions that are held back: those whose events are all in `streams`, and whose greatest stamp is `from` or
@@ -124,6 +127,8 @@ pub enum Page {
         held_back: bool,
         /// The first shortened event that the receiver cannot be sent.
         withheld: Option<Dot>,
+        /// Holes before events of the page, and those at which lanes stop because the receiver does not take them.
+        holes: Vec<Hole>,
     },
     /// The next transaction is too large for a bundle.
     Large {
@@ -137,6 +142,8 @@ pub enum Page {
         epochs: Vec<EpochRecord>,
         /// The result of [`PageFilter::requires`] for the transaction's greatest stamp.
         requires: Clock,
+        /// Holes, as for whole transactions.
+        holes: Vec<Hole>,
     },
     /// The next events of a large transaction.
     Part {
@@ -178,6 +185,7 @@ impl Page {
             more,
             held_back: filter.holds_back(),
             withheld: filter.withheld,
+            holes: Vec::new(),
         })
     }
 }
@@ -222,7 +230,16 @@ impl Page {
     /// Returns the page of a store that has nothing to send.
     pub(crate) fn nothing() -> Page {
         let (transactions, epochs, bases, requires) = (Vec::new(), Vec::new(), Vec::new(), Clock::new());
-        Page::Transactions { transactions, epochs, bases, requires, more: false, held_back: false, withheld: None }
+        Page::Transactions {
+            transactions,
+            epochs,
+            bases,
+            requires,
+            more: false,
+            held_back: false,
+            withheld: None,
+            holes: Vec::new(),
+        }
     }
 }
 
@@ -235,6 +252,9 @@ impl ReplicationSet {
             receiver: (theirs.site, theirs.run),
             receiver_accepts: Some(theirs.accept),
             reads_shortened: theirs.reads_shortened(),
+            holes: Some(
+                theirs.windows.iter().map(|window| (window.0.stream_id(), window.limits(mine, theirs))).collect(),
+            ),
             blocked: BTreeMap::new(),
             hold_back: None,
             runs_with_base: None,
@@ -250,6 +270,7 @@ impl ReplicationSet {
             receiver_accepts: None,
             // A hello may never come. An earlier release refuses such a bundle by its version.
             reads_shortened: true,
+            holes: Some(BTreeMap::new()),
             blocked: BTreeMap::new(),
             hold_back: None,
             runs_with_base: None,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::StoreError;
+use gundb_core::retention::Hole;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 
 /// Bytes of events that are read at once if only their coordinates are needed.
@@ -58,6 +59,16 @@ pub trait Snapshot {
     /// Returns the greatest stamps of those of a run's transactions that wrote to several streams, with the first stamp
     /// of each.
     fn spans(&self, site: SiteId, run: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>, Self::Error>;
+
+    /// Returns the holes of a lane. [`Snapshot::events`] goes on after each.
+    fn holes(&self, _: &LaneKey) -> Result<Vec<Hole>, Self::Error> {
+        Ok(Vec::new())
+    }
+
+    /// Returns the orders to forget of a stream, if its other events may be left out: not those of a tracked table.
+    fn orders_unless_tracked(&self, _stream: &str) -> Result<Option<BTreeSet<Dot>>, Self::Error> {
+        Ok(None)
+    }
 
     /// Returns the clocks of those epochs that are known.
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, Self::Error>;

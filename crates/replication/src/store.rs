@@ -13,6 +13,7 @@ use crate::session::receiver::{Delivery, Stage};
 use crate::signatures::Signer;
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
+use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
 use gundb_trust::signatures::{Announcement, SigningKey};
@@ -125,6 +126,11 @@ pub trait Store {
     /// Returns [`Announcement::of`] this site; None if the store keeps no signatures.
     fn announcement(&self) -> Result<Option<Announcement>, Self::Error> {
         Ok(None)
+    }
+
+    /// Returns [`Window::all`] of this site.
+    fn windows(&self) -> Result<Vec<Window>, Self::Error> {
+        Ok(Vec::new())
     }
 
     /// Returns the key for this site's events ([`gundb_trust::signatures::signing_key`]), if it has one.

@@ -1,21 +1,33 @@
-//! Reports of events that are withheld from a peer of protocol 1, which would take a shortened event for a fork.
+//! Reports of events that are withheld from a peer: shortened ones from protocol 1, and those after a hole.
 //!
-//! Protocol 1 has no message for it. So the peer is told in the two texts that it shows to people: the reason of a
-//! refusal, and the software in a hello.
+//! Protocols before 4 have no message for that. So such a peer is told in the two texts that it shows to people: the
+//! reason of a refusal, and the software in a hello.
 
 use gundb_core::sync::message::Hello;
 
-const ADVICE: &str = "update gundb";
-
 /// Returns the reason why the site with this hello is not sent everything. Both ends show it.
 pub fn reason(peer: &Hello) -> String {
-    format!("site \"{}\" cannot receive forgotten events or those after them: {ADVICE} there", peer.name)
+    let why = match peer.protocol.1 {
+        ..=1 => "cannot receive forgotten events or those after them: update gundb there",
+        2..=3 => "lacks events that its peer has dropped, and cannot receive those after them: update gundb there",
+        _ => "lacks events that its peer has dropped: see the health check retention there",
+    };
+    format!("site \"{}\" {why}", peer.name)
 }
 
-/// Returns this site's hello with a notice for a peer from which events are withheld.
-pub fn with_notice(mine: Hello) -> Hello {
-    Hello {
-        software: format!("{} (withholds forgotten events and those after them: {ADVICE} here)", mine.software),
-        ..mine
+/// Returns the notice for a peer that cannot be told in another way.
+pub fn notice(peer: &Hello) -> Option<&'static str> {
+    match peer.protocol.1 {
+        ..=1 => Some("withholds forgotten events and those after them: update gundb here"),
+        2..=3 => Some("has dropped events that are missing here, and withholds those after them: update gundb here"),
+        _ => None,
+    }
+}
+
+/// Returns this site's hello with a [notice], if there is one.
+pub fn with_notice(mine: Hello, notice: Option<&str>) -> Hello {
+    match notice {
+        Some(notice) => Hello { software: format!("{} ({notice})", mine.software), ..mine },
+        None => mine,
     }
 }

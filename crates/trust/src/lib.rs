@@ -68,7 +68,7 @@ pub use key::{Expected, Fingerprint, Key, Secret};
 pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, reset_peer};
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
-pub use register::{known_keys, speaks_tls};
+pub use register::{keeper, known_keys, site_of_peer, speaks_tls};
 pub use roll::{has_answered, roll};
 
 // Names up to version 0.3.4.

@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gundb_core::retention::Keeper;
 use gundb_core::{Clock, Dot, Event, Hlc, SiteId, as_text};
 use serde::{Deserialize, Serialize};
 
@@ -379,8 +380,14 @@ impl Register {
     }
 }
 
+/// Returns the keeper that a person names: a peer, which need not have answered yet, or a site by its name or UUID.
+pub fn keeper<K: Keyring>(keyring: &K, name: &str, is_peer: bool) -> Result<Keeper, K::Error> {
+    let site = if is_peer { site_of_peer(keyring, name)? } else { Some(Register::read(keyring)?.find(keyring, name)?) };
+    Ok(Keeper { name: name.to_owned(), site })
+}
+
 /// Returns the site that has last answered as a peer.
-pub(crate) fn site_of_peer<K: Keyring>(keyring: &K, peer: &str) -> Result<Option<SiteId>, K::Error> {
+pub fn site_of_peer<K: Keyring>(keyring: &K, peer: &str) -> Result<Option<SiteId>, K::Error> {
     Ok(read_note::<_, String>(keyring, &peer_note(peer))?.and_then(|site| site.parse().ok()))
 }
 

@@ -143,5 +143,6 @@ fn hello() -> Vec<u8> {
         now_ms: 0,
         abridgement: Default::default(),
         signing: Vec::new(),
+        windows: Vec::new(),
     })
 }

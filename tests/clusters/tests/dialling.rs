@@ -187,6 +187,7 @@ fn later_hello() -> Vec<u8> {
         now_ms: 0,
         abridgement: Default::default(),
         signing: Vec::new(),
+        windows: Vec::new(),
     })
 }
 

@@ -40,6 +40,7 @@ fn nobody() -> Hello {
         now_ms: 0,
         abridgement: Default::default(),
         signing: Vec::new(),
+        windows: Vec::new(),
     }
 }
 

@@ -38,6 +38,7 @@ mod queries;
 mod reducers;
 mod replication;
 mod restores;
+mod retention;
 mod schemas;
 mod scripted;
 mod secrets;

@@ -173,6 +173,7 @@ fn hello() -> String {
         now_ms: 0,
         abridgement: Default::default(),
         signing: Vec::new(),
+        windows: Vec::new(),
     }))
 }
 

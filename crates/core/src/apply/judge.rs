@@ -14,6 +14,7 @@ use crate::event::{Event, Transaction, TransactionId, verify_chain};
 use crate::hlc::Hlc;
 use crate::id::Dot;
 use crate::json::is_canonical;
+use crate::retention::chain_before;
 
 /// The end of a lane, after the transactions judged so far.
 #[derive(Clone, Copy)]
@@ -291,7 +292,9 @@ impl<'a, R: Receiver> Judge<'a, R> {
     /// Returns whether an event that is not beyond the end of its lane is the one that is held, or waits, there.
     fn is_held(&self, event: &Event) -> bool {
         let known = self.so_far.chains.get(&event.dot).copied().or_else(|| self.receiver.chain(&event.dot));
-        known.map_or_else(|| self.so_far.unkept.iter().any(|waiter| waiter.has(event)), |chain| chain == event.chain)
+        let waits = || self.so_far.unkept.iter().any(|waiter| waiter.has(event));
+        let was_dropped = || self.receiver.holes(&event.dot).iter().any(|hole| hole.has(&event.dot));
+        known.map_or_else(|| waits() || was_dropped(), |chain| chain == event.chain)
     }
 
     fn tip(&self, dot: &Dot) -> Tip {
@@ -308,10 +311,13 @@ impl<'a, R: Receiver> Judge<'a, R> {
             return Err(Problem::OwnRun);
         }
         let next = head.seq + 1;
-        if event.dot.seq != next {
-            return Err(Problem::Gap { next });
-        }
-        verify_chain(&head.chain, event).map_err(|_| Problem::Fork)?;
+        let previous = match event.dot.seq == next {
+            true => head.chain,
+            false => {
+                chain_before(&self.receiver.holes(&event.dot), head.seq, &event.dot).ok_or(Problem::Gap { next })?
+            }
+        };
+        verify_chain(&previous, event).map_err(|_| Problem::Fork)?;
         if event.hlc <= head.hlc {
             return Err(Problem::Malformed("its stamp is not later than that of the previous event of its lane"));
         }

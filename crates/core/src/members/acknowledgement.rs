@@ -51,8 +51,8 @@ pub struct Statement {
 /// An acknowledgement that is held.
 #[derive(Debug, Clone)]
 pub struct Acknowledgement {
-    pub(super) event: Event,
-    pub(super) context: Clock,
+    pub(crate) event: Event,
+    pub(crate) context: Clock,
     pub(super) statement: Statement,
 }
 
@@ -120,7 +120,11 @@ impl Acknowledgement {
 
     /// Returns true if the site still held an earlier acknowledgement, and all that this vouches for.
     fn confirms(&self, earlier: &Acknowledgement) -> bool {
-        has_seen(&self.event, &self.context, &earlier.event.dot, earlier.event.hlc) && earlier.context <= self.context
+        self.has_seen(&earlier.event) && earlier.context <= self.context
+    }
+
+    pub(crate) fn has_seen(&self, event: &Event) -> bool {
+        has_seen(&self.event, &self.context, &event.dot, event.hlc)
     }
 }
 

@@ -95,6 +95,20 @@ impl Members {
         self.sites.keys().copied()
     }
 
+    pub(crate) fn clock(&self) -> &Clock {
+        &self.clock
+    }
+
+    /// Returns true if a site is retired or revoked.
+    pub(crate) fn is_gone(&self, site: SiteId) -> bool {
+        self.roll.retired.contains(&site) || self.roll.revoked.contains(&site)
+    }
+
+    /// Returns the last acknowledgement of a site, unless a restore has undone it.
+    pub(crate) fn last_acknowledgement(&self, site: SiteId) -> Option<&Acknowledgement> {
+        self.sites.get(&site)?.first().filter(|_| site != self.own || !self.was_restored)
+    }
+
     /// Returns the time of this site's last acknowledgement, or 0.
     pub fn acknowledged_ms(&self) -> u64 {
         self.sites.get(&self.own).and_then(|last| last.first()).map_or(0, |last| last.event.hlc.millis())

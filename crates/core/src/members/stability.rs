@@ -30,7 +30,7 @@ impl Members {
             ends.push(end);
             behind.extend((first.is_some() || end.is_none()).then_some((end, last.len(), *site == self.own, *site)));
         }
-        let until = ends.iter().copied().min().flatten();
+        let until = ends.iter().copied().min().flatten().filter(|until| *until > Hlc::MIN);
         Ok((ends.len() > 1).then(|| Stability { until, held_up_by: behind.into_iter().min().map(|(.., site)| site) }))
     }
 
@@ -57,7 +57,8 @@ impl Members {
                 Some(own) if (head.site, head.lane.run()) == (site, own.dot.lane.run()) => {
                     log.event(&head)?.filter(|event| event.hlc > own.hlc).map(|_| own.hlc)
                 }
-                _ if seq <= head.seq => log.event(&Dot { seq, ..head })?.map(|event| event.hlc),
+                // An event that was dropped may have any age.
+                _ if seq <= head.seq => Some(log.event(&Dot { seq, ..head })?.map_or(Hlc::MIN, |event| event.hlc)),
                 _ => None,
             };
             first = first.into_iter().chain(stamp).min();

@@ -17,6 +17,8 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::Hlc;
+use crate::fold::REVERTED;
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
 use crate::tracked::TABLE_TRACKED;
@@ -29,6 +31,8 @@ use rule::Rule;
 pub const UPCAST_DEFINED: &str = "UpcastDefined";
 /// Types of the definitions on which the upcasts of a stream depend.
 pub const DEFINITION_TYPES: [&str; 2] = [UPCAST_DEFINED, TABLE_TRACKED];
+/// Start of the text by which a view records its window.
+const SINCE: &str = "since ";
 
 /// The mapping that leads to one version of an event type.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,7 +77,7 @@ impl Upcast {
     }
 }
 
-/// The upcasts that apply to a stream.
+/// The upcasts that apply to a stream, and the window that its views show.
 #[derive(Debug, Clone, Default)]
 pub struct Upcasts {
     /// Upcasts by type and version.
@@ -81,11 +85,13 @@ pub struct Upcasts {
     /// Rules of all versions, by type.
     groups: BTreeMap<String, Vec<RuleGroup>>,
     is_tracked: bool,
+    /// Views read no event before this stamp. They record it with their upcasts, and are rebuilt when it moves.
+    pub since: Option<Hlc>,
 }
 
 impl PartialEq for Upcasts {
     fn eq(&self, other: &Upcasts) -> bool {
-        self.all == other.all
+        self.all == other.all && self.since == other.since
     }
 }
 
@@ -108,17 +114,18 @@ impl Upcasts {
             let groups = groups.entry(upcast.kind.clone()).or_default();
             upcast.rules.iter().for_each(|rule| RuleGroup::add(groups, rule));
         }
-        Upcasts { all, groups, is_tracked: false }
+        Upcasts { all, groups, is_tracked: false, since: None }
     }
 
     /// Returns the form in which a view records the upcasts that it was built with.
     pub fn texts(&self) -> Vec<String> {
-        self.iter().map(Upcast::data).collect()
+        self.iter().map(Upcast::data).chain(self.since.map(|since| format!("{SINCE}{}", since.to_bits()))).collect()
     }
 
     /// Reads the result of [`Upcasts::texts`].
     pub fn from_texts(texts: &[String]) -> Upcasts {
-        Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str())))
+        let since = texts.last().and_then(|text| Hlc::from_bits(text.strip_prefix(SINCE)?.parse().ok()?));
+        Upcasts { since, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
     }
 
     /// Returns the upcasts, ordered by type and version.
@@ -166,6 +173,7 @@ impl Upcasts {
     /// Reads an event for a view, in its new form. A path of the view whose value was moved leads to the new place.
     pub fn read(&self, view: &View, event: &EventView<'_>) -> Reading {
         match self.groups.get(event.kind) {
+            _ if Some(event.hlc) < self.since && event.kind != REVERTED => Reading::NotTaken,
             Some(groups) if event.data.is_object() => {
                 view.read(&EventView { data: &UpcastDocument { groups, stored: event.data }, ..*event })
             }

@@ -388,20 +388,20 @@ impl CourierSync {
                 left_streams::unsent(&mine.push, theirs, || Ok::<_, StoreError>(mine.clock.clone()))?;
         }
         let (presumed, confirmed) = self.presumed(store, &holds, &mine.clock, ships, now_ms, round)?;
-        let result = match self.addressing.is_awaited || self.addressing.is_withholding {
+        let is_silent = self.addressing.is_awaited || self.addressing.is_withholding;
+        let result = match is_silent {
             true => Ok(presumed),
             false => self.put_bundles(store, theirs.as_ref(), presumed, now_ms, round),
         };
         match result {
             Err(CourierSyncError::Courier(fault)) => round.stopped = Some(fault),
             other => {
-                // A complete export leaves out only what the peer cannot read.
+                // A complete export leaves out only what is withheld from the peer.
                 let is_incomplete = mine.clock.difference(&other?).iter().any(|dot| ships(&dot)) && !round.more;
-                round.withheld =
-                    theirs.as_ref().filter(|theirs| is_incomplete && !theirs.reads_shortened()).map(withheld::reason);
+                round.withheld = theirs.as_ref().filter(|_| is_incomplete && !is_silent).map(withheld::reason);
             }
         }
-        let mine = if round.withheld.is_some() { withheld::with_notice(mine) } else { mine };
+        let mine = withheld::with_notice(mine, round.withheld.as_ref().and(theirs.as_ref()).and_then(withheld::notice));
         if self.addressing.is_awaited {
             round.withheld = Some("no events were written, since no hello with the peer's key has arrived".to_owned());
         } else if self.addressing.is_withholding {
@@ -526,7 +526,16 @@ fn is_hello(bytes: &[u8]) -> bool {
 /// Returns the hello that an invited device will send, so that the first trip already brings it all events.
 fn newcomer(mine: &Hello) -> Hello {
     let (site, push, pull) = (SiteId(Uuid::max()), Filter::all(), Filter::all());
-    Hello { site, push, pull, accept: Accept::Any, clock: Clock::new(), signing: Vec::new(), ..mine.clone() }
+    Hello {
+        site,
+        push,
+        pull,
+        accept: Accept::Any,
+        clock: Clock::new(),
+        signing: Vec::new(),
+        windows: Vec::new(),
+        ..mine.clone()
+    }
 }
 
 /// Returns true if the hello differs from the earlier one apart from the time, or is due as a daily sign of life.

@@ -131,7 +131,8 @@ pub struct Applied {
 pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: Delivery) -> Result<Applied> {
     let mut delivery = completed(writing, origin, delivery)?;
     let mut verifier = Verifier::new(&Keys::of(&*writing), origin)?;
-    verifier.check(&Keys::of(&*writing), &mut delivery)?;
+    let holes = verifier.check(&Keys::of(&*writing), &mut delivery)?;
+    signatures::write(writing, holes)?;
     let Delivery { transactions, epochs, refused, comes_again, signatures, .. } = delivery;
     let is_trusted = origin.accept == Accept::Any;
     if is_trusted {

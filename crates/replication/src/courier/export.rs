@@ -54,6 +54,7 @@ impl Export {
             blocked: BTreeMap::new(),
             hold_back: None,
             runs_with_base: None,
+            holes: None,
         };
         Export::beyond(store, own, scope, since)
     }

@@ -89,8 +89,8 @@ pub struct Client {
     calls: BTreeMap<CallId, Asked>,
     /// The refusal for which the last session ended.
     refused: Option<FirstRefused>,
-    /// True if hellos tell the server end that events are withheld from it.
-    gives_notice: bool,
+    /// The text by which hellos tell the server end that events are withheld from it.
+    notice: Option<&'static str>,
     /// Maximum entries of a clock that a hello has whole. None for any.
     whole_clock_max: Option<u64>,
     /// True if the server end needed the whole clock at the last hello.
@@ -149,7 +149,7 @@ impl Client {
     /// Takes the hello that [`Action::Greet`] asked for.
     pub fn greet(&mut self, mine: Hello) {
         if matches!(self.state, State::Making) {
-            let mine = if self.gives_notice { withheld::with_notice(mine) } else { mine };
+            let mine = withheld::with_notice(mine, self.notice);
             let is_large = self.whole_clock_max.is_some_and(|max| mine.clock.len() as u64 > max);
             let holds = mine.clock.clone();
             let mine = if is_large && !self.needs_whole_clock { abridgement::summarize(&mine) } else { mine };
@@ -287,11 +287,11 @@ impl Client {
                 }
                 let Some(turn) = session.sender.turn(now_ms) else {
                     // Only a new hello can give the notice, or take it back.
-                    let withholds = session.sender.withheld().is_some();
-                    if withholds == self.gives_notice || !self.calls.is_empty() || !session.is_idle() {
+                    let notice = session.sender.notice();
+                    if notice == self.notice || !self.calls.is_empty() || !session.is_idle() {
                         return None;
                     }
-                    self.gives_notice = withholds;
+                    self.notice = notice;
                     self.begin_at(0);
                     return self.poll(now_ms, local);
                 };

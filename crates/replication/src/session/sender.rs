@@ -31,6 +31,8 @@ pub const HOLD_MS: u64 = 250;
 /// Time after which a stream no longer counts as one that the receiver gets from another peer, unless more of its
 /// events come from there.
 pub const ELSEWHERE_MS: u64 = 5_000;
+/// A seq that no lane reaches.
+const SEQ_MAX: u64 = i64::MAX as u64;
 
 /// The sending end of one direction.
 #[derive(Debug)]
@@ -62,7 +64,7 @@ pub struct Sender {
     requested: Clock,
     /// The first event that the receiver refused in this session.
     refusal: Option<Refused>,
-    /// The first shortened event that the receiver cannot be sent, as of the last page.
+    /// An event that is [withheld], as of the last page.
     withheld: Option<Dot>,
     /// Time of the receiver's last receipt.
     heard_ms: u64,
@@ -199,8 +201,11 @@ impl Sender {
             return None;
         }
         match page {
-            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld } => {
-                self.withheld = withheld;
+            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld, holes } => {
+                // The peer takes this for a refusal, which must stop nothing that it sends.
+                let stopped =
+                    holes.iter().find(|hole| !hole.is_taken()).map(|hole| Dot { seq: SEQ_MAX, ..hole.anchor });
+                self.withheld = withheld.or(stopped);
                 self.news |= more;
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
                 if transactions.is_empty() {
@@ -215,7 +220,7 @@ impl Sender {
                 self.gather_ms = (!more).then_some(now_ms + GATHER_MS.min(count / GATHER_EVENTS));
                 Some(bundle)
             }
-            Page::Large { transaction, ends, ranges, epochs, requires } => {
+            Page::Large { transaction, ends, ranges, epochs, requires, .. } => {
                 let content = ranges.iter().map(Range::last_dot).collect();
                 self.large = Some(Large { transaction, ends, ranges_left: ranges, content, epochs, requires, next: 0 });
                 None
@@ -319,6 +324,11 @@ impl Sender {
     /// Returns the first event that is [withheld] from the receiver, with the reason.
     pub fn withheld(&self) -> Option<Refused> {
         self.withheld.map(|dot| Refused { dot, reason: withheld::reason(&self.theirs), is_gap: false })
+    }
+
+    /// Returns the [notice](withheld::notice) for this site's hello, while events are withheld.
+    pub(super) fn notice(&self) -> Option<&'static str> {
+        self.withheld.and(withheld::notice(&self.theirs))
     }
 
     /// Returns the reason why the session cannot exchange everything, if [row_security] stops a stream.

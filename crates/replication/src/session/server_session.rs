@@ -176,7 +176,7 @@ impl ServerSession {
             let query =
                 Query::Next { after: sender.receiver_has(), scope: sender.scope().clone(), bytes_max: BUNDLE_BYTES };
             if let Page::Transactions { withheld: Some(_), .. } = store.read(&query)? {
-                mine = withheld::with_notice(mine);
+                mine = withheld::with_notice(mine, withheld::notice(&session.theirs));
             }
         }
         Ok(encode_hello(&mine))

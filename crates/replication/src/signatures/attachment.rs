@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::forget::is_order;
+use gundb_core::retention::Hole;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{SiteId, Transaction};
 use gundb_trust::signatures::{LaneProof, declaration_id};
@@ -11,9 +12,10 @@ use uuid::Uuid;
 const PROOFS: u8 = 1;
 const DECLARATION: u8 = 2;
 const DEFINERS: u8 = 3;
+const HOLES: u8 = 4;
 /// Minimum bytes of a declaration: a site, a key and a signature.
 const DECLARATION_BYTES_MIN: usize = 112;
-/// Maximum number of proofs, of declarations and of definers that are read from one bundle.
+/// Maximum number of proofs, of declarations, of definers and of holes that are read from one bundle.
 const ENTRIES_MAX: usize = 100_000;
 
 /// The statements about authors that come with a bundle. Releases before 0.4.0 send none.
@@ -25,6 +27,8 @@ pub struct Signatures {
     pub declarations: Vec<Vec<u8>>,
     /// Sites whose definitions count at the sender; None if it does not say.
     pub definers: Option<BTreeSet<SiteId>>,
+    /// Holes before events of the bundle, and those at which lanes are not sent.
+    pub holes: Vec<Hole>,
 }
 
 impl Signatures {
@@ -40,6 +44,9 @@ impl Signatures {
             put(DEFINERS, &Vec::from_iter(definers.iter().flat_map(|site| site.0.into_bytes())));
         }
         self.declarations.iter().for_each(|declaration| put(DECLARATION, declaration));
+        if !self.holes.is_empty() {
+            put(HOLES, &Vec::from_iter(self.holes.iter().flat_map(Hole::to_bytes)));
+        }
         self.proofs.iter().for_each(|proof| proof.encode(&mut proofs));
         if !proofs.is_empty() {
             put(PROOFS, &proofs);
@@ -65,6 +72,7 @@ impl Signatures {
                     let sites = value.as_chunks().0.iter().take(ENTRIES_MAX);
                     all.definers = Some(sites.map(|site| SiteId(Uuid::from_bytes(*site))).collect());
                 }
+                HOLES => all.holes = value.chunks(Hole::BYTES).filter_map(Hole::from_bytes).take(ENTRIES_MAX).collect(),
                 _ => {}
             }
             bytes = rest;
@@ -75,6 +83,7 @@ impl Signatures {
     /// Adds the signatures of another part of the same transaction.
     pub fn append(&mut self, other: Signatures) {
         self.proofs.extend(other.proofs);
+        self.holes.extend(other.holes);
         let mut known = BTreeSet::from_iter(self.declarations.iter().map(|bytes| declaration_id(bytes)));
         self.declarations.extend(other.declarations.into_iter().filter(|bytes| known.insert(declaration_id(bytes))));
         if let Some(definers) = other.definers {

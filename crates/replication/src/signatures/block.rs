@@ -5,8 +5,12 @@
 //!
 //! Invariant: if any event of a proof is held, so is its whole body. Leaves of the body are read from the events.
 
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use gundb_core::retention::{Hole, Removal};
 use gundb_core::{Dot, LaneKey, Seq};
-use gundb_trust::signatures::{Hash, LaneProof, block_of, lane_of};
+use gundb_trust::signatures::{Author, Gap, Hash, LaneProof, Leaf, block_of, lane_of};
 
 use super::log::{Contexts, SignedLog, Writes, hash_after};
 
@@ -24,6 +28,20 @@ impl StoredProof {
         let body_last = self.proof.body_last();
         let leaves = self.proof.tail.get(..seq.checked_sub(body_last)? as usize)?;
         Some(hash_after(self.after_body, leaves, self.proof.ends_from(body_last + 1)))
+    }
+
+    /// Ends the body before a hole, or else begins the proof at its anchor. `body` has the leaves of the present body.
+    fn leave_out(&mut self, hole: &Hole, body: &[Leaf]) {
+        let (old, first) = (self.proof.clone(), self.proof.first.seq);
+        let (start, end) = match first < hole.first {
+            true => (first, hole.first.min(old.body_last() + 1)),
+            false => (hole.anchor.seq, hole.anchor.seq.max(old.body_last() + 1)),
+        };
+        let mut leaves = [body, &old.tail].concat();
+        self.proof.tail = leaves.split_off((end - first) as usize);
+        self.after_body = hash_after(old.before, &leaves, &old.ends);
+        leaves.truncate((start - first) as usize);
+        self.proof.begin_at(start, hash_after(old.before, &leaves, &old.ends));
     }
 }
 
@@ -62,7 +80,9 @@ impl Writes {
         let is_continued = |old: &&StoredProof| {
             old.proof.first.seq < first && old.proof.last() <= last && old.hash_at(first - 1) == Some(new.proof.before)
         };
-        if let Some(old) = proofs.iter().find(is_continued).filter(|_| new.proof.body_last() <= head) {
+        if let Some(old) = proofs.iter().find(is_continued).filter(|_| new.proof.body_last() <= head)
+            && holds_all(log, &place.0, old.proof.body_last() + 1..=first - 1)?
+        {
             let earlier = old.proof.ends.iter().take((first - old.proof.first.seq) as usize);
             new.proof.ends = earlier.chain(&new.proof.ends).copied().collect();
             (new.proof.first, new.proof.before) = (old.proof.first, old.proof.before);
@@ -72,6 +92,33 @@ impl Writes {
         self.blocks.insert(place, encode(&proofs));
         Ok(())
     }
+}
+
+fn holds_all<L: SignedLog>(log: &L, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<bool, L::Error> {
+    Ok(seqs.is_empty() || log.marks(lane, seqs.clone())?.len() == seqs.count())
+}
+
+/// Returns the writes that go with a removal: its hole, and proofs that do without its events. Call it before these are
+/// deleted, while nobody applies events of their site.
+pub fn before_dropping<L: SignedLog>(log: &L, removal: &Removal) -> Result<Writes, L::Error> {
+    let (hole, first, anchor) = (removal.hole, removal.first.dot.seq, removal.hole.anchor.seq);
+    let (lane, mut author) = (lane_of(&hole.anchor), Author::read(log, hole.anchor.site)?);
+    author.close_gap(Gap { first: Dot { seq: hole.first, ..hole.anchor }, last: anchor - 1 });
+    let mut writes = Writes { holes: vec![hole], changes: author.into_changes(), ..Writes::default() };
+    let marks = if lane.site == log.site() { Vec::new() } else { log.marks(&lane, first..=anchor - 1)? };
+    for block in BTreeSet::from_iter(marks.iter().map(|mark| block_of(mark.seq))) {
+        let mut proofs = read(log, &lane, block)?;
+        proofs.retain(|one| one.proof.first.seq < hole.first || one.proof.last() >= anchor);
+        for one in proofs.iter_mut().filter(|one| one.proof.first.seq < anchor) {
+            let body = one.proof.first.seq..=one.proof.body_last();
+            Contexts::default()
+                .stored_leaves(log, &lane, body)?
+                .into_iter()
+                .for_each(|body| one.leave_out(&hole, &body));
+        }
+        writes.blocks.insert((lane, block), encode(&proofs));
+    }
+    Ok(writes)
 }
 
 /// Returns the writes that keep proofs usable when the ends of lanes are removed, each from one of these events on.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use gundb_core::apply::Problem;
+use gundb_core::retention::{Hole, Window};
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, Transaction};
 use gundb_trust::signatures::{Hash, Leaf, context, outline_hash};
 use gundb_trust::{Change, Keyring};
@@ -48,15 +49,21 @@ pub trait SignedLog: Keyring {
     fn proofs(&self, lane: &LaneKey, block: u64) -> Result<Option<Vec<u8>>, Self::Error>;
     /// Returns the other sites whose definitions count here.
     fn definers(&self) -> Result<BTreeSet<SiteId>, Self::Error>;
+    /// Returns [`Window::all`] of this site.
+    fn own_windows(&self) -> Result<Vec<Window>, Self::Error> {
+        Ok(Vec::new())
+    }
 }
 
 /// Changes that a store makes in the transaction in which it has asked for them.
 #[derive(Clone, Default)]
 pub struct Writes {
-    /// The proofs of blocks of lanes, in place of the stored ones.
+    /// The proofs of blocks of lanes, in place of the stored ones. An empty block is deleted.
     pub blocks: BTreeMap<(LaneKey, u64), Vec<u8>>,
     /// Notes to store, and [`Change::ReviewSessions`].
     pub changes: Vec<Change>,
+    /// Holes, each in place of one with the same anchor. A missing one replaces none.
+    pub holes: Vec<Hole>,
     /// Refused events.
     pub evidence: Vec<Evidence>,
 }

@@ -20,7 +20,7 @@ mod signer;
 mod verifier;
 
 pub use attachment::Signatures;
-pub use block::before_removal;
+pub use block::{before_dropping, before_removal};
 pub use log::{Evidence, Mark, SignedLog, Writes};
 pub use signer::{Signer, before_new_identity};
 pub use verifier::Verifier;

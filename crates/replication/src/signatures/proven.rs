@@ -19,6 +19,8 @@ struct Verified {
     proof: LaneProof,
     /// The hash after each event.
     hashes: Vec<Hash>,
+    /// The last event that came with the proof. A hole may follow it.
+    delivered: Seq,
 }
 
 /// The word of a delivery's proofs on an event.
@@ -89,7 +91,7 @@ impl Proven {
             }
             valid.insert(claim);
             proof.tail = leaves;
-            let mut verified = Verified { proof, hashes };
+            let mut verified = Verified { proof, hashes, delivered: body.last };
             if is_wanted {
                 author.close_gap(Gap { last: body.last.min(head), ..body });
             } else if body.first.seq <= head {
@@ -157,7 +159,7 @@ impl Proven {
                 // A transaction is stored whole, so the first one needs no leaves even if it waits.
                 let first_ends = first.seq + one.proof.ends.iter().take_while(|end| **end == 0).count() as u64;
                 let head = held.get(first.site, first.stream, first.lane);
-                let after_body = one.end_body_at(head.max(first_ends));
+                let after_body = one.end_body_at(head.max(first_ends).min(one.delivered));
                 writes.add_proof(log, StoredProof { proof: one.proof, after_body }, head)?;
             }
         }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::bundle::{Bundle, SignedBundle};
+use gundb_core::retention::Hole;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId};
 use gundb_trust::signatures::{
@@ -46,6 +47,9 @@ pub struct Signer {
     gap_blocks: u64,
     for_page: Signatures,
     for_gaps: Vec<LaneProof>,
+    /// The holes of the last page, and those that have last caused a bundle.
+    holes: Vec<Hole>,
+    told_holes: Vec<Hole>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,6 +112,9 @@ impl Signer {
             self.gap_blocks = (bytes_max / BYTES_FOR_GAP_BLOCK).clamp(1, GAP_BLOCKS_MAX);
             (self.presumed, self.contexts, self.large_ends) = (after.clone(), Contexts::default(), None);
         }
+        if let Page::Transactions { holes, .. } | Page::Large { holes, .. } = &page {
+            self.holes.clone_from(holes);
+        }
         let is_empty = matches!(&page, Page::Transactions { transactions, .. } if transactions.is_empty());
         if !is_empty || !receiver.gaps.is_empty() {
             if self.key.is_none() {
@@ -116,8 +123,9 @@ impl Signer {
             store.sign(self, &page)?;
         }
         if let Page::Transactions { held_back, .. } = &mut page {
-            // The sender then asks what the receiver holds, and that bundle carries the proofs.
-            *held_back |= !self.for_gaps.is_empty();
+            // The sender then asks what the receiver holds, and that bundle carries the proofs and the holes.
+            *held_back |=
+                !self.for_gaps.is_empty() || is_empty && !self.holes.is_empty() && self.holes != self.told_holes;
         }
         Ok(page)
     }
@@ -135,6 +143,12 @@ impl Signer {
         }
         if self.large_ends.is_none() {
             signatures.proofs.append(&mut self.for_gaps);
+        }
+        if !self.holes.is_empty() {
+            let events = bundle.transactions.iter().flat_map(|transaction| &transaction.events);
+            let sent = BTreeSet::from_iter(events.map(|event| event.dot));
+            signatures.holes.extend(self.holes.iter().filter(|hole| !hole.is_taken() || sent.contains(&hole.anchor)));
+            self.told_holes.clone_from(&self.holes);
         }
         SignedBundle { bundle, signatures: signatures.encode() }
     }
@@ -163,7 +177,7 @@ impl Signer {
             }
         }
         let proofs = self.prove(log, &lanes)?.into_iter().map(|(proof, _)| proof).collect();
-        self.for_page = Signatures { proofs, declarations: Vec::new(), definers: Some(BTreeSet::new()) };
+        self.for_page = Signatures { proofs, definers: Some(BTreeSet::new()), ..Signatures::default() };
         let mut last_site = None;
         for (lane, segment) in &lanes {
             let Some(first) = segment.marks.first().map(|mark| dot(lane, mark.seq)) else { continue };
@@ -240,7 +254,8 @@ impl Signer {
         for (lane, Segment { marks, ends }) in lanes {
             let (leaves, mut done) = (self.contexts.leaves(log, lane, marks)?, 0);
             while let Some(first) = marks.get(done).filter(|_| done < leaves.len()).map(|mark| dot(lane, mark.seq)) {
-                let in_block = done..leaves.len().min(done + (BLOCK - (first.seq - 1) % BLOCK) as usize);
+                let block = (first.seq..=(block_of(first.seq) + 1) * BLOCK).zip(marks.iter().skip(done));
+                let in_block = done..leaves.len().min(done + block.take_while(|(seq, mark)| *seq == mark.seq).count());
                 let leaves = leaves.get(in_block.clone()).unwrap_or_default();
                 if lane.site == log.site() {
                     own.push(self.own_proof(log, first, leaves, ends.get(in_block.clone()).unwrap_or_default())?);

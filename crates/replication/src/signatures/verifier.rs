@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::{Problem, Refusal, Verdict, firsts};
 use gundb_core::forget::{is_blank, is_shortened};
+use gundb_core::retention::{Cause, Hole};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, SiteId, Transaction};
@@ -101,8 +102,8 @@ impl Verifier {
     }
 
     /// Takes the refused transactions out of a delivery of whole ones, and gives the others the ends and the epochs
-    /// that their authors have signed.
-    pub fn check<L: SignedLog>(&mut self, log: &L, delivery: &mut Delivery) -> Result<(), L::Error> {
+    /// that their authors have signed. Returns the writes to make before they are judged.
+    pub fn check<L: SignedLog>(&mut self, log: &L, delivery: &mut Delivery) -> Result<Writes, L::Error> {
         let Delivery { transactions, epochs, refused, signatures, .. } = delivery;
         self.proven.contexts.read(log, epochs.iter().map(|record| record.epoch))?;
         self.verify(log, transactions, epochs, signatures)?;
@@ -128,7 +129,7 @@ impl Verifier {
         let mut examined = self.examined.iter();
         transactions.retain(|_| examined.next().is_some_and(|examined| examined.refusal.is_none()));
         epochs.retain(|record| self.used.contains(&record.epoch) && self.is_known(record));
-        Ok(())
+        Ok(Writes { holes: self.holes(log, transactions, &signatures.holes)?, ..Writes::default() })
     }
 
     /// Examines the next part of a transaction that is too large for memory. Returns the writes for its proofs.
@@ -140,9 +141,12 @@ impl Verifier {
         self.verify(log, transactions, epochs, signatures)?;
         self.of_parts.1 |= !epochs.iter().all(|record| self.is_known(record));
         let (mut examined, mut writes) = (self.examined.pop().unwrap_or_default(), Writes::default());
-        for transaction in transactions {
+        for transaction in transactions.iter() {
             self.examine(log, transaction, &mut examined)?;
             examined.told_ends = examined.told_ends.max(Some(transaction.greatest_stamp()));
+        }
+        if examined.refusal.is_none() {
+            writes.holes = self.holes(log, transactions, &signatures.holes)?;
         }
         let is_kept = |first: &Dot| examined.refusal.is_none() || self.held.covers(first);
         self.proven.store(log, &self.held, is_kept, &mut writes)?;
@@ -206,6 +210,28 @@ impl Verifier {
             self.writes.changes.extend(author.into_changes());
         }
         Ok((verdicts, self.writes))
+    }
+
+    /// Returns the holes to note. One is taken only with its anchor, which has passed and is old enough.
+    fn holes<L: SignedLog>(&self, log: &L, passed: &[Transaction], told: &[Hole]) -> Result<Vec<Hole>, L::Error> {
+        if told.is_empty() {
+            return Ok(Vec::new());
+        }
+        let windows = BTreeMap::from_iter(log.own_windows()?.into_iter().map(|window| (window.0.stream_id(), window)));
+        let events = BTreeMap::from_iter(passed.iter().flat_map(|one| &one.events).map(|event| (event.dot, event)));
+        let note = |hole: &Hole| {
+            let Dot { site, stream, lane, .. } = hole.anchor;
+            let hole = Hole { first: hole.first.max(self.held.get(site, stream, lane) + 1), ..*hole };
+            if !hole.is_taken() {
+                return Some(hole);
+            }
+            let Event { hlc, .. } =
+                **events.get(&hole.anchor).filter(|one| one.chain_after(&hole.chain) == one.chain)?;
+            let cause = windows.get(&stream).map_or(Cause::Missing, |window| window.cause(hlc, log.now_ms()));
+            Some(Hole { hlc, cause, ..hole })
+        };
+        let is_lacking = |hole: &&Hole| hole.anchor.stream != system_stream() && !self.held.covers(&hole.last());
+        Ok(told.iter().filter(is_lacking).filter_map(note).collect())
     }
 
     fn is_known(&self, record: &EpochRecord) -> bool {

@@ -125,7 +125,7 @@ impl Site {
                 delivery = Delivery::default();
             }
         } else {
-            verifier.check(self, &mut delivery)?;
+            self.make(verifier.check(self, &mut delivery)?);
         }
         match self.mutation {
             Some(Mutation::EpochsBelieved) => delivery.epochs.clone_from(&told.epochs),

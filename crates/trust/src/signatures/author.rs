@@ -280,7 +280,7 @@ impl Author {
     /// Returns that refusal, unless its event has arrived since.
     pub(crate) fn refused_event<K: Keyring>(&self, keyring: &K) -> Result<Option<&Unproven>, K::Error> {
         match self.open_refusal(keyring)? {
-            Some(unproven) if keyring.event(&unproven.dot)?.is_none() => Ok(Some(unproven)),
+            Some(unproven) if !keyring.clock()?.covers(&unproven.dot) => Ok(Some(unproven)),
             _ => Ok(None),
         }
     }

@@ -55,6 +55,11 @@ pub(crate) fn requests<K: Keyring>(keyring: &K) -> Result<u64, K::Error> {
     Ok(keyring.notes(ASKED)?.iter().try_fold(0, |sum, note| parse(note).map(|ms: u64| ms.wrapping_add(sum)))?)
 }
 
+/// Returns the changes that make all sessions begin anew, since this site's hello has changed.
+pub fn new_hellos(now_ms: u64) -> Vec<Change> {
+    vec![Change::Note(format!("{ASKED}hello"), Some(json(&now_ms))), Change::ReviewSessions]
+}
+
 fn inviter_note(own: SiteId) -> String {
     format!("inviter/{own}")
 }

@@ -136,6 +136,7 @@ impl Site {
             now_ms: self.now_ms,
             abridgement: Default::default(),
             signing: Vec::new(),
+            windows: Vec::new(),
         })
     }
 

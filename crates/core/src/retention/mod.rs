@@ -1,0 +1,48 @@
+//! Retention: a site drops old events of a stream, once other sites have acknowledged them.
+//!
+//! Dropped events leave a *hole* in their lane. The event after a hole is its *anchor*.
+//!
+//! Invariants: a clock covers a dot if the site holds the event, or if the dot lies in a hole. An anchor is held whole
+//! and is old itself, so its signed stamp proves the age of its hole, and the last event of a lane stays. Orders to
+//! forget stay too.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `hole` | holes, and where one may be made |
+//! | `setting` | the retention of each site, as events of the system stream |
+//! | `window` | the holes that a site takes from its peers |
+//! | `plan` | the events that may be dropped now |
+//! | `status` | the reason why old events stay; the health check |
+
+mod hole;
+mod plan;
+mod setting;
+mod status;
+mod window;
+
+use std::collections::BTreeSet;
+
+use crate::forget::Log;
+use crate::{Clock, Dot, Event, Hlc, StreamId};
+
+pub use hole::{Cause, Hole, chain_before, next_hole, obsolete};
+pub use plan::{Plan, Removal, acknowledgement_due, changes_views};
+pub use setting::{Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked};
+pub use status::{Blocker, finding, gaps};
+pub use window::{HoleLimits, Window};
+
+/// A log whose lanes may have holes.
+pub trait RetainedLog: Log {
+    /// Returns the event at a dot, or else the next one of its lane.
+    fn event_from(&self, dot: &Dot) -> Result<Option<Event>, Self::Error>;
+    /// Returns the holes of one stream, or of all.
+    fn holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>, Self::Error>;
+    /// Returns the stamp from which views show the events of a stream; None if they show all.
+    fn since(&self, stream: &str) -> Result<Option<Hlc>, Self::Error>;
+    /// Returns the consumers of a stream, each with the events that it will not read again.
+    fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>, Self::Error>;
+    /// Returns the orders to forget of a stream, also those that are not carried out yet.
+    fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Self::Error> {
+        Ok(self.records()?.iter().map(|record| record.dot).filter(|dot| dot.stream == stream).collect())
+    }
+}

@@ -1,0 +1,234 @@
+//! The retention of each site. A site states its own in the system stream, so its keeper knows of it.
+//!
+//! Invariant: a keeper that relies on a keeper itself keeps longer. So sites cannot rely on each other in a circle.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::forget::{DAY_MS, Log, NewEvent};
+use crate::members::Members;
+use crate::sync::filter::{SYSTEM_STREAM, system_stream};
+use crate::tracked::TABLE_TRACKED;
+use crate::{Event, Hlc, SiteId, StreamId, as_text};
+
+/// Type of the events that state a site's retention of a stream.
+pub const RETENTION_SET: &str = "RetentionSet";
+/// Key of all these events, so that an index finds them.
+const KEY: &str = "retention/";
+/// The periods that events can be kept for.
+const KEEP_MS: std::ops::RangeInclusive<u64> = 1_000..=36_600 * DAY_MS;
+
+/// One site's retention of one stream.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Setting {
+    /// Name of the stream.
+    pub stream: String,
+    /// Age from which on events are dropped; None if all are kept.
+    pub keep_ms: Option<u64>,
+    /// The site that must hold an event before it is dropped. Without one, all members must have had it.
+    pub keeper: Option<Keeper>,
+    /// The owner has given up the events before this stamp that peers have dropped.
+    #[serde(with = "as_text::optional")]
+    pub gaps_before: Option<Hlc>,
+}
+
+/// The site that holds the events which another drops.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keeper {
+    /// The name that the owner has given.
+    pub name: String,
+    /// None if that is the name of a peer which has not answered yet.
+    #[serde(with = "as_text::optional", default)]
+    pub site: Option<SiteId>,
+}
+
+/// The reason why a setting is refused, or has no effect.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum RetentionError {
+    #[error("the stream of definitions keeps all its events")]
+    Definitions,
+    #[error("the history of a tracked table keeps all its events")]
+    Tracked,
+    #[error("keep must be between one second and a hundred years")]
+    Keep,
+    #[error("a site cannot be its own keeper")]
+    Itself,
+    #[error("keeper \"{0}\" is retired or revoked")]
+    KeeperGone(String),
+    #[error("keeper \"{0}\" does not exchange the stream with this site")]
+    KeeperLacksStream(String),
+    #[error("keeper \"{0}\" does not keep the stream long enough")]
+    KeeperKeepsLess(String),
+    #[error("this site and \"{0}\" cannot be each other's keeper")]
+    EachOther(String),
+    #[error("site \"{0}\" relies on this site to keep the stream longer")]
+    ReliedOn(String),
+    #[error("these views would show only the events that are kept: {}", .0.join(", "))]
+    Views(Vec<String>),
+}
+
+impl RetentionError {
+    /// Returns the next step. The caller adds its own for [`RetentionError::Views`].
+    pub fn hint(&self) -> Option<&'static str> {
+        match self {
+            Self::KeeperKeepsLess(_) | Self::ReliedOn(_) => Some(
+                "A keeper must keep events at least as long as its sites do, and longer if it has a keeper itself.",
+            ),
+            Self::KeeperLacksStream(_) => Some("Let the filters at both ends pass the stream, or name another keeper."),
+            Self::KeeperGone(_) | Self::EachOther(_) | Self::Itself => Some("Name another keeper."),
+            _ => None,
+        }
+    }
+}
+
+impl Setting {
+    /// Returns the id of the stream.
+    pub fn stream_id(&self) -> StreamId {
+        StreamId::of_name(&self.stream)
+    }
+
+    /// Returns the event that states the setting.
+    pub fn event(&self, id: Uuid) -> NewEvent {
+        let data = serde_json::to_string(self).unwrap_or_default();
+        NewEvent { id, kind: RETENTION_SET.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
+    }
+
+    /// Returns the setting with the site of its keeper, once the peer of that name has answered.
+    pub fn with_keeper_found<E>(
+        &self,
+        site_of_peer: impl FnOnce(&str) -> Result<Option<SiteId>, E>,
+    ) -> Result<Option<Setting>, E> {
+        let Some(Keeper { name, site: None }) = &self.keeper else { return Ok(None) };
+        let found = |site| Setting { keeper: Some(Keeper { name: name.clone(), site: Some(site) }), ..self.clone() };
+        Ok(site_of_peer(name)?.map(found))
+    }
+
+    /// Returns the time between two acknowledgements of the sites on which the setting relies.
+    pub fn pause_ms(&self) -> Option<u64> {
+        self.keep_ms.map(|keep_ms| step_ms(keep_ms).max(keep_ms.min(DAY_MS / 24)).min(DAY_MS))
+    }
+
+    /// Returns true if views show less with this setting than with the other.
+    pub fn keeps_less_than(&self, other: &Setting) -> bool {
+        self.keep_ms.unwrap_or(u64::MAX) < other.keep_ms.unwrap_or(u64::MAX)
+    }
+
+    pub(super) fn is_kept_by(&self, site: SiteId) -> bool {
+        self.keeper.as_ref().is_some_and(|keeper| keeper.site == Some(site))
+    }
+
+    /// Returns true if a site with this setting can be the keeper of one with the other.
+    fn outlasts(&self, other: &Setting) -> bool {
+        self.keep_ms.is_none() || self.keep_ms > other.keep_ms || self.keep_ms == other.keep_ms && self.keeper.is_none()
+    }
+}
+
+/// Returns the step in which a window moves.
+pub(super) fn step_ms(keep_ms: u64) -> u64 {
+    (keep_ms / 8).max(1)
+}
+
+/// Returns the beginning of a window at a time. Sites that keep events equally long have the same steps.
+pub(super) fn window_at(now_ms: u64, keep_ms: u64) -> Hlc {
+    stamp(now_ms.saturating_sub(keep_ms) / step_ms(keep_ms) * step_ms(keep_ms))
+}
+
+pub(super) fn stamp(ms: u64) -> Hlc {
+    Hlc::new(ms, 0).unwrap_or(Hlc::MIN)
+}
+
+/// Returns true if any site has made a stream the history of a table.
+pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
+    Ok(log.events_of_key(system_stream(), stream, usize::MAX)?.iter().any(|event| event.kind == TABLE_TRACKED))
+}
+
+/// The last setting of each site for each stream.
+#[derive(Debug, Clone)]
+pub struct Settings {
+    pub(super) own: SiteId,
+    pub(super) all: BTreeMap<(SiteId, String), (Setting, Event)>,
+}
+
+impl Settings {
+    /// Reads the settings. Each counts for its author alone, so it needs no trust.
+    pub fn read<L: Log>(log: &L) -> Result<Settings, L::Error> {
+        let mut events = log.events_of_key(system_stream(), KEY, usize::MAX)?;
+        events.sort_by(Event::cmp_total);
+        let entry = |event: Event| {
+            let setting: Setting = serde_json::from_str(&event.data).ok().filter(|_| event.kind == RETENTION_SET)?;
+            let is_valid = setting.stream != SYSTEM_STREAM && setting.keep_ms.is_none_or(|ms| KEEP_MS.contains(&ms));
+            is_valid.then(|| ((event.dot.site, setting.stream.clone()), (setting, event)))
+        };
+        Ok(Settings { own: log.site(), all: events.into_iter().filter_map(entry).collect() })
+    }
+
+    /// Returns true if no site has ever set anything.
+    pub fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    /// Returns the settings of this site, also those that have ended a retention.
+    pub fn own(&self) -> impl Iterator<Item = &Setting> {
+        self.all.iter().filter(|((site, _), _)| *site == self.own).map(|(_, (setting, _))| setting)
+    }
+
+    /// Returns this site's setting for a stream.
+    pub fn of(&self, stream: &str) -> Setting {
+        let keeps_all = || Setting { stream: stream.to_owned(), ..Setting::default() };
+        self.own().find(|setting| setting.stream == stream).cloned().unwrap_or_else(keeps_all)
+    }
+
+    /// Returns the members whose keeper this site is for a stream, with their settings.
+    pub fn dependants<'a>(
+        &'a self,
+        members: &'a Members,
+        stream: &'a str,
+    ) -> impl Iterator<Item = (SiteId, &'a Setting)> {
+        let all = self.all.iter().map(|((site, _), (setting, _))| (*site, setting));
+        all.filter(move |(site, one)| one.stream == stream && one.is_kept_by(self.own) && !members.is_gone(*site))
+    }
+
+    /// Checks a setting that this site is about to state.
+    pub fn check<L: Log<Error: From<RetentionError>>>(
+        &self,
+        log: &L,
+        members: &Members,
+        new: &Setting,
+        name_of: impl FnOnce(SiteId) -> Result<String, L::Error>,
+    ) -> Result<(), L::Error> {
+        if let Some(problem) = self.problem(log, members, new)? {
+            return Err(problem.into());
+        }
+        match self.dependants(members, &new.stream).find(|(_, theirs)| !new.outlasts(theirs)) {
+            Some((site, _)) => Err(RetentionError::ReliedOn(name_of(site)?).into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the reason why this site may drop nothing with a setting.
+    pub(super) fn problem<L: Log>(
+        &self,
+        log: &L,
+        members: &Members,
+        setting: &Setting,
+    ) -> Result<Option<RetentionError>, L::Error> {
+        Ok(Some(match (setting.keep_ms, setting.keeper.clone()) {
+            _ if setting.stream == SYSTEM_STREAM => RetentionError::Definitions,
+            (None, None) => return Ok(None),
+            (keep_ms, _) if !keep_ms.is_some_and(|ms| KEEP_MS.contains(&ms)) => RetentionError::Keep,
+            _ if is_tracked(log, &setting.stream)? => RetentionError::Tracked,
+            (_, Some(Keeper { name, site: Some(site) })) => match self.all.get(&(site, setting.stream.clone())) {
+                _ if site == self.own => RetentionError::Itself,
+                _ if members.is_gone(site) => RetentionError::KeeperGone(name),
+                Some((theirs, _)) if theirs.is_kept_by(self.own) => RetentionError::EachOther(name),
+                Some((theirs, _)) if !theirs.outlasts(setting) => RetentionError::KeeperKeepsLess(name),
+                _ => return Ok(None),
+            },
+            _ => return Ok(None),
+        }))
+    }
+}

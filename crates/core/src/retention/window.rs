@@ -1,0 +1,62 @@
+//! The holes that a site takes from its peers. Its hello names them.
+//!
+//! Invariant: a site takes a hole only if its owner has given the events up, or if they are older than the site keeps
+//! them and no consumer would read them. Only its keeper makes holes for it.
+
+use super::setting::{stamp, window_at};
+use super::{Cause, RetainedLog, Setting, Settings};
+use crate::Hlc;
+use crate::sync::message::Hello;
+
+/// A site's setting as far as it allows holes.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Window(pub Setting);
+
+/// The holes that one site may send another in a stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct HoleLimits {
+    /// The receiver takes a hole whose anchor is older than this.
+    pub taken_before: Hlc,
+    /// The sender leaves out the events before this stamp, although it holds them.
+    pub skipped_before: Option<Hlc>,
+}
+
+impl Window {
+    /// Returns the windows of this site.
+    pub fn all<L: RetainedLog>(log: &L) -> Result<Vec<Window>, L::Error> {
+        let mut windows = Vec::new();
+        for mut setting in Settings::read(log)?.own().cloned() {
+            if !log.consumers(&setting.stream)?.is_empty() || super::is_tracked(log, &setting.stream)? {
+                setting.keep_ms = None;
+            }
+            windows.extend((setting.keep_ms.is_some() || setting.gaps_before.is_some()).then_some(Window(setting)));
+        }
+        Ok(windows)
+    }
+
+    /// Returns the cause under which this site notes a peer's hole, given the stamp of its anchor.
+    pub fn cause(&self, anchor: Hlc, now_ms: u64) -> Cause {
+        match anchor {
+            _ if Some(anchor) < self.old_before(now_ms) => Cause::Retention,
+            _ if Some(anchor) < self.0.gaps_before => Cause::Accepted,
+            _ => Cause::Missing,
+        }
+    }
+
+    /// Returns the limits for the sender with the hello `mine`, if this window is in the hello `theirs`. Ages count by
+    /// the clock that is behind.
+    pub fn limits(&self, mine: &Hello, theirs: &Hello) -> HoleLimits {
+        let (Window(setting), now_ms) = (self, mine.now_ms.min(theirs.now_ms));
+        let keeper = setting.keeper.as_ref();
+        let is_keeper =
+            keeper.is_some_and(|keeper| keeper.site.map_or(keeper.name == mine.name, |site| site == mine.site));
+        HoleLimits {
+            taken_before: self.old_before(now_ms).max(setting.gaps_before).unwrap_or(Hlc::MIN),
+            skipped_before: setting.keep_ms.filter(|_| is_keeper).map(|keep_ms| window_at(now_ms, keep_ms)),
+        }
+    }
+
+    fn old_before(&self, now_ms: u64) -> Option<Hlc> {
+        self.0.keep_ms.map(|keep_ms| stamp(now_ms.saturating_sub(keep_ms)))
+    }
+}

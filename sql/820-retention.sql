@@ -1,0 +1,71 @@
+-- ====================================================================================================================
+-- gundb: retention
+--
+-- The settings are events of the type RetentionSet in gundb.definition.
+-- ====================================================================================================================
+
+CREATE TABLE gundb.hole (
+    stream uuid      NOT NULL,
+    site   uuid      NOT NULL,
+    lane   bigint    NOT NULL,
+    anchor bigint    NOT NULL,
+    first  bigint    NOT NULL,
+    hlc    gundb.hlc NOT NULL,
+    chain  uuid      NOT NULL,
+    cause  text      NOT NULL,
+    PRIMARY KEY (stream, site, lane, anchor)
+);
+COMMENT ON TABLE gundb.hole IS
+    'Events that this site does not hold: those of a lane from the seq first up to the event anchor, which has the '
+    'stamp hlc and follows from chain. cause: retention, accepted, or missing while the lane waits for them.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.hole', '');
+
+CREATE TABLE gundb.stream_window (
+    stream text      PRIMARY KEY,
+    since  gundb.hlc NOT NULL
+);
+COMMENT ON TABLE gundb.stream_window IS 'The stamp from which views show the events of a stream.';
+SELECT pg_catalog.pg_extension_config_dump('gundb.stream_window', '');
+
+CREATE FUNCTION gundb.set_retention(stream text, keep interval, kept_by text DEFAULT NULL,
+                                    shrink_views boolean DEFAULT false) RETURNS void
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_set_retention';
+COMMENT ON FUNCTION gundb.set_retention(text, interval, text, boolean) IS
+    'Lets this site drop the events of a stream that are older than keep, once all consumers here have read them and '
+    'the peer kept_by has acknowledged them. Without kept_by, all sites that hold the stream must have acknowledged '
+    'them, and they may be gone for good. keep => NULL ends that. Views then show only the events that are kept: '
+    'error 55000 for a stream with views, unless shrink_views is true. The stream need not have arrived yet. Not for '
+    'tracked tables.';
+
+CREATE FUNCTION gundb.accept_gap(stream text) RETURNS timestamptz
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_accept_gap';
+COMMENT ON FUNCTION gundb.accept_gap(text) IS
+    'Gives up the events of a stream that this site lacks and a peer has dropped, so that the later ones can come. '
+    'They are never fetched afterwards. Returns the time before which events may be missing. Error 55000 if the '
+    'check retention of gundb.health reports no such events.';
+REVOKE ALL ON FUNCTION gundb.set_retention(text, interval, text, boolean), gundb.accept_gap(text) FROM PUBLIC;
+
+CREATE FUNCTION gundb.retention_rows()
+    RETURNS TABLE (stream text, keep_ms bigint, kept_by text, since gundb.hlc, held_up_by text)
+    LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_retention_rows';
+COMMENT ON FUNCTION gundb.retention_rows() IS 'Returns the rows of gundb.retention.';
+
+CREATE VIEW gundb.retention AS
+    SELECT r.stream, pg_catalog.justify_hours(pg_catalog.make_interval(secs => r.keep_ms::float8 / 1000::float8)) AS keep,
+           r.kept_by, r.since::timestamptz AS since, r.held_up_by
+      FROM gundb.retention_rows() r;
+COMMENT ON VIEW gundb.retention IS
+    'The streams of which this site drops old events, or has dropped some. Shows the streams that you may read, and '
+    'all to members of pg_monitor.';
+COMMENT ON COLUMN gundb.retention.stream IS 'Name of the stream.';
+COMMENT ON COLUMN gundb.retention.keep IS 'Age from which on events are dropped; NULL if no more are.';
+COMMENT ON COLUMN gundb.retention.kept_by IS 'The keeper, which must hold an event before it is dropped here.';
+COMMENT ON COLUMN gundb.retention.since IS 'Views show the events from this time on; NULL while they show all.';
+COMMENT ON COLUMN gundb.retention.held_up_by IS 'Why events are still here that should be gone by now.';
+GRANT SELECT ON gundb.retention TO PUBLIC;
+
+CREATE FUNCTION gundb.judge_retention(OUT status text, OUT message text, OUT what_to_do text)
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_judge_retention';
+COMMENT ON FUNCTION gundb.judge_retention() IS 'Returns the check retention of gundb.health.';
+REVOKE ALL ON FUNCTION gundb.judge_retention() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION gundb.judge_retention() TO pg_monitor;

@@ -1,0 +1,196 @@
+//! Holes in lanes, the windows of views, and the deleting of old events.
+//!
+//! Unsafe: a lookup without a statement.
+
+use super::argument::{dots, hlc_arg, lane_arg};
+use crate::catalog::{StreamTable, lookup, own_table, table_label};
+use crate::error::{Result, internal};
+use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
+use gundb_core::retention::{Cause, Hole, Removal};
+use gundb_core::{Chain, Dot, Hlc, Lane, LaneKey, SiteId, StreamId};
+use pgrx::pg_sys;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+const HOLES: &str = "SELECT stream, site, lane, anchor, first, hlc, chain, cause FROM gundb.hole";
+
+/// Returns whether the extension's version has retention.
+pub fn retains() -> Result<bool> {
+    Ok(own_table("stream_window")?.is_some())
+}
+
+/// Returns the holes of a stream, or of all, in the active snapshot.
+pub fn holes(stream: Option<StreamId>) -> Result<Vec<Hole>> {
+    match stream {
+        Some(stream) if !has_rows(stream)? => Ok(Vec::new()),
+        Some(stream) => read(&format!("{HOLES} WHERE stream = $1"), &[arg::uuid(stream.0.as_bytes())], hole),
+        None => read(HOLES, &[], hole),
+    }
+}
+
+/// Returns the holes of a lane, in the active snapshot.
+pub fn holes_of_lane(&LaneKey { site, stream, lane }: &LaneKey) -> Result<Vec<Hole>> {
+    let dot = Dot { site, stream, lane, seq: 0 };
+    let [lane @ .., _] = dot_args(&dot);
+    read(&format!("{HOLES} WHERE (stream, site, lane) = ($1, $2, $3)"), &lane, hole)
+}
+
+/// Returns the chain from which an event follows, if a hole has all events between the seq `after` and that event.
+pub fn chain_before(after: u64, dot @ &Dot { site, stream, lane, .. }: &Dot) -> Result<Option<Chain>> {
+    Ok(gundb_core::retention::chain_before(&holes_of_lane(&LaneKey { site, stream, lane })?, after, dot))
+}
+
+/// Saves a statement for the streams that have no holes.
+fn has_rows(stream: StreamId) -> Result<bool> {
+    let (stream, mut found) = (SiteId(stream.0), false);
+    let note = |[_]: [_; 1]| {
+        found = true;
+        Ok(())
+    };
+    if retains()? {
+        // SAFETY: the first column of the table and its index.
+        unsafe { lookup::each(("hole", "hole_pkey"), vec![lookup::is_site(0, &stream)], note)? };
+    }
+    Ok(found)
+}
+
+/// Stores a hole, in place of one with the same anchor. A missing one replaces none.
+pub fn put_hole(hole: &Hole) -> Result<()> {
+    let rest =
+        [arg::int8(hole.first as i64), hlc_arg(hole.hlc)?, arg::uuid(&hole.chain.0), arg::text(hole.cause.name())];
+    let action = if hole.is_taken() { "UPDATE SET first = $5, hlc = $6, chain = $7, cause = $8" } else { "NOTHING" };
+    let statement =
+        "INSERT INTO gundb.hole VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (stream, site, lane, anchor)";
+    write(&format!("{statement} DO {action}"), &[dot_args(&hole.anchor), rest].concat())
+}
+
+/// Deletes the holes with these anchors; with `only_missing`, not those that were taken meanwhile.
+pub fn delete_holes(anchors: &[Dot], only_missing: bool) -> Result<()> {
+    let condition = if only_missing { "cause = 'missing'" } else { "true" };
+    let statement =
+        format!("DELETE FROM gundb.hole WHERE (stream, site, lane, anchor) = ($1, $2, $3, $4) AND {condition}");
+    anchors.iter().try_for_each(|anchor| write(&statement, &dot_args(anchor)))
+}
+
+/// Deletes the holes and the window of a stream that has no events any more.
+pub fn clear_retention(stream: &str) -> Result<()> {
+    write("DELETE FROM gundb.hole WHERE stream = $1", &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])?;
+    set_window(stream, None)
+}
+
+/// Returns the stamp from which views show the events of a stream, in the active snapshot.
+pub fn window(stream: &str) -> Result<Option<Hlc>> {
+    Ok(read("SELECT since FROM gundb.stream_window WHERE stream = $1", &[arg::text(stream)], |row| row.hlc(1))?.pop())
+}
+
+/// Returns true if this site has set a retention for a stream, as of now.
+pub fn drops_events(stream: &str) -> Result<bool> {
+    let (Some(site), Some(_)) = (super::site_if_any()?, own_table("definition")?) else { return Ok(false) };
+    let statement = "SELECT data->>'keep_ms' IS NOT NULL FROM gundb.definition
+                      WHERE key = 'retention/' AND site = $1 AND data->>'stream' = $2 ORDER BY hlc DESC LIMIT 1";
+    let args = [arg::uuid(site.0.as_bytes()), arg::text(stream)];
+    Ok(spi::with_latest_snapshot(|| read(statement, &args, |row| row.bool(1)))?.contains(&true))
+}
+
+/// Returns the milliseconds of an interval, in which a year has 365.25 days; 0 if it is negative.
+pub fn keep_ms(interval: pg_sys::Datum) -> Result<u64> {
+    let statement = "SELECT least(greatest(extract(epoch FROM $1) * 1000, 0), 1e18)::bigint";
+    Ok(read(statement, &[arg::of(pg_sys::INTERVALOID, Some(interval))], |row| row.int8(1))?.pop().unwrap_or(0) as u64)
+}
+
+/// Returns the streams that have a window.
+pub fn streams_with_window() -> Result<Vec<String>> {
+    read("SELECT stream FROM gundb.stream_window", &[], |row| row.text(1))
+}
+
+pub fn set_window(stream: &str, since: Option<Hlc>) -> Result<()> {
+    let upsert = "INSERT INTO gundb.stream_window VALUES ($1, $2) ON CONFLICT (stream) DO UPDATE SET since = $2";
+    match since {
+        Some(since) => write(upsert, &[arg::text(stream), hlc_arg(since)?]),
+        None => write("DELETE FROM gundb.stream_window WHERE stream = $1", &[arg::text(stream)]),
+    }
+}
+
+/// Returns the patterns of the streams that a site sends or takes, by its last hellos.
+pub fn filters_of(site: SiteId) -> Result<Vec<Vec<String>>> {
+    let statement = "SELECT filter FROM gundb.peer_state, LATERAL (VALUES (their_push), (their_pull)) f (filter)
+                      WHERE site = $1 AND filter IS NOT NULL";
+    read(statement, &[arg::uuid(site.0.as_bytes())], |row| row.text_array(1))
+}
+
+/// Returns the consumers that will read a stream once it has arrived.
+pub fn consumers_awaiting(stream: &str) -> Result<Vec<String>> {
+    read("SELECT name FROM gundb.consumer_state WHERE coalesce(stream, $1) = $1", &[arg::text(stream)], |row| {
+        row.text(1)
+    })
+}
+
+/// Returns the ids of the events of a stream that a consumer has parked.
+pub fn parked_ids(consumer: &str, stream: &str) -> Result<BTreeSet<Uuid>> {
+    let statement = "SELECT id FROM gundb.consumer_parked WHERE consumer = $1 AND stream = $2 AND NOT is_returned";
+    Ok(BTreeSet::from_iter(read(statement, &[consumer, stream].map(arg::text), |row| {
+        row.uuid(1).map(Uuid::from_bytes)
+    })?))
+}
+
+/// Returns the orders to forget of a stream that have no record yet.
+pub fn due_orders(stream: StreamId) -> Result<Vec<Dot>> {
+    let statement = "SELECT dot::text FROM gundb.forget_due WHERE stream = $1 AND is_order";
+    read(statement, &[arg::uuid(stream.0.as_bytes())], |row| row.text(1)?.parse().ok())
+}
+
+/// Deletes the events of a removal, and the rows of `gundb.span` for their transactions. `events` are their dots.
+pub fn delete_old_events(table: &StreamTable, removal: &Removal, events: &[Dot]) -> Result<()> {
+    let (Dot { site, lane, seq, .. }, label) = (removal.first.dot, table_label(table.table)?);
+    let (site, stream) = (arg::uuid(site.0.as_bytes()), arg::uuid(table.stream.0.as_bytes()));
+    let range = [site, lane_arg(lane)?, arg::int8(seq as i64), arg::int8(removal.anchor.dot.seq as i64)];
+    let statement =
+        format!("DELETE FROM ONLY {label} WHERE site = $1 AND lane = $2 AND seq >= $3 AND seq < $4 RETURNING xact");
+    let mut transactions = as_table_owner(table.table, || {
+        spi::connect(|spi| {
+            Ok(Vec::from_iter(spi.run(&statement, &range, Mode::Latest, 0)?.iter().map(|row| row.hlc(1))))
+        })
+    })?;
+    if transactions.len() != events.len() {
+        return Err(internal(format!("a trigger or policy of {label} keeps old events from being deleted")));
+    }
+    transactions.retain(|xact| *xact != Some(removal.anchor.xact));
+    transactions.dedup();
+    let spans = [site, stream, super::argument::hlcs(transactions.into_iter())?];
+    write("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &spans)?;
+    write("DELETE FROM gundb.forget_due WHERE dot = ANY ($1)", &[dots(events.iter())?])
+}
+
+/// Returns true if transactions of other sites wait, which may refer to any epoch.
+pub fn has_staged_transactions() -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.staged LIMIT 1", &[], |_| Some(()))?.is_empty())
+}
+
+fn dot_args(dot: &Dot) -> [Arg; 4] {
+    let (lane, seq) = (arg::int8(dot.lane.to_bits() as i64), arg::int8(dot.seq as i64));
+    [arg::uuid(dot.stream.0.as_bytes()), arg::uuid(dot.site.0.as_bytes()), lane, seq]
+}
+
+fn hole(row: Row) -> Option<Hole> {
+    let (uuid, number) = (|at| row.uuid(at).map(Uuid::from_bytes), |at| row.int8(at).map(|number| number as u64));
+    let (stream, site, lane) = (StreamId(uuid(1)?), SiteId(uuid(2)?), Lane::from_bits(number(3)?)?);
+    let (anchor, name) = (Dot { site, stream, lane, seq: number(4)? }, row.text(8)?);
+    let cause = Cause::ALL.into_iter().find(|cause| cause.name() == name)?;
+    Some(Hole { anchor, first: number(5)?, hlc: row.hlc(6)?, chain: Chain(row.uuid(7)?), cause })
+}
+
+fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+    if !retains()? {
+        return Ok(Vec::new());
+    }
+    let of_row = |row: Row| of_row(row).ok_or_else(|| internal(format!("damaged row in: {statement}")));
+    as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Read, 0)?.iter().map(of_row).collect()))
+}
+
+fn write(statement: &str, args: &[Arg]) -> Result<()> {
+    if retains()? {
+        as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
+    } else {
+        Ok(())
+    }
+}

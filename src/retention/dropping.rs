@@ -1,0 +1,71 @@
+//! Moves the window of a stream's views, and deletes the events before it.
+//!
+//! Must hold: an event is deleted only while no view reads it, no view is being built, and nobody applies events of its
+//! site. Its hole is noted in the same transaction.
+
+use crate::catalog::{self, StreamTable};
+use crate::error::Result;
+use crate::forget::members;
+use crate::log::{epoch, run};
+use crate::pg::{advisory, spi};
+use crate::replication::keyring::{self, Keys};
+use crate::replication::{lanes, signatures};
+use crate::state::drop_permission;
+use crate::view::upcast::rebuild_outdated;
+use gundb_core::Hlc;
+use gundb_core::retention::{Plan, Removal, Settings, changes_views};
+use gundb_core::upcast::Upcasts;
+use gundb_replication::signatures::before_dropping;
+use gundb_trust::signatures::lane_of;
+use pgrx::pg_sys;
+
+/// Events that one transaction deletes.
+const EVENTS_AT_ONCE: u64 = 10_000;
+
+/// Moves the window if that is due, and rebuilds the views for it.
+pub fn move_window(table: &StreamTable) -> Result<()> {
+    let since = keyring::read(|keys| plan(keys, table))?.since;
+    if since != spi::with_latest_snapshot(|| catalog::window(&table.name))? {
+        catalog::set_window(&table.name, since)?;
+    }
+    rebuild_outdated(&Vec::from_iter(catalog::views_of(&table.name)?.iter().map(|view| view.relation)))
+}
+
+/// Deletes some events before the window. Returns false if none may go now.
+pub fn delete_some(table: &StreamTable) -> Result<bool> {
+    advisory::lock_contents(table.table, pg_sys::ExclusiveLock)?;
+    catalog::lock(table.table, pg_sys::RowExclusiveLock)?;
+    let (views, since, removals) = keyring::read(|keys| {
+        let (views, mut plan) = (catalog::views_of(&table.name)?, plan(keys, table)?);
+        let shown = views.iter().map(|view| Upcasts::from_texts(&view.upcasts).since);
+        plan.since = shown.fold(plan.since.min(catalog::window(&table.name)?), Option::min);
+        Ok((views, plan.since, plan.removals(keys.log()?, EVENTS_AT_ONCE)?))
+    })?;
+    advisory::lock_origins(removals.iter().map(|removal| removal.first.dot.site))?;
+    let mut are_views_changed = false;
+    for removal in &removals {
+        are_views_changed |= keyring::read(|keys| remove(keys, table, removal, since.filter(|_| !views.is_empty())))?;
+    }
+    for Removal { first, anchor, .. } in &removals {
+        spi::with_latest_snapshot(|| epoch::release(first.epoch_id(), anchor.epoch))?;
+    }
+    views.iter().filter(|_| are_views_changed).try_for_each(|view| catalog::rebuild_view(view.relation))?;
+    Ok(!removals.is_empty())
+}
+
+fn plan(keys: &Keys, table: &StreamTable) -> Result<Plan> {
+    let log = keys.log()?;
+    Plan::of(log, &members::read(log)?, &Settings::read(log)?, &table.name, run::now_ms())
+}
+
+/// Returns true if the removal changes views that show the events from `since` on.
+fn remove(keys: &Keys, table: &StreamTable, removal: &Removal, since: Option<Hlc>) -> Result<bool> {
+    let (lane, last) = (lane_of(&removal.first.dot), removal.hole.last().seq);
+    let (dots, ids): (Vec<_>, Vec<_>) = lanes::ids(table, &lane, removal.first.dot.seq..=last)?.into_iter().unzip();
+    let is_change = since.map_or(Ok(false), |since| changes_views(keys.log()?, table.stream, &ids, since))?;
+    let writes = before_dropping(keys, removal)?;
+    catalog::delete_holes(&removal.replaced, false)?;
+    signatures::write(writes)?;
+    catalog::discard_originals(&dots)?;
+    drop_permission::allowed(|| catalog::delete_old_events(table, removal, &dots)).map(|()| is_change)
+}

@@ -1,0 +1,13 @@
+//! Dropping of old events. [`gundb_core::retention`] decides.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `setting` | `set_retention` and `accept_gap` |
+//! | `dropping` | moving the window of views, and deleting events |
+//! | `status` | `gundb.retention` and the health check |
+
+pub mod dropping;
+mod setting;
+mod status;
+
+pub use setting::{refuse_if_relied_on, state_setting};

@@ -1,0 +1,176 @@
+//! Retention between PostgreSQL sites, with a window of one second. `docs/proof.md` lists the cases.
+
+use crate::scripted::until;
+use gundb_clusters::sites::url;
+use gundb_clusters::{Cluster, Postgres, Session, Stop};
+
+const SETTINGS: [(&str, &str); 2] = [("gundb.reconnect_max", "1"), ("max_worker_processes", "16")];
+const HEALTH: &str = "(SELECT status || ' ' || message FROM gundb.check_health('retention'))";
+const VIEW: &str = "SELECT gundb.define_view('totals', $$SELECT key, count(*) AS n FROM readings GROUP BY key$$)";
+const KEPT_BY_HUB: &str = "SELECT gundb.set_retention('readings', '1 s', 'hub', shrink_views => true)";
+
+async fn site(server: &Cluster, name: &str) -> Session {
+    let site = server.database(name).await;
+    site.run(&format!("SELECT gundb.set_site_name('{name}'), gundb.grant_peer('postgres', accept => 'any')")).await;
+    site
+}
+
+fn dial(server: &Cluster, name: &str) -> String {
+    format!("SELECT gundb.add_peer('{name}', '{}')", url(server.home(), "postgres", name))
+}
+
+async fn hub_and_gateway(of_hub: &Cluster, of_gateway: &Cluster) -> (Session, Session) {
+    let (hub, gateway) = (site(of_hub, "hub").await, site(of_gateway, "gateway").await);
+    gateway.run(&format!("SELECT gundb.create_stream('readings'); {}", dial(of_hub, "hub"))).await;
+    has(&hub, 0).await;
+    (hub, gateway)
+}
+
+async fn write(site: &Session, key: &str, count: u32) {
+    site.run(&format!("INSERT INTO readings (type, key) SELECT 'Read', '{key}' FROM generate_series(1, {count})"))
+        .await;
+}
+
+/// Waits until a site holds so many readings, and checks that they are sound.
+async fn has(site: &Session, count: u32) {
+    until(site, "SELECT to_regclass('readings') IS NOT NULL").await;
+    until(site, &format!("SELECT count(*) = {count} FROM readings WHERE type = 'Read'")).await;
+    assert_eq!(site.rows("SELECT * FROM gundb.verify()").await, [[""; 5]; 0]);
+    assert_eq!(site.value("SELECT count(*) FROM gundb.refused").await, "0");
+}
+
+async fn is_held_up(site: &Session, by: &str) {
+    until(site, &format!("SELECT {HEALTH} LIKE 'WARNING%{by}.'")).await;
+    assert_eq!(site.value("SELECT held_up_by FROM gundb.retention").await, by);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_read() {
+    let lazy = [SETTINGS[0], ("synchronous_commit", "off"), ("wal_writer_delay", "10000")];
+    let (server, other) =
+        (Cluster::start(&Postgres::fifteen(), &lazy), Cluster::start(&Postgres::fifteen(), &SETTINGS));
+    let (hub, gateway) = hub_and_gateway(&server, &other).await;
+    hub.run(VIEW).await;
+    gateway.run(&format!("{VIEW}; {KEPT_BY_HUB}")).await;
+    write(&gateway, "a", 10_300).await;
+    has(&gateway, 1).await;
+    gateway.run("SELECT gundb.pause_peer('hub')").await;
+    server.stop(Stop::Immediate);
+    write(&gateway, "b", 20).await;
+    server.launch();
+    let hub = server.connect("hub").await;
+    assert_eq!(hub.value("SELECT n FROM totals").await, "10300");
+    is_held_up(&gateway, "keeper hub").await;
+    has(&gateway, 21).await;
+    assert_eq!(gateway.rows("SELECT key, n FROM totals").await, [["b", "20"]]);
+
+    gateway.run("SELECT gundb.create_consumer('alarm', 'readings'), gundb.resume_peer('hub')").await;
+    is_held_up(&gateway, "consumer alarm").await;
+    has(&gateway, 21).await;
+    gateway.run("SELECT gundb.park('alarm', id, 'later') FROM gundb.consume('alarm') WHERE seq = 10311").await;
+    has(&gateway, 10).await;
+    gateway.run("SELECT gundb.drop_consumer('alarm')").await;
+    has(&gateway, 1).await;
+    assert_eq!(gateway.value("SELECT count(*) FROM totals").await, "0");
+    let digest = "SELECT gundb.digest('readings')";
+    assert_eq!(gateway.value(digest).await, hub.value(digest).await);
+    assert_eq!(hub.refusal("SELECT gundb.set_retention('readings', '1 day', 'gateway', true)").await, "55000");
+    assert_eq!(hub.refusal("SELECT gundb.drop_view('totals'), gundb.drop_stream('readings')").await, "55000");
+
+    // Events that come again are neither new nor a fork.
+    for bundle in hub.rows("SELECT b FROM gundb.export_bundle() b").await {
+        gateway.run(&format!("SELECT gundb.import_bundle('{}')", bundle[0])).await;
+    }
+    has(&gateway, 1).await;
+    gateway.run("SELECT gundb.self_check('totals')").await;
+    let unwell = "SELECT count(*) = 0 FROM gundb.health WHERE status <> 'OK' AND \"check\" <> 'durability'";
+    until(&gateway, unwell).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_behind_a_relay_that_has_dropped_events_waits_for_another_peer_or_its_owner() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    write(&hub, "a", 200).await;
+    gateway.run(KEPT_BY_HUB).await;
+    has(&gateway, 1).await;
+    gateway.run("SELECT gundb.set_retention('readings', NULL)").await;
+    write(&hub, "b", 3).await;
+    has(&gateway, 4).await;
+    write(&gateway, "c", 2).await;
+    for (name, remedy, count) in
+        [("patient", dial(&server, "hub"), 205), ("hasty", "SELECT gundb.accept_gap('readings')".into(), 6)]
+    {
+        let late = site(&server, name).await;
+        late.run(&dial(&server, "gateway")).await;
+        until(&late, &format!("SELECT {HEALTH} LIKE 'CRITICAL%readings%'")).await;
+        has(&late, 2).await;
+        assert_eq!(late.value("SELECT gundb.sync_now('gateway')").await, "f");
+        late.run(&remedy).await;
+        has(&late, count).await;
+        assert_eq!(late.value(HEALTH).await, "OK This site drops no events.");
+        assert_eq!(late.refusal("SELECT gundb.accept_gap('readings')").await, "55000");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_site_joins_without_old_events_but_with_their_orders_and_signatures() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    write(&gateway, "ada", 140).await;
+    gateway.run("SELECT gundb.forget('readings', key => 'ada')").await;
+    write(&gateway, "b", 20).await;
+    gateway.run("INSERT INTO readings (type, data) SELECT 'Read', to_jsonb(repeat('x', 10000)) FROM generate_series(1, 150)").await;
+    has(&hub, 310).await;
+    until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.2 s' FROM readings").await;
+    for (name, keeper, keep) in [("shop", "hub", "1.05 s"), ("till", "shop", "1 s")] {
+        let new = site(&server, name).await;
+        new.run(&format!("{}; SELECT gundb.set_retention('readings', '{keep}', '{keeper}')", dial(&server, keeper)))
+            .await;
+        has(&new, 1).await;
+        assert_eq!(new.rows("SELECT seq FROM readings ORDER BY 1").await, [["141"], ["311"]]);
+        assert_eq!(new.value("SELECT pg_relation_size('readings')").await, "8192");
+        assert_eq!(new.value("SELECT status FROM gundb.check_health('keys')").await, "OK");
+    }
+    write(&gateway, "c", 5).await;
+    let till = server.connect("till").await;
+    until(&till, "SELECT array_agg(seq ORDER BY seq) = '{141, 316}' FROM readings").await;
+    has(&till, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_without_a_keeper_waits_for_each_member_until_that_is_retired() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    hub.run("SELECT gundb.set_retention('readings', '1 s')").await;
+    write(&hub, "a", 5).await;
+    has(&hub, 1).await;
+    has(&gateway, 5).await;
+    assert_eq!(gateway.refusal("SELECT gundb.set_retention('readings', '1 day', 'hub')").await, "55000");
+    gateway.run("SELECT gundb.drop_peer('hub')").await;
+    write(&hub, "b", 5).await;
+    is_held_up(&hub, "site gateway").await;
+    has(&hub, 6).await;
+    hub.run("SELECT gundb.retire_site('gateway')").await;
+    has(&hub, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sites_that_name_each_other_while_apart_drop_nothing() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    write(&hub, "a", 5).await;
+    has(&gateway, 5).await;
+    hub.run("BEGIN; SELECT gundb.set_retention('readings', '1 s', 'gateway')").await;
+    gateway.run(&format!("BEGIN; {KEPT_BY_HUB}")).await;
+    for site in [&hub, &gateway] {
+        site.run("COMMIT").await;
+    }
+    let witnessed = "SELECT count(DISTINCT site) = 2 FROM gundb.definition
+                      WHERE type = 'Acknowledged' AND hlc::timestamptz - '1 s'::interval > ALL (SELECT hlc::timestamptz FROM readings)";
+    for site in [&hub, &gateway] {
+        until(site, witnessed).await;
+        until(site, &format!("SELECT {HEALTH} LIKE 'WARNING%each other%'")).await;
+        has(site, 5).await;
+    }
+}
