@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use super::argument::{chains, dots, int8s, uuids};
+use super::argument::{chains, dots};
 use super::peers::{ask, change};
 use crate::catalog::{keeps_signatures, lookup};
 use crate::error::Result;
@@ -39,23 +39,14 @@ pub fn proofs(lane: &LaneKey, block: u64) -> Result<Option<Vec<u8>>> {
 
 /// Stores the proofs of blocks, in place of earlier ones, and deletes the empty blocks.
 pub fn put_proofs(blocks: &BTreeMap<(LaneKey, u64), Vec<u8>>) -> Result<()> {
-    const ROWS_AT_ONCE: usize = 1_000;
-    let statement = "INSERT INTO gundb.signature SELECT unnest($1), unnest($2), unnest($3), unnest($4), unnest($5)
-                     ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = excluded.proofs";
-    let (empty, blocks): (Vec<_>, Vec<_>) = blocks.iter().partition(|(_, proofs)| proofs.is_empty());
-    for ((lane, block), _) in empty {
+    const UPSERT: &str = "INSERT INTO gundb.signature VALUES ($1, $2, $3, $4, $5)
+                          ON CONFLICT (site, stream, lane, block) DO UPDATE SET proofs = $5";
+    const DELETE: &str = "DELETE FROM gundb.signature WHERE (site, stream, lane, block) = ($1, $2, $3, $4)";
+    blocks.iter().try_for_each(|((lane, block), proofs)| {
         let [site, stream] = [&lane.site.0, &lane.stream.0].map(|id| arg::uuid(id.as_bytes()));
-        let arguments = [site, stream, arg::int8(lane.lane.to_bits() as i64), arg::int8(*block as i64)];
-        change("DELETE FROM gundb.signature WHERE (site, stream, lane, block) = ($1, $2, $3, $4)", &arguments)?;
-    }
-    blocks.chunks(ROWS_AT_ONCE).try_for_each(|rows| {
-        let arguments = [
-            uuids(rows.iter().map(|((lane, _), _)| lane.site.0.as_bytes())),
-            uuids(rows.iter().map(|((lane, _), _)| lane.stream.0.as_bytes())),
-            int8s(rows.iter().map(|((lane, _), _)| lane.lane.to_bits())),
-            int8s(rows.iter().map(|((_, block), _)| *block)),
-            arg::array(pg_sys::BYTEAOID, rows.iter().map(|(_, proofs)| Some(datum::varlena(proofs)))),
-        ];
+        let [lane, block] = [lane.lane.to_bits(), *block].map(|number| arg::int8(number as i64));
+        let arguments = [site, stream, lane, block, arg::of(pg_sys::BYTEAOID, Some(datum::varlena(proofs)))];
+        let statement = if proofs.is_empty() { DELETE } else { UPSERT };
         spi::as_owner(|| spi::connect(|spi| spi.run(statement, &arguments, Mode::Latest, 0).map(drop)))
     })
 }

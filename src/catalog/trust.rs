@@ -1,11 +1,16 @@
 //! Notes about the keys of sites, invitations, and the roles that invitations make.
+//!
+//! Unsafe: a lookup without a statement, since each delivery reads a note.
 
 use super::peers::{ask, change};
-use crate::catalog::{has_peered, keeps_keys, quote_identifier, quote_literal, site_if_any, text_array_arg};
+use crate::catalog::{has_peered, keeps_keys, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};
+use crate::pg::{datum, jsonb, scan};
 use gundb_core::Clock;
+use gundb_core::json::Printer;
 use gundb_trust::{Fingerprint, Invitation, Terms, lost};
+use pgrx::pg_sys::{self, Datum};
 
 fn texts(statement: &str, argument: &str) -> Result<Vec<String>> {
     ask(|spi| {
@@ -14,7 +19,18 @@ fn texts(statement: &str, argument: &str) -> Result<Vec<String>> {
 }
 
 pub fn trust_note(name: &str) -> Result<Option<String>> {
-    Ok(texts("SELECT note::text FROM gundb.trust_note WHERE name = $1", name)?.pop())
+    let mut printer = None;
+    // SAFETY: the columns of the table and its index.
+    spi::with_latest_snapshot(|| unsafe {
+        let is_named = vec![scan::equals_text(datum::varlena(name.as_bytes()))];
+        lookup::each(("trust_note", "trust_note_pkey"), is_named, |[_, note]| {
+            let note = note.map(|note| Datum::from(pg_sys::pg_detoast_datum(note.cast_mut_ptr())));
+            let bytes = note.map_or(&[][..], |note| datum::bytes_of(note));
+            let printer = printer.insert(Printer::reusing(String::with_capacity(bytes.len()), usize::MAX));
+            jsonb::print(bytes, printer).map_err(|_| internal("gundb.trust_note holds a damaged row"))
+        })
+    })?;
+    Ok(printer.map(Printer::finish))
 }
 
 pub fn trust_notes(prefix: &str) -> Result<Vec<String>> {

@@ -437,7 +437,7 @@ fn required(values: &[Datum], nulls: &[bool], column: usize, stream: &Stream) ->
 
 /// Returns the text that jsonb prints, or an error if it exceeds the limit.
 pub fn canonical(bytes: &[u8], limit: usize) -> Result<String> {
-    print(bytes, limit, String::new())
+    print(bytes, limit, String::with_capacity(bytes.len()))
 }
 
 /// Like [`canonical`], but reuses the memory of a text that is no longer needed.

@@ -786,7 +786,11 @@ unsafe fn equals_id(id: &Uuid) -> pg_sys::ScanKeyData {
     unsafe { key(0, Strategy::Equal.number(), pg_sys::F_UUID_EQ, id.as_bytes().as_ptr().into()) }
 }
 
-unsafe fn equals_text(text: pg_sys::Datum) -> pg_sys::ScanKeyData {
+/// Returns the condition that the first column, a text with the default collation, has a value.
+///
+/// # Safety
+/// `text` is a text that outlives the scan.
+pub unsafe fn equals_text(text: pg_sys::Datum) -> pg_sys::ScanKeyData {
     let mut equals = unsafe { key(0, Strategy::Equal.number(), pg_sys::F_TEXTEQ, text) };
     equals.sk_collation = pg_sys::Oid::from(pg_sys::DEFAULT_COLLATION_OID.to_u32());
     equals

@@ -55,6 +55,8 @@ impl Reporter<Failure> for Database {
 }
 
 /// Runs `f`, and returns the default after any error but a cancel or a shutdown.
+// benches/instructions.sh finds this function by its name.
+#[inline(never)]
 fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     if !catalog::keeps_reports()? {
         return Ok(T::default());

@@ -15,6 +15,8 @@ thread_local! {
 }
 
 /// Runs a transaction that waits for no lock for long. Returns None if it failed. `what` follows "cannot" in the log.
+// benches/instructions.sh finds this function by its name.
+#[inline(never)]
 pub fn chore<T>(what: &str, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
     let outcome = transaction(|| {
         let _limited = short_lock_timeout();
