@@ -282,15 +282,15 @@ pub fn table_found_by(index: Oid) -> Result<Option<String>> {
 
 /// Returns whether the caller owns a table, directly or as a member of the owning role.
 pub fn may_own(table: Oid) -> Result<bool> {
-    spi::connect(|spi| {
-        let rows = spi.run(
-            "SELECT pg_catalog.pg_has_role(relowner, 'USAGE') FROM pg_catalog.pg_class WHERE oid = $1",
-            &[arg::oid(table)],
-            Mode::Read,
-            1,
-        )?;
-        Ok(rows.first().and_then(|row| row.bool(1)).unwrap_or(false))
-    })
+    let statement = "SELECT pg_catalog.pg_has_role(relowner, 'USAGE') FROM pg_catalog.pg_class WHERE oid = $1";
+    let ask =
+        |spi: &spi::Spi| Ok(spi.run(statement, &[arg::oid(table)], Mode::Read, 1)?.first().and_then(|row| row.bool(1)));
+    // The statement's snapshot lacks a table that the worker, or the statement itself, has just created.
+    let answer = match spi::connect(ask)? {
+        None => spi::with_latest_snapshot(|| spi::connect(ask))?,
+        known => known,
+    };
+    Ok(answer == Some(true))
 }
 
 /// Returns whether the caller may run statements that require a database without sessions. The owner may, and for a

@@ -339,8 +339,7 @@ pub fn own_stream(name: &str) -> Result<Oid> {
         return Err(Error::new(state::WRONG_OBJECT, "cannot create a view of the stream of definitions").into());
     }
     let table = catalog::table_of(name)?;
-    // The statement's snapshot lacks a stream that the statement itself has created.
-    if !spi::with_latest_snapshot(|| catalog::may_own(table))? {
+    if !catalog::may_own(table)? {
         return Err(not_owner(format!("the table of stream \"{name}\""), table).into());
     }
     Ok(table)
