@@ -15,12 +15,15 @@ use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, with_latest_snapshot};
 use crate::pg::{boundary, wal};
+use crate::replication::keyring;
 use crate::replication::status::{is_here, peer_holds, refuse_after_append, wait_until};
 use crate::replication::{compare, copy_detection, peer, url};
 use crate::sql_function;
 use crate::state::shared;
+use gundb_core::retention::Hole;
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, SiteId};
+use gundb_trust::Keyring;
 use pgrx::pg_sys;
 use uuid::Uuid;
 
@@ -136,6 +139,15 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let Some(confirmed) = known.map(|known| known.holds) else { return Ok(None) };
     if let why @ Some(_) = why_own_events_lack(peer, &confirmed)? {
         return Ok(why);
+    }
+    let is_missing = |hole: &Hole| !hole.is_taken() && confirmed.covers(&hole.anchor);
+    let missing = Vec::from_iter(with_latest_snapshot(|| catalog::holes(None))?.into_iter().filter(is_missing));
+    if !missing.is_empty()
+        && !keyring::read(Keyring::clock).map(|held| missing.iter().all(|hole| held.covers(&hole.last())))?
+    {
+        return Ok(Some(
+            "events that a peer has dropped are missing here; see the check retention of gundb.health".into(),
+        ));
     }
     let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));
     let mut obstacle = None;

@@ -6,6 +6,7 @@ use crate::state::shared;
 use crate::worker::transaction::{TransactionError, transaction};
 use gundb_core::apply::Verdict;
 use gundb_core::report::{HeldReport, Report};
+use gundb_core::retention::Window;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Epoch, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
@@ -110,6 +111,10 @@ impl Store for Transactions {
 
     fn announcement(&self) -> Result<Option<Announcement>, TransactionError> {
         transaction(|| Database::default().announcement())
+    }
+
+    fn windows(&self) -> Result<Vec<Window>, TransactionError> {
+        transaction(|| Database::default().windows())
     }
 
     fn signing_key(&self) -> Result<Option<SigningKey>, TransactionError> {

@@ -51,7 +51,8 @@ async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_r
         (Cluster::start(&Postgres::fifteen(), &lazy), Cluster::start(&Postgres::fifteen(), &SETTINGS));
     let (hub, gateway) = hub_and_gateway(&server, &other).await;
     hub.run(VIEW).await;
-    gateway.run(&format!("{VIEW}; {KEPT_BY_HUB}")).await;
+    until(&gateway, "SELECT to_regclass('totals') IS NOT NULL").await;
+    gateway.run(KEPT_BY_HUB).await;
     write(&gateway, "a", 10_300).await;
     has(&gateway, 1).await;
     gateway.run("SELECT gundb.pause_peer('hub')").await;
@@ -67,7 +68,9 @@ async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_r
     gateway.run("SELECT gundb.create_consumer('alarm', 'readings'), gundb.resume_peer('hub')").await;
     is_held_up(&gateway, "consumer alarm").await;
     has(&gateway, 21).await;
-    gateway.run("SELECT gundb.park('alarm', id, 'later') FROM gundb.consume('alarm') WHERE seq = 10311").await;
+    gateway
+        .run("SELECT gundb.park('alarm', stream, id) FROM gundb.consume('alarm') WHERE gundb.seq_of(dot) = 10311")
+        .await;
     has(&gateway, 10).await;
     gateway.run("SELECT gundb.drop_consumer('alarm')").await;
     has(&gateway, 1).await;
