@@ -61,6 +61,7 @@ fn health_names_a_missing_daemon_a_paused_peer_and_events_that_a_view_lacks() {
         "history",
         "keys",
         "reports",
+        "retention",
     ];
     assert_eq!(well.collect::<Vec<_>>(), checks, "{table}");
     boat.says(&["stream", "create", "moves"]);

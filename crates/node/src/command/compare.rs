@@ -33,7 +33,12 @@ impl Compare {
         let forked: BTreeSet<Dot> = match &other {
             Some(other) => {
                 let chains = site.chains(&both)?.into_iter().zip(other.chains(&both)?);
-                both.into_iter().zip(chains).filter(|(_, (a, b))| a != b).map(|(dot, _)| dot).collect()
+                // A site that has dropped the event cannot tell. The last event of a lane always stays.
+                both.into_iter()
+                    .zip(chains)
+                    .filter(|(_, (a, b))| a.is_some() && b.is_some() && a != b)
+                    .map(|(dot, _)| dot)
+                    .collect()
             }
             None => BTreeSet::new(),
         };

@@ -14,6 +14,7 @@ use crate::http::client::Client;
 use crate::site::Site;
 use crate::site::forgetting::Forgetting;
 use crate::site::postgres::Database;
+use crate::site::retention::Retention;
 use crate::site::served::Served;
 use crate::site::task::Task;
 use crate::site::trust::Trust;
@@ -21,9 +22,9 @@ use crate::store::transaction::now_ms;
 use crate::store::{Edge, Options};
 
 /// An edge store that takes writes, directly or through its daemon.
-pub(super) trait Writable: Site + Forgetting + Trust {}
+pub(super) trait Writable: Site + Forgetting + Retention + Trust {}
 
-impl<T: Site + Forgetting + Trust> Writable for T {}
+impl<T: Site + Forgetting + Retention + Trust> Writable for T {}
 
 /// Parameters that all commands share.
 pub struct Context {

@@ -12,6 +12,7 @@ use gundb_trust::{Code, Expected, Invite, Joining};
 use serde_json::json;
 
 use crate::command::peers::file;
+use crate::command::retention::parse_stream_and_keep;
 use crate::command::{Context, gateway};
 use crate::durable::write_private;
 use crate::error::{Error, Kind, Result};
@@ -22,7 +23,8 @@ use crate::peers::peer::{self, Existing, NewPeer};
 use crate::peers::sync;
 use crate::peers::sync::Outcome;
 use crate::site::postgres::connection::{Connection, Value};
-use crate::store::Edge;
+use crate::site::retention::Retention;
+use crate::store::{Edge, NewRetention};
 
 #[derive(Debug, clap::Args)]
 pub struct Join {
@@ -32,6 +34,9 @@ pub struct Join {
     /// Address of the site that made the code, such as file:///media/stick [default: as the code says]
     #[arg(long, value_name = "URL")]
     address: Option<String>,
+    /// Keep only the recent events of a stream, such as readings=7d; the inviting site keeps the rest. Can be repeated
+    #[arg(long, value_name = "STREAM=AGE", value_parser = parse_stream_and_keep)]
+    keep: Vec<(String, Duration)>,
     /// Maximum seconds for the first exchange
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
@@ -50,9 +55,10 @@ impl Join {
             let invalid = |error| ConfigError::Url { name: invite.inviter_name.clone(), error };
             PeerUrl::parse(address).map_err(|error| CommandError::from(invalid(error)))?;
         }
+        let retentions = self.retentions(invite)?;
         let outcome = match context.url() {
-            Some(url) => self.at_database(url, &code, invite.zip(address))?,
-            None => self.at_edge(context, &code, invite, address)?,
+            Some(url) => self.at_database(url, &code, invite.zip(address), &retentions)?,
+            None => self.at_edge(context, &code, invite, address, &retentions)?,
         };
         let Some(Invite { name, inviter_name, has_password, .. }) = invite else {
             let done = if matches!(code, Code::Recovery(..)) { "restored" } else { "changed" };
@@ -74,11 +80,38 @@ impl Join {
         context.out.tell(document, format!("{name} joins {inviter_name}: {said}"))
     }
 
-    fn at_database(&self, url: &str, code: &Code, peer: Option<(&Invite, &str)>) -> Result<Option<Outcome>> {
+    /// Returns the retentions that `--keep` asks for.
+    fn retentions(&self, invite: Option<&Invite>) -> Result<Vec<NewRetention>> {
+        let mut all: Vec<NewRetention> = Vec::new();
+        for (stream, keep) in self.keep.iter().cloned() {
+            let Some(invite) = invite else {
+                return Err(Error::new(Kind::Usage, "--keep requires the invitation of another site")
+                    .hint("Omit it, and use gundb stream retain."));
+            };
+            if all.iter().any(|other| other.stream == stream) {
+                return Err(Error::new(Kind::Usage, format!("--keep names stream \"{stream}\" twice")));
+            }
+            let kept_by = Some(invite.inviter_name.clone());
+            all.push(NewRetention { stream, keep: Some(keep), kept_by, keeper_is_peer: true, shrink_views: false });
+        }
+        Ok(all)
+    }
+
+    fn at_database(
+        &self,
+        url: &str,
+        code: &Code,
+        peer: Option<(&Invite, &str)>,
+        retentions: &[NewRetention],
+    ) -> Result<Option<Outcome>> {
         let connection = Connection::dial(url, None)?;
         peer.map(|(_, address)| peer::prepare_here(address)).transpose()?;
+        // The worker must not see the peer without the retentions.
+        connection.run("BEGIN")?;
         connection
             .row("SELECT gundb.join($1, $2)", &[Value::Text(&code.reveal()), Value::Maybe(self.address.as_deref())])?;
+        retentions.iter().try_for_each(|new| connection.set_retention(new).map(drop))?;
+        connection.run("COMMIT")?;
         let Some((Invite { inviter_name: name, .. }, address)) = peer else { return Ok(None) };
         if !address.starts_with("postgres") {
             let (mut outcome, names) = (None, [name.clone()]);
@@ -102,6 +135,7 @@ impl Join {
         code: &Code,
         invite: Option<&Invite>,
         address: Option<&str>,
+        retentions: &[NewRetention],
     ) -> Result<Option<Outcome>> {
         let edge = match (invite.filter(|_| !Edge::is_in(&context.store)), address) {
             (Some(invite), Some(_)) => Edge::create(&context.store, &invite.name, context.options)?,
@@ -111,8 +145,12 @@ impl Join {
             }
             (None, _) => context.open()?,
         };
+        // The code may replace a peer that has the keeper's name.
+        retentions.iter().try_for_each(|new| edge.check_retention(&NewRetention { kept_by: None, ..new.clone() }))?;
+        let joining = edge.decide(|keys| gundb_trust::join(keys, code))?;
+        retentions.iter().try_for_each(|new| edge.set_retention(new))?;
         let edge = Arc::new(edge);
-        let outcome = match edge.decide(|keys| gundb_trust::join(keys, code))? {
+        let outcome = match joining {
             Some(joining) => self.exchange(context, &(edge.clone() as SharedStore), &joining, address),
             None => Ok(None),
         };

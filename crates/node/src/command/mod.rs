@@ -31,6 +31,7 @@ mod pending;
 mod progress;
 mod read;
 mod restamp;
+mod retention;
 mod revert;
 pub mod run;
 mod self_check;
@@ -84,7 +85,7 @@ enum DurabilityArgument {
 enum Command {
     /// Create a store
     Init(init::Init),
-    /// Declare and list streams
+    /// Declare and list streams, and set how long they keep events
     #[command(subcommand)]
     Stream(stream::Stream),
     /// Define and show event types

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::command::Context;
+use crate::command::{Context, retention};
 use crate::error::Result;
 use crate::site::StreamRow;
 
@@ -18,6 +18,15 @@ pub enum Stream {
     },
     /// List all streams
     List,
+    /// Drop a stream's old events at this site, once other sites have them
+    Retain(retention::Retain),
+    /// List the streams that drop old events, and what holds that up
+    Retention,
+    /// Give up the events that this site lacks and a peer has dropped, so that later ones can come
+    AcceptGap {
+        /// Name of the stream
+        name: String,
+    },
 }
 
 impl Stream {
@@ -30,6 +39,9 @@ impl Stream {
                 let line = format!("stream {name} {}", if is_new { "declared" } else { "already exists" });
                 context.out.tell(json!({ "stream": name, "new": is_new }), line)
             }
+            Stream::Retain(command) => command.run(context),
+            Stream::Retention => retention::list(context),
+            Stream::AcceptGap { name } => retention::accept_gap(context, &name),
             Stream::List => {
                 let row = |stream: StreamRow| {
                     let StreamRow { name, events, lanes, types, closed } = stream;

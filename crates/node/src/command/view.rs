@@ -320,6 +320,7 @@ fn define(
     if is_new {
         warn_of_undefined_types(context, site.as_ref(), name)?;
         warn_of_left_out(context, site.as_ref(), name)?;
+        warn_of_window(context, site.as_ref(), name)?;
         site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
     }
     site.close()?;
@@ -329,6 +330,19 @@ fn define(
         (false, None) => "already exists",
     };
     context.out.tell(json!({ "view": name, "new": is_new }), format!("view {name} {outcome}"))
+}
+
+/// Warns if a view's stream has a retention.
+fn warn_of_window(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+    let retained = site.retained_streams().unwrap_or_default();
+    if !retained.is_empty() {
+        let view = find(site, name)?;
+        let stream = &view.definition.stream;
+        if retained.iter().any(|one| one.stream == *stream) {
+            context.warn(&format!("the view shows only the events of stream \"{stream}\" that this site keeps"));
+        }
+    }
+    Ok(())
 }
 
 /// Warns if a view that was just built lacks events.

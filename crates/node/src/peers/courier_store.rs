@@ -91,6 +91,8 @@ pub(super) struct LocalCourierStore<'a> {
     pub(super) origin: Origin,
     pub(super) expected: Option<Expected>,
     pub(super) limits: WireLimits,
+    /// Time of the round, by which the age of holes counts.
+    pub(super) now_ms: u64,
 }
 
 impl<'a> LocalCourierStore<'a> {
@@ -136,8 +138,7 @@ impl CourierStore for LocalCourierStore<'_> {
         presumed: &Clock,
         bytes_max: u64,
     ) -> Result<Box<dyn Bundles + 'a>, StoreError> {
-        // The hello is only needed for the sender's identity and filters, so its time does not matter.
-        let scope = scope(&self.hello(0)?, theirs);
+        let scope = scope(&self.hello(self.now_ms)?, theirs);
         let export = Export::within(self.store, scope, presumed)?.answering(theirs).with_bytes_max(bytes_max);
         Ok(Box::new(StoreBundles { export, store: self.store }))
     }

@@ -39,6 +39,8 @@ pub struct CourierSync {
     limits: WireLimits,
     origin: Origin,
     peer_hello: PeerHello,
+    /// Time of the hello that an earlier process stored, which `peer_hello` has without it.
+    stored_hello_ms: u64,
     /// Parcels from the peer that cannot be used, with the reason. They are not read again unless they change.
     useless: HashMap<Parcel, String>,
     /// Parcels from the peer that the store buffers until their dependencies are held, with the clocks that they cover.
@@ -131,6 +133,7 @@ impl CourierSync {
             limits,
             origin,
             peer_hello: PeerHello::default(),
+            stored_hello_ms: 0,
             useless: HashMap::new(),
             kept: HashMap::new(),
             opened_at: Clock::new(),
@@ -175,6 +178,7 @@ impl CourierSync {
             origin: self.origin.clone(),
             expected: self.expected,
             limits: self.limits,
+            now_ms,
         };
         self.round_at(&store, now_ms)
     }
@@ -188,6 +192,7 @@ impl CourierSync {
             && self.peer_hello.last().is_none()
             && let Some(hello) = store.last_hello()?
         {
+            self.stored_hello_ms = hello.now_ms;
             // Clear the time, so that a hello of another run always replaces this one.
             self.peer_hello.receive(Hello { now_ms: 0, ..hello });
         }
@@ -374,7 +379,10 @@ impl CourierSync {
     /// Writes what the peer lacks and this site's hello, flushes both, and removes what was confirmed.
     fn put(&mut self, store: &dyn CourierStore, now_ms: u64, round: &mut Round) -> Result<(), CourierSyncError> {
         let mine = store.hello(now_ms)?;
-        let theirs = self.peer_hello.last().cloned();
+        let mut theirs = self.peer_hello.last().cloned();
+        if let Some(stored) = theirs.as_mut().filter(|theirs| theirs.now_ms == 0) {
+            stored.now_ms = self.stored_hello_ms;
+        }
         let theirs = if self.addressing.is_invited { Some(newcomer(&mine)) } else { theirs };
         let names = store.known_streams()?;
         let scope = scope(&mine, theirs.as_ref());

@@ -54,6 +54,7 @@ pub fn read<F: Fn(&Event) -> bool>(
         blocked: BTreeMap::new(),
         hold_back: None,
         runs_with_base: None,
+        // An application gets the events that are held, so no lane stops at a hole.
         holes: None,
     };
     let (transactions, more) = match store.read(&Query::Next { after: after.clone(), scope, bytes_max: PAGE_BYTES })? {

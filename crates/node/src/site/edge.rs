@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
+use crate::site::retention::{RetainedStream, Retention};
 use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow,
     Walked, edge_health,
@@ -48,18 +49,22 @@ impl Site for Edge {
 
     fn streams(&self) -> Result<Vec<StreamRow>> {
         let (shown, snapshot) = (self.shown(), self.snapshot()?);
-        let mut rows = Vec::new();
+        let (counts, mut rows) = (snapshot.event_counts(&Clock::new(), &snapshot.clock()?)?, Vec::new());
         for (name, stream) in &shown.definitions.streams {
             let heads = snapshot.lanes(Some(stream.id))?;
             rows.push(StreamRow {
                 name: name.clone(),
-                events: heads.iter().map(|(_, head)| head.last.seq).sum(),
+                events: counts.get(&stream.id).copied().unwrap_or(0),
                 lanes: heads.len() as u64,
                 types: stream.types.len() as u64,
                 closed: stream.closed,
             });
         }
         Ok(rows)
+    }
+
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        self.retention()
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {
@@ -242,13 +247,14 @@ impl Site for Edge {
 
     fn figures(&self) -> Result<Figures> {
         let (shown, snapshot) = (self.shown(), self.snapshot()?);
-        let (events, lanes, runs, sites) = Figures::of(&Reader::clock(&snapshot)?);
+        let clock = snapshot.clock()?;
+        let (_, lanes, runs, sites) = Figures::of(&clock);
         Ok(Figures {
             site: Some(shown.site),
             name: Some(shown.definitions.site_name(shown.site)),
             streams: Some(shown.definitions.streams.len() as u64),
             views: Some(shown.views.0.len() as u64),
-            events: Some(events),
+            events: Some(snapshot.event_counts(&Clock::new(), &clock)?.values().sum()),
             lanes: Some(lanes),
             runs: Some(runs),
             sites: Some(sites),
@@ -360,7 +366,7 @@ impl Edge {
     ) -> Result<()> {
         let filter = streams.map_or_else(|| Ok(Filter::all()), Filter::parse);
         let filter = filter.map_err(|why| Error::new(Kind::Usage, why.to_string()))?;
-        progress.expect(beyond(self, &filter, since));
+        progress.expect(beyond(self, &filter, since)?);
         let mut export = Export::begin(self, filter, since)?;
         while let Some(bundle) = export.next_numbered(self, &next_number)? {
             let bytes = encode_bundle(&bundle, LEVEL);
@@ -375,9 +381,8 @@ fn waits(kind: &str, dot: Option<Dot>, reason: String) -> Pending {
 }
 
 /// Returns the number of events beyond a clock in the streams that the filter selects.
-fn beyond(edge: &Edge, filter: &Filter, since: &Clock) -> u64 {
+fn beyond(edge: &Edge, filter: &Filter, since: &Clock) -> Result<u64> {
     let shown = edge.shown();
-    let is_taken = |dot: &Dot| shown.definitions.name(dot.stream).is_some_and(|name| filter.matches(name));
-    let dots = shown.clock.iter().filter(is_taken);
-    dots.map(|dot| dot.seq.saturating_sub(since.get(dot.site, dot.stream, dot.lane))).sum()
+    let is_taken = |stream| shown.definitions.name(stream).is_some_and(|name| filter.matches(name));
+    Ok(edge.snapshot()?.event_counts(since, &shown.clock.restrict_to_streams(is_taken))?.values().sum())
 }

@@ -18,6 +18,7 @@ use crate::site::admin::{
 use crate::site::forgetting::Forgetting;
 use crate::site::trust::Trust;
 use crate::store::Edge;
+use crate::store::reader::Reader;
 
 impl Admin for Edge {
     fn trust(&self) -> &dyn Trust {
@@ -50,14 +51,12 @@ impl Admin for Edge {
     }
 
     fn consumers(&self) -> Result<Vec<Consumer>> {
-        let clock = Edge::clock(self);
+        let (clock, snapshot) = (Edge::clock(self), self.snapshot()?);
         let consumers = self.positions()?.into_iter().map(|(name, stream, position)| {
-            let id = StreamId::of_name(&stream);
-            let heads = clock.iter().filter(|dot| dot.stream == id);
-            let lag = heads.map(|dot| dot.seq.saturating_sub(position.get(dot.site, id, dot.lane))).sum();
-            Consumer { name, stream: Some(stream), lag: Some(lag), ..Consumer::default() }
+            let lag = snapshot.event_count(StreamId::of_name(&stream), &position, &clock)?;
+            Ok(Consumer { name, stream: Some(stream), lag: Some(lag), ..Consumer::default() })
         });
-        Ok(consumers.collect())
+        consumers.collect()
     }
 
     fn order_summaries(&self) -> Result<Vec<OrderSummary>> {

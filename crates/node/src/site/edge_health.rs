@@ -8,7 +8,7 @@ use gundb_core::self_check;
 use gundb_trust::Tool;
 
 use crate::error::Result;
-use crate::site::{Figures, PeerStatus, Site};
+use crate::site::{Figures, PeerStatus, Site, retention};
 use crate::store::Edge;
 
 /// Runs all checks.
@@ -36,7 +36,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
     Ok([daemon(peers), clock_facts(edge)?.judge(&Commands::SHELL), edge.judge_peers(peers)?]
         .into_iter()
         .chain(judged)
-        .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?])
+        .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?, retention::finding(edge)?])
         .chain(outdated_view(edge).or(shared_views(edge)?))
         .collect())
 }

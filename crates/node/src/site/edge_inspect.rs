@@ -1,10 +1,10 @@
 //! [`Inspect`] for an edge store.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use gundb_core::forget::Log;
-use gundb_core::{Event, StreamId};
+use gundb_core::{Clock, Event, StreamId};
 use uuid::Uuid;
 
 use crate::error::Result;
@@ -40,14 +40,18 @@ fn in_time() -> impl Fn() -> Result<()> {
 
 impl Inspect for Edge {
     fn stream_sizes(&self) -> Result<Vec<StreamSize>> {
-        let (shown, mut events) = (self.shown(), BTreeMap::new());
-        shown.clock.iter().for_each(|dot| *events.entry(dot.stream).or_default() += dot.seq);
+        let shown = self.shown();
+        let events = self.snapshot()?.event_counts(&Clock::new(), &shown.clock)?;
         let streams = shown.definitions.streams.iter().map(|(name, stream)| StreamSize {
             name: name.clone(),
             events: Some(events.get(&stream.id).copied().unwrap_or(0)),
             ..StreamSize::default()
         });
         Ok(streams.collect())
+    }
+
+    fn event_count(&self, stream: &str) -> Result<u64> {
+        self.snapshot()?.event_count(StreamId::of_name(stream), &Clock::new(), &Edge::clock(self))
     }
 
     fn missing_streams(&self) -> Result<Vec<String>> {

@@ -184,6 +184,6 @@ impl Forgetting for Connection {
 }
 
 /// Returns the text of a time, given in milliseconds since 1970.
-fn time(ms: u64) -> Option<String> {
+pub(crate) fn time(ms: u64) -> Option<String> {
     Micros::new(i64::try_from(ms).ok()?.checked_mul(1_000)?).map(|micros| micros.to_string())
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gundb_core::fold::revert_id;
-use gundb_core::{Dot, Hlc, SiteId};
+use gundb_core::{Dot, Hlc, SiteId, StreamId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -43,6 +43,12 @@ pub trait Inspect: Site + Admin {
     fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>>;
     /// Returns the conflicts of one row, or of all rows, which reads the whole stream.
     fn conflicts(&self, table: &Table, key: Option<&str>) -> Result<Vec<Conflict>>;
+
+    /// Returns the number of a stream's events. By default, dropped ones count too.
+    fn event_count(&self, stream: &str) -> Result<u64> {
+        let id = StreamId::of_name(stream);
+        Ok(self.clock()?.iter().filter(|dot| dot.stream == id).map(|dot| dot.seq).sum())
+    }
 
     fn table(&self, name: &str) -> Result<Table> {
         let found = self.tables()?.into_iter().find(|table| table.name == name);

@@ -12,6 +12,7 @@
 //! | [`inspect`], `edge_inspect` | reads for people who look around |
 //! | `peer_status` | the state of a peer, of either kind of site |
 //! | [`postgres`] | a database with the extension as a site, over SQL |
+//! | [`retention`] | dropping of old events, at either kind of site |
 //! | `served` | an edge store that a daemon has, as a site |
 //! | `task` | writes of the owner, as they are sent to that daemon |
 //! | [`trust`] | keys, revocations and sealed bundles, at either kind of site |
@@ -26,6 +27,7 @@ pub mod forgetting;
 pub mod inspect;
 mod peer_status;
 pub mod postgres;
+pub mod retention;
 pub(crate) mod served;
 pub(crate) mod task;
 pub mod trust;
@@ -41,6 +43,7 @@ use uuid::Uuid;
 
 use crate::error::Result;
 use crate::progress::Progress;
+use crate::site::retention::RetainedStream;
 use crate::store::{Appended, Dismissal, New};
 use crate::view::{Change, Definition, Row, View};
 
@@ -58,6 +61,10 @@ pub trait Site {
     fn create_stream(&self, name: &str, closed: bool) -> Result<bool>;
     /// Returns the streams of this site by name.
     fn streams(&self) -> Result<Vec<StreamRow>>;
+    /// Returns the streams of which this site drops old events or has dropped some, by name.
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        Ok(Vec::new())
+    }
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>>;
     /// Returns all known sites, including this one.
     fn sites(&self) -> Result<Vec<KnownSite>>;

@@ -15,8 +15,9 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::site::Site;
 use crate::site::forgetting::Forgetting;
+use crate::site::retention::Retention;
 use crate::site::trust::Trust;
-use crate::store::{Dismissal, Edge};
+use crate::store::{Dismissal, Edge, NewRetention};
 
 /// A call of the method of the same name.
 #[derive(Serialize, Deserialize)]
@@ -27,6 +28,8 @@ pub enum Task {
     Restore { id: Uuid },
     SetForgetAfter { time: Duration },
     Acknowledge,
+    SetRetention { new: NewRetention },
+    AcceptGap { stream: String },
     RetireSite { name: String },
     RevokeSite { name: String, undo: bool },
     RestoreRevoked { name: String, before_ms: Option<u64>, ids: Option<Vec<Uuid>> },
@@ -54,6 +57,8 @@ impl Task {
             Task::Restore { id } => json!(edge.restore(id)?),
             Task::SetForgetAfter { time } => json!(edge.set_forget_after(time)?),
             Task::Acknowledge => json!(edge.acknowledge()?),
+            Task::SetRetention { new } => json!(Retention::set_retention(edge, &new)?),
+            Task::AcceptGap { stream } => json!(Retention::accept_gap(edge, &stream)?),
             Task::RetireSite { name } => json!(edge.retire_site(&name)?),
             Task::RevokeSite { name, undo } => json!(edge.revoke_site(&name, undo)?),
             Task::RestoreRevoked { name, before_ms, ids } => {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
+use gundb_core::retention::Hole;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
 use serde_json::Value;
 use uuid::Uuid;
@@ -311,7 +312,8 @@ fn id_conflict(stream: &str, id: &Uuid) -> Error {
         .reason(Reason::IdTaken)
 }
 
-/// Counts the events of a key, each id once, including those planned earlier in the same call.
+/// Counts the events of a key, each id once, including those planned earlier in the same call. Fails if the stream
+/// has holes.
 fn count(
     writing: &StoreTransaction<'_, '_>,
     group: u32,
@@ -320,6 +322,15 @@ fn count(
     planned: &[Planned],
     ready: &[Ready],
 ) -> Result<u64> {
+    if writing.state.definitions.has_retention && writing.tables.stream_holes(Some(stream))?.iter().any(Hole::is_taken)
+    {
+        let name = writing.state.definitions.name(stream).unwrap_or_default();
+        let message =
+            format!("cannot check the expected version: this site does not keep all events of stream \"{name}\"");
+        return Err(
+            Error::new(Kind::Conflict, message).hint("Append at a site that keeps all events, or omit the version.")
+        );
+    }
     let mut ids = std::collections::HashSet::new();
     let mut places = Vec::new();
     writing.tables.each_keyed(group, Some(tables::hash(key.as_bytes())), &mut |_, place| {

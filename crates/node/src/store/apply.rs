@@ -12,6 +12,7 @@ use gundb_core::bundle::{Bundle, EpochPart, From, SignedBundle, WireLimits, deco
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::forget::is_order;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
+use gundb_core::retention::Hole;
 use gundb_core::sync::message::Accept;
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, LaneKey, Run, SiteId, StreamId, StreamName, Transaction,
@@ -21,6 +22,7 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::{Signatures, Verifier};
 use gundb_replication::{ApplyState, Origin, Pending, PendingId, Plan, plan};
 use gundb_trust::Change;
+use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
 use crate::error::{Error, Result};
@@ -77,6 +79,10 @@ impl Receiver for LocalState<'_> {
     fn chain(&self, dot: &Dot) -> Option<Chain> {
         let event = self.tables.event(self.place(dot)?);
         self.note(event).map(|event| event.chain)
+    }
+
+    fn holes(&self, dot: &Dot) -> Vec<Hole> {
+        self.note(self.tables.lane_holes(&lane_of(dot)).map(Some)).unwrap_or_default()
     }
 
     fn has_stream(&self, stream: StreamId) -> bool {

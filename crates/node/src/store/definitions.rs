@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
 
 use gundb_core::fold::REVERTED;
+use gundb_core::retention::RETENTION_SET;
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
@@ -39,10 +40,13 @@ pub struct Definitions {
     pub missing: BTreeSet<String>,
     /// Views that this site and trusted sites have shared.
     pub views: SharedViews,
-    /// Number of admissions, revocations and answers to them.
+    /// Number of admissions, revocations and answers to them, and of this site's retention settings. Each makes open
+    /// sessions ask again whether they may go on.
     pub trust_events: u64,
     /// True if any site has revoked another.
     pub has_revocations: bool,
+    /// True if any site has ever set a retention.
+    pub has_retention: bool,
 }
 
 #[derive(Debug)]
@@ -103,6 +107,8 @@ impl Definitions {
             definitions.take(event, *counts, own);
             definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
             definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
+            definitions.has_retention |= event.kind == RETENTION_SET;
+            definitions.trust_events += u64::from(event.kind == RETENTION_SET && event.dot.site == own);
         }
         let views = |of_anybody: bool| {
             let views = events.iter().filter(|(counts, event)| (*counts || of_anybody) && event.kind == VIEW_DEFINED);
@@ -115,6 +121,7 @@ impl Definitions {
         for (name, stream) in &mut definitions.streams {
             let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));
             stream.upcasts = Upcasts::of(of_stream.map(|(_, event)| (event.kind.as_str(), event.data.as_str())));
+            stream.upcasts.since = reader.window(stream.id)?;
         }
         Ok(definitions)
     }

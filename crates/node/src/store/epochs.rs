@@ -3,8 +3,9 @@
 //! Invariant: an epoch is in the last row of its run whose number does not exceed its own.
 
 use gundb_core::Epoch;
-use gundb_core::epochs::{EpochBlock, StoredEpoch, pack};
+use gundb_core::epochs::{EpochBlock, StoredEpoch, pack, repack};
 use redb::{Database, ReadableTable, Table};
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use crate::error::{Error, Result};
@@ -47,6 +48,37 @@ pub fn store(table: &mut Table<'_, Key, Value>, run: &Epoch, mut epochs: Vec<Sto
             table.insert(&key(block.first.number), block.encode().as_slice())?;
         }
         epochs = rest;
+    }
+    Ok(())
+}
+
+/// Returns the numbers of a run's stored epochs, from `first` on and less than `end`.
+pub fn numbers(table: &impl ReadableTable<Key, Value>, first: &Epoch, end: u64) -> Result<BTreeSet<u64>> {
+    let (mut numbers, mut before) = (BTreeSet::new(), end);
+    while before > first.number
+        && let Some(block) = block_of(table, &Epoch { number: before - 1, ..*first })?
+    {
+        numbers.extend(numbers_in(&block)?.range(first.number..end));
+        before = block.first.number;
+    }
+    Ok(numbers)
+}
+
+fn numbers_in(block: &EpochBlock) -> Result<BTreeSet<u64>> {
+    Ok(block.beginnings().map_err(Error::damaged)?.into_iter().map(|(number, _)| number).collect())
+}
+
+/// Deletes epochs of the run to which `run` belongs.
+pub fn delete(table: &mut Table<'_, Key, Value>, run: &Epoch, mut numbers: BTreeSet<u64>) -> Result<()> {
+    let key = |number| epoch_bytes(&Epoch { number, ..*run });
+    while let Some(&number) = numbers.last()
+        && let Some(block) = block_of(table, &Epoch { number, ..*run })?
+    {
+        let kept = &numbers_in(&block)? - &numbers.split_off(&block.first.number);
+        table.remove(&key(block.first.number))?;
+        for block in repack(&[block], &kept).map_err(Error::damaged)? {
+            table.insert(&key(block.first.number), block.encode().as_slice())?;
+        }
     }
     Ok(())
 }

@@ -98,3 +98,23 @@ pub fn trust(name: &str) -> String {
 pub fn proofs(lane: &LaneKey, block: u64) -> String {
     format!("proofs {} {block:09x}", BASE64_NOPAD.encode(&lane_bytes(lane)))
 }
+
+/// Start of the keys of the holes of a stream, or of all holes.
+pub fn holes(stream: Option<StreamId>) -> String {
+    stream.map_or_else(|| "hole ".to_owned(), |stream| format!("hole {stream} "))
+}
+
+/// Start of the keys of the holes of a lane.
+pub fn lane_holes(lane: &LaneKey) -> String {
+    format!("{}{} {:016x} ", holes(Some(lane.stream)), lane.site, lane.lane.to_bits())
+}
+
+/// Key of the hole before an anchor.
+pub fn hole(&Dot { site, stream, lane, seq }: &Dot) -> String {
+    format!("{}{seq:016x}", lane_holes(&LaneKey { site, stream, lane }))
+}
+
+/// Key of the stamp from which views show the events of a stream.
+pub fn since(stream: StreamId) -> String {
+    format!("since {stream}")
+}

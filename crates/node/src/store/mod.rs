@@ -21,6 +21,7 @@
 //! | `corruption` | redb panics on damaged files, turned into errors |
 //! | `restamp` | recovery from a wrong clock |
 //! | `forget` | orders to forget, and acknowledgements |
+//! | `retention` | dropping of old events |
 //! | `keys` | this site's key, those of others, invitations and revocations |
 //! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
@@ -46,6 +47,7 @@ pub mod reader;
 pub mod refusal;
 pub(crate) mod reports;
 pub(crate) mod restamp;
+mod retention;
 mod shutdown_token;
 mod signatures;
 mod sync;
@@ -75,6 +77,7 @@ pub use definitions::{Definitions, Stream};
 pub(crate) use page::has_passed_copy;
 pub use page::{Reading, Selection};
 pub use restamp::{Dismissal, Restamped};
+pub use retention::NewRetention;
 pub use writer::{Durability, Shown};
 
 use crate::durable::{create_directories, sync_directory};
@@ -90,8 +93,8 @@ use crate::view::self_check::Schedule;
 /// File name within the store's directory.
 pub(crate) const FILE: &str = "gundb.redb";
 /// Version of the file format. Version 1, which has no packed epochs, 2, which has no shortened events, 3, which has no
-/// notes of contested keys, and 4, which has no proofs, are still read; a file opened for writing is marked with this
-/// version.
+/// notes of contested keys, and 4, which has no proofs or holes, are still read; a file opened for writing is marked
+/// with this version.
 const FORMAT: u8 = 5;
 const FORMAT_UNPACKED: u8 = 1;
 

@@ -145,12 +145,16 @@ pub fn page(
 impl Cursor {
     fn fetch(&mut self, snapshot: &ReadSnapshot) -> Result<Vec<Event>> {
         let mut events = Vec::new();
-        let to = self.last.min(self.fetched + CHUNK_EVENTS);
-        snapshot.each_event((self.number, &self.lane), (self.fetched + 1, to), &mut |_, event| {
+        let seqs = (self.fetched + 1, self.last);
+        self.fetched = self.last;
+        snapshot.each_event((self.number, &self.lane), seqs, &mut |place, event| {
             events.push(event);
-            Ok(true)
+            let is_full = events.len() as u64 == CHUNK_EVENTS;
+            if is_full {
+                self.fetched = place.seq();
+            }
+            Ok(!is_full)
         })?;
-        self.fetched = to;
         Ok(events)
     }
 

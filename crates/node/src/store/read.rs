@@ -3,6 +3,7 @@
 use std::collections::{BinaryHeap, HashSet};
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
+use gundb_core::retention::chain_before;
 use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, SiteId, StreamId};
 
 use crate::error::{Error, Kind, Result};
@@ -70,10 +71,8 @@ impl Edge {
             if events.len() >= events_max && events.last().is_none_or(|oldest| hlc < oldest.hlc) {
                 break;
             }
-            let event =
-                EventAddress::new(number, seq).map(|place| Reader::event(&snapshot, place)).transpose()?.flatten();
-            let event = event.ok_or_else(|| Error::damaged("a lane has a gap"))?;
-            next.extend((seq > 1).then(|| (event.hlc, number, seq - 1)));
+            let Some(event) = snapshot.event_up_to(number, seq)? else { continue };
+            next.push((event.hlc, number, event.dot.seq - 1));
             if is_selected(&event)? {
                 events.insert(events.partition_point(|other| Event::cmp_total(other, &event).is_gt()), event);
                 events.truncate(events_max);
@@ -121,7 +120,7 @@ impl Edge {
     pub fn verify_told(&self, progress: &Progress) -> Result<Vec<String>> {
         let snapshot = self.snapshot()?;
         let mut problems = Vec::new();
-        progress.expect(snapshot.lanes(None)?.iter().map(|(_, head)| head.last.seq).sum());
+        progress.expect(snapshot.event_counts(&Clock::new(), &self.clock())?.values().sum());
         for (number, head) in snapshot.lanes(None)? {
             let LaneKey { site, stream, lane } = head.lane;
             let origin = self.shown().definitions.origin(site, stream);
@@ -129,8 +128,11 @@ impl Edge {
             let mut shortened = Vec::new();
             snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |_, event| {
                 if event.dot.seq != next {
-                    problems.push(format!("an event of {origin} is missing before event {}", event.id));
-                    return Ok(false);
+                    let Some(before) = chain_before(&snapshot.lane_holes(&head.lane)?, next - 1, &event.dot) else {
+                        problems.push(format!("an event of {origin} is missing before event {}", event.id));
+                        return Ok(false);
+                    };
+                    (chain, next) = (before, event.dot.seq);
                 }
                 match gundb_core::verify_chain(&chain, &event) {
                     Ok(verified) => chain = verified,
@@ -170,20 +172,17 @@ fn clock_before(snapshot: &ReadSnapshot, before: Hlc) -> Result<Clock> {
         let (mut low, mut high) = (0, head.last.seq);
         while low < high {
             let middle = low + (high - low).div_ceil(2);
-            let event =
-                EventAddress::new(number, middle).map(|place| Reader::event(snapshot, place)).transpose()?.flatten();
-            let event = event.ok_or_else(|| Error::damaged("an event is missing in its lane"))?;
-            if event.hlc < before {
-                low = middle;
-                if last_own.as_ref().is_none_or(|last: &Event| last.hlc < event.hlc) {
-                    last_own = Some(event);
+            match snapshot.event_up_to(number, middle)? {
+                Some(event) if event.hlc >= before => high = event.dot.seq - 1,
+                Some(event) => {
+                    low = middle;
+                    clock.advance(&event.dot);
+                    if last_own.as_ref().is_none_or(|last: &Event| last.hlc < event.hlc) {
+                        last_own = Some(event);
+                    }
                 }
-            } else {
-                high = middle - 1;
+                None => low = middle,
             }
-        }
-        if low > 0 {
-            clock.advance(&crate::store::reader::dot(&head.lane, low)?);
         }
     }
     // Events of others are known through the epoch of this site's last event.

@@ -2,18 +2,22 @@
 //!
 //! Invariant: content that this program did not write causes an error, never a panic.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use gundb_core::apply::LaneHead;
-use gundb_core::forget::for_sending;
+use gundb_core::forget::{Record, for_sending};
 use gundb_core::record::decode_event;
+use gundb_core::retention::Hole;
+use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
+use gundb_core::tracked::TABLE_TRACKED;
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, TransactionId,
 };
 use gundb_replication::session::sender::bytes_of;
 use gundb_replication::{Snapshot, StoreError};
+use gundb_trust::signatures::lane_of as lane_of_dot;
 use redb::{ReadTransaction, ReadableTable, Table, WriteTransaction};
 use uuid::Uuid;
 
@@ -51,6 +55,8 @@ pub trait Reader {
         to: EventAddress,
         found: &mut dyn FnMut(EventAddress, &[u8]) -> Result<bool>,
     ) -> Result<()>;
+    /// Returns the place of the last event of the same lane before a place.
+    fn place_before(&self, place: EventAddress) -> Result<Option<EventAddress>>;
     /// Returns the places of the events with an id, in any stream.
     fn places_of_id(&self, id: &Uuid) -> Result<Vec<EventAddress>>;
     /// Passes the places of a key's events to `found`, including those of other keys with the same hash. If the hash is
@@ -158,11 +164,69 @@ pub trait Reader {
         Ok(events)
     }
 
+    /// Returns the event at a seq of a lane. If the seq lies in a hole, returns the last event before the hole.
+    fn event_up_to(&self, number: u32, seq: Seq) -> Result<Option<Event>> {
+        let Some(place) = EventAddress::new(number, seq).filter(|_| seq > 0) else { return Ok(None) };
+        if let Some(event) = self.event(place)? {
+            return Ok(Some(event));
+        }
+        let lane = self.lane_key(number)?;
+        let missing = dot(&lane, seq)?;
+        if !self.lane_holes(&lane)?.iter().any(|hole| hole.has(&missing)) {
+            return Err(Error::damaged("a lane has a gap"));
+        }
+        self.place_before(place)?.map_or(Ok(None), |place| self.event(place))
+    }
+
+    /// Returns the holes of one stream, or of all.
+    fn stream_holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>> {
+        decode_holes(&self.metas(&meta_keys::holes(stream))?)
+    }
+
+    /// Returns the holes of a lane, in order.
+    fn lane_holes(&self, lane: &LaneKey) -> Result<Vec<Hole>> {
+        decode_holes(&self.metas(&meta_keys::lane_holes(lane))?)
+    }
+
+    /// Returns the stamp from which views show the events of a stream; None if they show all.
+    fn window(&self, stream: StreamId) -> Result<Option<Hlc>> {
+        let stamp = |bytes: Vec<u8>| Hlc::from_bits(u64::from_be_bytes(bytes.try_into().ok()?));
+        let stored = self.meta(&meta_keys::since(stream))?;
+        stored.map(|bytes| stamp(bytes).ok_or_else(|| Error::damaged("the window of a stream"))).transpose()
+    }
+
+    /// Counts for each stream the events that are held between two clocks.
+    fn event_counts(&self, after: &Clock, held: &Clock) -> Result<BTreeMap<StreamId, u64>> {
+        let (mut counts, passed) = (BTreeMap::new(), |dot: &Dot| after.get(dot.site, dot.stream, dot.lane));
+        held.iter().for_each(|head| *counts.entry(head.stream).or_insert(0) += head.seq.saturating_sub(passed(&head)));
+        for Hole { anchor, .. } in self.stream_holes(None)?.iter().filter(|hole| held.covers(&hole.anchor)) {
+            // The events may have come after all, or a later hole may have come in place of the anchor.
+            if let Some((number, _)) = self.lane(&lane_of_dot(anchor))?
+                && let Some(place) = EventAddress::new(number, anchor.seq)
+                && self.event_bytes(place)?.is_some()
+                && let Some(count) = counts.get_mut(&anchor.stream)
+            {
+                let before = self.place_before(place)?.map_or(0, EventAddress::seq).max(passed(anchor));
+                *count -= (anchor.seq - 1).saturating_sub(before);
+            }
+        }
+        Ok(counts)
+    }
+
+    /// Like [`Reader::event_counts`], for one stream.
+    fn event_count(&self, stream: StreamId, after: &Clock, held: &Clock) -> Result<u64> {
+        Ok(self.event_counts(after, &held.restrict_to_streams(|other| other == stream))?.values().sum())
+    }
+
     /// Returns the clock of all events held.
     fn clock(&self) -> Result<Clock> {
         let heads = self.lanes(None)?;
         heads.into_iter().map(|(_, head)| dot(&head.lane, head.last.seq)).collect()
     }
+}
+
+fn decode_holes(values: &[Vec<u8>]) -> Result<Vec<Hole>> {
+    values.iter().map(|bytes| Hole::from_bytes(bytes).ok_or_else(|| Error::damaged("a hole"))).collect()
 }
 
 pub fn dot(lane: &LaneKey, seq: Seq) -> Result<Dot> {
@@ -291,6 +355,13 @@ macro_rules! reader {
                         }
                     }
                     Ok(())
+                })
+            }
+
+            fn place_before(&self, place: EventAddress) -> Result<Option<EventAddress>> {
+                catch_corruption(|| {
+                    let last = self.event.range(place.0 - place.seq()..place.0)?.next_back().transpose()?;
+                    Ok(last.map(|(place, _)| EventAddress(place.value())))
                 })
             }
 
@@ -505,6 +576,22 @@ impl Snapshot for ReadSnapshot {
         Ok(spans)
     }
 
+    fn holes(&self, lane: &LaneKey) -> Result<Vec<Hole>, StoreError> {
+        Ok(self.lane_holes(lane)?)
+    }
+
+    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
+        let Some(system) = self.stream.get(system_stream().0.as_bytes()).map_err(Error::from)? else { return Ok(None) };
+        let mut is_tracked = false;
+        self.each_keyed(system.value().0, Some(hash(stream.as_bytes())), &mut |_, place| {
+            is_tracked =
+                self.event(place)?.is_some_and(|one| one.kind == TABLE_TRACKED && one.key.as_deref() == Some(stream));
+            Ok(!is_tracked)
+        })?;
+        let orders = records(self, &format!("{}{}", meta_keys::ORDERS, StreamId::of_name(stream)))?;
+        Ok((!is_tracked).then(|| orders.iter().map(|order| order.dot).collect()))
+    }
+
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {
         let mut records = Vec::with_capacity(epochs.len());
         for &epoch in epochs {
@@ -523,4 +610,9 @@ pub(super) fn originals(reader: &dyn Reader, dots: &[Dot]) -> Result<Vec<Event>>
         }
     }
     Ok(events)
+}
+
+/// Returns the records of orders to forget whose keys begin with a text.
+pub(super) fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {
+    reader.metas(prefix)?.iter().map(|bytes| serde_json::from_slice(bytes).map_err(Error::damaged)).collect()
 }

@@ -92,16 +92,16 @@ struct Ahead {
 fn ahead(reader: &impl Reader, bound: Hlc) -> Result<Vec<Ahead>> {
     let mut all = Vec::new();
     for (number, head) in reader.lanes(None)? {
-        let (mut keep, mut events, mut last) = (head.last.seq, Vec::new(), None);
-        while let Some(place) = EventAddress::new(number, keep).filter(|_| keep > 0) {
-            let event = reader.event(place)?.ok_or_else(|| Error::damaged("a lane has a gap"))?;
+        let (mut next, mut keep, mut events, mut last) = (head.last.seq, 0, Vec::new(), None);
+        while let Some(event) = reader.event_up_to(number, next)? {
             let transaction = event.transaction();
             if event.hlc <= bound && last != Some(transaction) && reader.span_of(&transaction)? <= Some(bound) {
+                keep = event.dot.seq;
                 break;
             }
             last = Some(transaction);
+            next = event.dot.seq - 1;
             events.push(event);
-            keep -= 1;
         }
         if !events.is_empty() {
             all.push(Ahead { number, lane: head.lane, keep, events });
@@ -243,6 +243,13 @@ fn take_out(writing: &mut StoreTransaction<'_, '_>, ahead: Ahead) -> Result<Vec<
             writing.tables.keyed.remove(&keyed_bytes(group, hash(key.as_bytes()), place))?;
         }
     }
+    // This site's anchors move to another lane, and their stamps must not keep the window in the future.
+    for hole in writing.tables.lane_holes(&lane)? {
+        if lane.site == writing.state.site && hole.anchor.seq > keep {
+            writing.remove_meta(&meta_keys::hole(&hole.anchor))?;
+        }
+    }
+    writing.state.needs_upkeep |= writing.state.definitions.has_retention;
     let last = if keep > 0 { writing.tables.event(place(keep)?)? } else { None };
     let genesis = LaneHead { seq: 0, hlc: Hlc::MIN, chain: Chain::genesis(lane.site, lane.stream, lane.lane) };
     let head = last.map_or(genesis, |event| LaneHead { seq: keep, hlc: event.hlc, chain: event.chain });

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use gundb_core::forget::Log;
+use gundb_core::retention::{RetainedLog, Window};
 use gundb_core::{Clock, Epoch, EpochRecord, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
 use gundb_replication::signatures::{Evidence, Mark, SignedLog, Writes};
 
@@ -11,11 +11,12 @@ use crate::error::{Error, Result};
 use crate::store::forget::Parts;
 use crate::store::keys::{self, Keys};
 use crate::store::meta_keys;
+use crate::store::reader::Reader;
 use crate::store::refusal::Refusal;
 use crate::store::tables::refused_bytes;
 use crate::store::transaction::StoreTransaction;
 
-impl<L: Log<Error = Error> + Parts> SignedLog for Keys<'_, L> {
+impl<L: RetainedLog<Error = Error> + Parts> SignedLog for Keys<'_, L> {
     fn held(&self) -> Result<Clock> {
         Ok(self.log.cached_clock().clone())
     }
@@ -48,11 +49,23 @@ impl<L: Log<Error = Error> + Parts> SignedLog for Keys<'_, L> {
     fn definers(&self) -> Result<BTreeSet<SiteId>> {
         self.log.parts().0.definers()
     }
+
+    fn own_windows(&self) -> Result<Vec<Window>> {
+        Window::all(self.log)
+    }
 }
 
 pub(super) fn write(writing: &mut StoreTransaction<'_, '_>, writes: Writes) -> Result<()> {
     for ((lane, block), proofs) in &writes.blocks {
-        writing.put_meta(&meta_keys::proofs(lane, *block), proofs)?;
+        let key = meta_keys::proofs(lane, *block);
+        if proofs.is_empty() { writing.remove_meta(&key)? } else { writing.put_meta(&key, proofs)? }
+    }
+    for hole in &writes.holes {
+        let key = meta_keys::hole(&hole.anchor);
+        if hole.is_taken() || writing.tables.meta(&key)?.is_none() {
+            writing.put_meta(&key, &hole.to_bytes())?;
+            writing.state.needs_upkeep = true;
+        }
     }
     for Evidence { dot, chain, problem, reason, .. } in writes.evidence {
         writing.change();

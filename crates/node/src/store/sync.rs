@@ -7,6 +7,7 @@ use std::sync::{PoisonError, Weak};
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
+use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Epoch, StreamId};
 use gundb_replication::reports::Reporter;
@@ -118,6 +119,10 @@ impl Store for Edge {
 
     fn announcement(&self) -> Result<Option<Announcement>, StoreError> {
         Ok(Some(self.read_keys(|keys| Announcement::of(keys))?))
+    }
+
+    fn windows(&self) -> Result<Vec<Window>, StoreError> {
+        Ok(if self.shown().definitions.has_retention { Window::all(&self.log()?)? } else { Vec::new() })
     }
 
     fn signing_key(&self) -> Result<Option<SigningKey>, StoreError> {

@@ -1,6 +1,7 @@
 //! The current write transaction.
 //!
-//! Invariants: lanes have no gaps, each event's chain follows from its predecessor in the lane, and stamps ascend.
+//! Invariants: each gap in a lane is a noted hole, each event's chain follows from its predecessor in the lane, and
+//! stamps ascend.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use gundb_core::apply::LaneHead;
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::record::encode_event;
+use gundb_core::retention::chain_before;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, LaneKey, Run, StreamId};
 use uuid::Uuid;
@@ -19,7 +21,7 @@ use crate::store::definitions::Definitions;
 use crate::store::epochs;
 use crate::store::forget::upkeep;
 use crate::store::meta_keys;
-use crate::store::reader::{WriteTables, head_bytes};
+use crate::store::reader::{Reader, WriteTables, head_bytes};
 use crate::store::tables::*;
 use crate::store::writer_state::WriterState;
 use crate::view;
@@ -133,7 +135,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn publish_epoch(&mut self, applied: &Clock) -> Result<()> {
         let run = self.run()?;
         let last = Epoch { site: self.state.site, run, number: self.state.epoch };
-        let before = crate::store::reader::Reader::epoch_clock(self.tables, &last)?.unwrap_or_default();
+        let before = Reader::epoch_clock(self.tables, &last)?.unwrap_or_default();
         let clock = before.join(applied);
         // The last epoch always has a row of its own. Drop the previous one if no event refers to it, else pack it.
         self.tables.epoch.remove(&epoch_bytes(&last))?;
@@ -170,7 +172,10 @@ impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn store(&mut self, event: &Event) -> Result<EventAddress> {
         let lane = LaneKey { site: event.dot.site, stream: event.dot.stream, lane: event.dot.lane };
         let head = self.head(&lane);
-        if event.dot.seq != head.seq + 1 {
+        if event.dot.seq != head.seq + 1
+            && (event.dot.seq <= head.seq
+                || chain_before(&self.tables.lane_holes(&lane)?, head.seq, &event.dot).is_none())
+        {
             return Err(Error::damaged(format!("event {} would leave a gap", event.dot)));
         }
         self.change();
@@ -226,6 +231,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
             self.learn()?;
         }
         self.state.needs_upkeep |= self.state.definitions.has_revocations && (defines || whose == EventSource::Others);
+        self.state.needs_upkeep |= self.state.definitions.has_retention && defines;
         for (stream, events) in by_stream {
             view::maintain(self, stream, &events, whose)?;
             if !whose.are_fresh() {
@@ -266,7 +272,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
     /// Lets the definitions of these sites count, also those that are stored already.
     pub fn add_definers(&mut self, sites: &BTreeSet<gundb_core::SiteId>) -> Result<()> {
         for site in sites {
-            if *site != self.state.site && !crate::store::reader::Reader::is_definer(self.tables, &site.0)? {
+            if *site != self.state.site && !Reader::is_definer(self.tables, &site.0)? {
                 self.change();
                 self.tables.definer.insert(site.0.as_bytes(), ())?;
                 self.defines |= !self.state.clock.lanes(*site, system_stream()).is_empty();
@@ -303,7 +309,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
 
 impl WriteTables<'_> {
     fn meta_number(&self, key: &str) -> Result<u64> {
-        let value = crate::store::reader::Reader::meta(self, key)?;
+        let value = Reader::meta(self, key)?;
         value.map_or(Ok(0), |bytes| crate::store::writer_state::number_of(&bytes))
     }
 }

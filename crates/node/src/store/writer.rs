@@ -254,17 +254,27 @@ pub struct Thread {
     pub walks: Schedule,
 }
 
-/// Times of the next upkeep of revocations, orders to forget, acknowledgements, contested keys and the self-check.
+/// Times of the next upkeep of revocations, orders to forget, acknowledgements, retention, contested keys and the
+/// self-check.
 pub struct Upkeep {
     due: Instant,
     /// Earliest time because of new events, so that upkeep takes at most a twentieth of the thread's time.
     rested: Instant,
+    /// Streams that may have events to drop.
+    dropping: Vec<String>,
+    /// Time at which more of these are deleted, so that calls get at least half of the thread's time.
+    next_deletion: Instant,
 }
 
 impl Upkeep {
     const PAUSE_MIN: Duration = Duration::from_millis(500);
     /// Maximum pause, after which a clock that was set is noticed.
     const PAUSE_MAX: Duration = Duration::from_secs(600);
+
+    /// Returns the time until more old events are deleted, if there may be any.
+    fn deletion_wait(&self) -> Option<Duration> {
+        (!self.dropping.is_empty()).then(|| self.next_deletion.saturating_duration_since(Instant::now()))
+    }
 
     fn wait(&self, has_news: bool) -> Duration {
         if has_news { self.rested } else { self.due }.saturating_duration_since(Instant::now())
@@ -283,6 +293,11 @@ impl Thread {
                 _ => break Upkeep::PAUSE_MAX,
             }
         };
+        let (dropping, review_in_ms) = self.call(|writing| writing.review_retention()).unwrap_or_default();
+        for stream in dropping.iter().cloned() {
+            self.call(move |writing| writing.move_window(&stream));
+        }
+        let pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));
         // An earlier release may have stored their definitions, or their author may have become trusted since.
         self.call(crate::view::follow_shared);
         self.call(crate::view::contested::review);
@@ -295,7 +310,22 @@ impl Thread {
         let pause = pause.min(self.walks.pause());
         self.state.needs_upkeep = false;
         let rested = Instant::now() + (started.elapsed() * 20).clamp(Upkeep::PAUSE_MIN, Upkeep::PAUSE_MAX);
-        Upkeep { due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)), rested }
+        Upkeep {
+            due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)),
+            rested,
+            dropping,
+            next_deletion: Instant::now(),
+        }
+    }
+
+    /// Deletes some old events of the next stream. After a failure, the stream is left to the next upkeep.
+    fn drop_old_events(&mut self, upkeep: &mut Upkeep) {
+        let Some(stream) = upkeep.dropping.pop() else { return };
+        let (started, name) = (Instant::now(), stream.clone());
+        if self.call(move |writing| writing.drop_old_events(&name)) == Some(true) {
+            upkeep.dropping.insert(0, stream);
+        }
+        upkeep.next_deletion = Instant::now() + started.elapsed();
     }
 
     /// Runs a call of this thread in a transaction of its own. Returns None if it fails.
@@ -317,7 +347,10 @@ impl Thread {
             if upkeep.wait(self.state.needs_upkeep).is_zero() {
                 upkeep = self.upkeep();
             }
-            let idle = upkeep.wait(self.state.needs_upkeep);
+            if upkeep.deletion_wait() == Some(Duration::ZERO) {
+                self.drop_old_events(&mut upkeep);
+            }
+            let idle = upkeep.wait(self.state.needs_upkeep).min(upkeep.deletion_wait().unwrap_or(Duration::MAX));
             let lazy = unsynced.map(|since| LAZY_FOR.saturating_sub(since.elapsed()));
             let pause = Duration::from_millis(retries.next_ms().unwrap_or(0).saturating_sub(uptime_ms()));
             let due = self.state.due.map(|stamp| apply::until(stamp).max(pause));
@@ -356,7 +389,11 @@ impl Thread {
             }
         }
         if self.state.needs_upkeep && !self.has_failed {
-            self.upkeep();
+            upkeep = self.upkeep();
+        }
+        // A device without a daemon has no other time for this.
+        while !upkeep.dropping.is_empty() && !self.has_failed {
+            self.drop_old_events(&mut upkeep);
         }
         let is_synced = unsynced.is_none() || self.write(&mut Vec::new(), true).is_ok();
         if is_synced

@@ -121,6 +121,7 @@ impl Edge {
             .hint("gundb clock shows which events this site has.")
             .reason(Reason::NotHeld));
         }
+        refuse_before_window(&snapshot, view, clock)?;
         let keys = match key.as_deref().map(encode_key) {
             Some(key) => BTreeSet::from([key]),
             None => all_keys(&snapshot, view)?,
@@ -190,6 +191,25 @@ impl Edge {
         }
         Ok(left_out)
     }
+}
+
+/// Fails for a past moment at which the stream had no event that the view still reads.
+fn refuse_before_window(snapshot: &ReadSnapshot, view: &View, clock: &Clock) -> Result<()> {
+    let Some(since) = snapshot.window(view.stream)? else { return Ok(()) };
+    let mut is_present = true;
+    for (number, head) in snapshot.lanes(Some(view.stream))? {
+        let seq = clock.get(head.lane.site, view.stream, head.lane.lane);
+        if snapshot.event_up_to(number, seq)?.is_some_and(|event| event.hlc >= since) {
+            return Ok(());
+        }
+        is_present &= seq == head.last.seq;
+    }
+    if is_present {
+        return Ok(());
+    }
+    Err(Error::new(Kind::NotFound, "this site no longer keeps the events of that moment")
+        .hint(format!("It keeps those since {}. Ask a site that keeps all events.", since.time_text()))
+        .reason(Reason::NotHeld))
 }
 
 /// Returns a JSON object with these entries, in order.

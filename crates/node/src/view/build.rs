@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use gundb_core::Clock;
 use gundb_core::view::Reading;
 
 use crate::error::{Error, Kind, Result};
@@ -146,7 +147,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
 /// Builds a view: first indexes the events by key, then folds each key.
 fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progress) -> Result<()> {
     let lanes = writing.tables.lanes(Some(view.stream))?;
-    progress.expect(2 * lanes.iter().map(|(_, head)| head.last.seq).sum::<u64>());
+    progress.expect(2 * writing.tables.event_count(view.stream, &Clock::new(), &writing.state.clock)?);
     for (number, head) in lanes {
         let (mut next, last) = (1, head.last.seq);
         while next <= last {

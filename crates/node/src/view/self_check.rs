@@ -154,14 +154,18 @@ impl Walk {
         snapshot: &ReadSnapshot,
         (number, lane, first, last): (u32, LaneKey, Seq, Seq),
     ) -> Result<Option<(u32, LaneKey, Seq, Seq)>> {
-        let (view, end) = (&*self.view, last.min(first + AT_ONCE as u64));
-        snapshot.each_event((number, &lane), (first, end), &mut |place, event| {
+        let (view, mut count, mut end) = (&*self.view, 0, last);
+        snapshot.each_event((number, &lane), (first, last), &mut |place, event| {
             for (key, _) in read(view, &event)?.keys() {
                 if !is_indexed(snapshot, view, key, Some(place))? {
                     self.suspects.add(key, Some(place));
                 }
             }
-            Ok(true)
+            count += 1;
+            if count == AT_ONCE {
+                end = place.seq();
+            }
+            Ok(count < AT_ONCE)
         })?;
         Ok((end < last).then_some((number, lane, end + 1, last)))
     }

@@ -7,7 +7,7 @@ use gundb_core::tracked::{Change, ignored_part};
 use gundb_core::view::{Misspellings, not_updated};
 use gundb_core::{Dot, Event, Json, LaneKey};
 
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::store::definitions::Stream;
 use crate::store::reader::Reader;
 use crate::store::tables::EventAddress;
@@ -39,7 +39,8 @@ impl Edge {
         for Dot { site, stream: id, lane, seq } in appended.iter().filter(|one| !one.duplicate).map(|one| one.dot) {
             let number = snapshot.lane(&LaneKey { site, stream: id, lane })?.map(|(number, _)| number);
             let Some(place) = number.and_then(|number| EventAddress::new(number, seq)) else { continue };
-            let event = snapshot.event(place)?.ok_or_else(|| Error::damaged("an appended event is missing"))?;
+            // A short retention may have dropped the event already.
+            let Some(event) = snapshot.event(place)? else { continue };
             ignored.extend(table_objection(stream, &event)?);
             let may_be_misspelt = may_quote && !stream.types.contains_key(&event.kind);
             for (view, reasons, misspellings) in &mut views {

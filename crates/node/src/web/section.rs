@@ -25,6 +25,7 @@ impl Section {
             "consumers" => Section::Consumers,
             "forgotten" => Section::Forgetting,
             "keys" => Section::Devices,
+            "retention" => Section::Streams,
             "pending" => Section::Pending,
             _ => Section::Sites,
         }

@@ -13,6 +13,9 @@ mod http_guards;
 #[path = "../program/mod.rs"]
 mod program;
 mod reports;
+mod retention;
 mod silence;
 mod site;
+#[path = "../support/mod.rs"]
+mod support;
 mod trust;

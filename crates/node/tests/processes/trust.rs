@@ -25,7 +25,7 @@ fn leaks(directory: &Path) -> bool {
     })
 }
 
-fn medium(root: &Path, name: &str) -> (PathBuf, String) {
+pub fn medium(root: &Path, name: &str) -> (PathBuf, String) {
     let path = root.join(name);
     fs::create_dir(&path).unwrap();
     (path.clone(), format!("file://{}", path.display()))
@@ -35,7 +35,7 @@ fn write(site: &Site) {
     site.says(&["append", "moves", MARKER, "--key", MARKER, "--data", &format!(r#"{{"{MARKER}": 1}}"#)]);
 }
 
-fn sync(sites: &[&Site]) -> String {
+pub fn sync(sites: &[&Site]) -> String {
     sites.iter().map(|site| String::from_utf8(site.run(&["sync", "--once"]).stdout).unwrap()).collect()
 }
 
@@ -49,7 +49,7 @@ fn keys_check(site: &Site) -> String {
 }
 
 /// Invites a device, and lets it join.
-fn enrol(inviter: &Site, directory: PathBuf, name: &str, address: &str) -> Site {
+pub fn enrol(inviter: &Site, directory: PathBuf, name: &str, address: &str) -> Site {
     let (code, device) = (inviter.says(&["invite", name, "--address", address]), Site { directory });
     if address.starts_with("grpc") {
         device.says(&["join", code.trim()]);
@@ -60,7 +60,7 @@ fn enrol(inviter: &Site, directory: PathBuf, name: &str, address: &str) -> Site 
     device
 }
 
-fn listen(hub: &Site) -> (Daemon, String) {
+pub fn listen(hub: &Site) -> (Daemon, String) {
     hub.configure(&format!("[listen]\naddress = '127.0.0.1:{}'\n", free_port()));
     let daemon = hub.start();
     let address = format!("grpc://127.0.0.1:{}", daemon.port.unwrap());

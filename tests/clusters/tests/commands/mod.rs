@@ -6,6 +6,7 @@ mod console;
 mod console_warnings;
 mod files;
 mod postgres;
+mod retention;
 mod script;
 mod silence;
 mod sites;

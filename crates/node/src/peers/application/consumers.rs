@@ -2,6 +2,7 @@
 
 use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::{clock, event_of, refusal};
+use crate::store::reader::Reader;
 use crate::store::{Edge, check_consumer_name};
 use gundb_core::{Clock, StreamId};
 use gundb_transport::grpc::application::EventPage;
@@ -41,14 +42,13 @@ pub(super) fn drop_consumer(
 /// Returns the caller's consumers of the streams that it may read.
 pub(super) fn list(edge: &Edge, caller: &Caller) -> Result<wire::ConsumersResponse, Refusal> {
     let (positions, prefix, held) = (edge.positions().map_err(refusal)?, caller.consumer_prefix(), edge.clock());
+    let snapshot = edge.snapshot().map_err(refusal)?;
     let consumer = |(name, stream, position): (String, String, Clock)| {
         let name = name.strip_prefix(&prefix).filter(|_| caller.read.matches(&stream))?.to_owned();
-        let id = StreamId::of_name(&stream);
-        let lanes = held.iter().filter(|dot| dot.stream == id);
-        let lag = lanes.map(|dot| dot.seq.saturating_sub(position.get(dot.site, id, dot.lane))).sum();
-        Some(wire::Consumer { name, stream, clock: position.to_string(), lag })
+        let lag = snapshot.event_count(StreamId::of_name(&stream), &position, &held).map_err(refusal);
+        Some(lag.map(|lag| wire::Consumer { name, stream, clock: position.to_string(), lag }))
     };
-    Ok(wire::ConsumersResponse { consumers: positions.into_iter().filter_map(consumer).collect() })
+    Ok(wire::ConsumersResponse { consumers: positions.into_iter().filter_map(consumer).collect::<Result<_, _>>()? })
 }
 
 /// Returns a consumer's name in the store. Fails unless the caller may read the stream.

@@ -21,6 +21,7 @@ pub(crate) use messages::refusal;
 use crate::peers::reading::{self, Wanted};
 use crate::peers::server::PeerServer;
 use crate::peers::state::States;
+use crate::store::reader::Reader;
 use crate::store::{Appended, Edge};
 use gundb_core::Event;
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
@@ -230,12 +231,10 @@ impl Application for Counter {
         let (own, held, names) =
             (|| Ok((store.identity()?, store.clock()?, store.known_streams()?)))().map_err(store_refusal)?;
         let mut events: BTreeMap<&str, u64> = BTreeMap::new();
-        for dot in held.iter() {
-            if let Some(name) =
-                names.get(&dot.stream).filter(|name| *name != SYSTEM_STREAM && caller.read.matches(name))
-            {
-                // Lanes have no gaps, so the last seq is the number of events.
-                *events.entry(name).or_default() += dot.seq;
+        let counts = self.edge.snapshot().and_then(|snapshot| snapshot.event_counts(&Default::default(), &held));
+        for (stream, count) in counts.map_err(refusal)? {
+            if let Some(name) = names.get(&stream).filter(|name| *name != SYSTEM_STREAM && caller.read.matches(name)) {
+                events.insert(name, count);
             }
         }
         let peers = self.states.all().into_iter().map(|(name, state)| wire::PeerStatus {

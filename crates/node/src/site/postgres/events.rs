@@ -22,7 +22,8 @@ pub fn create_stream(connection: &Connection, name: &str, closed: bool) -> Resul
 pub fn streams(connection: &Connection) -> Result<Vec<StreamRow>> {
     let clock = super::figures::clock(connection)?;
     let statement = "SELECT s.name, s.closed::text,
-                            (SELECT pg_catalog.count(*) FROM gundb.event_type e WHERE e.stream = s.name)::text
+                            (SELECT pg_catalog.count(*) FROM gundb.event_type e WHERE e.stream = s.name)::text,
+                            CASE WHEN pg_catalog.to_regclass('gundb.hole') IS NOT NULL THEN s.rows::text END
                        FROM gundb.stream s ORDER BY s.name COLLATE \"C\"";
     let row = |row: &Record| {
         let name = row.text(0)?;
@@ -30,7 +31,8 @@ pub fn streams(connection: &Connection) -> Result<Vec<StreamRow>> {
         let held = clock.restrict_to_streams(|stream| stream == id);
         Ok(StreamRow {
             name: name.to_owned(),
-            events: held.iter().map(|dot| dot.seq).sum(),
+            // The clock also covers dropped events.
+            events: held.iter().map(|dot| dot.seq).sum::<u64>().min(row.number(3)?.unwrap_or(u64::MAX)),
             lanes: held.len() as u64,
             closed: row.is(1)?,
             types: row.parsed(2)?,

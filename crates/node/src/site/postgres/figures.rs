@@ -130,8 +130,13 @@ fn identity(connection: &Connection, figures: &mut Figures) -> Result<()> {
 fn storage(connection: &Connection, figures: &mut Figures) -> Result<()> {
     // Databases with an older version of the extension have no column "problem".
     let statement = "SELECT pg_catalog.count(*)::text, coalesce(pg_catalog.sum(s.bytes), 0)::text,
-                            pg_catalog.min(pg_catalog.to_jsonb(s)->>'problem') FROM gundb.stream s";
+                            pg_catalog.min(pg_catalog.to_jsonb(s)->>'problem'),
+                            CASE WHEN pg_catalog.to_regclass('gundb.hole') IS NOT NULL
+                                  AND pg_catalog.every(s.rows IS NOT NULL) THEN pg_catalog.sum(s.rows)::text END
+                       FROM gundb.stream s";
     let row = connection.row(statement, &[])?;
+    // The clock also covers dropped events.
+    figures.events = figures.events.min(row.number(3)?.or(figures.events));
     figures.streams = Some(row.parsed(0)?);
     match row.optional(2)? {
         Some(problem) => figures.problems.push(problem.to_owned()),

@@ -58,6 +58,10 @@ impl Inspect for Database {
         })
     }
 
+    fn event_count(&self, stream: &str) -> Result<u64> {
+        self.connection.value("SELECT gundb.stream_rows($1)::text", &[Value::Text(stream)])
+    }
+
     fn missing_streams(&self) -> Result<Vec<String>> {
         let statement = "SELECT name FROM gundb.declared_streams() EXCEPT SELECT name FROM gundb.stream_table";
         self.all(statement, &[], |row| row.parsed(0))

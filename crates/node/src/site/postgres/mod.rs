@@ -45,6 +45,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
+use crate::site::retention::{RetainedStream, Retention};
 use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
 };
@@ -121,6 +122,10 @@ impl Site for Database {
 
     fn streams(&self) -> Result<Vec<StreamRow>> {
         events::streams(&self.connection)
+    }
+
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        self.connection.retention()
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {

@@ -1,4 +1,4 @@
-//! [`Forgetting`] and [`Trust`] for an edge store that a daemon has.
+//! [`Forgetting`], [`Retention`] and [`Trust`] for an edge store that a daemon has.
 
 use std::time::Duration;
 
@@ -11,9 +11,11 @@ use uuid::Uuid;
 use crate::error::Result;
 use crate::site::Found;
 use crate::site::forgetting::{Forgetting, Ordered};
+use crate::site::retention::{RetainedStream, Retention};
 use crate::site::served::Served;
 use crate::site::task::Task;
 use crate::site::trust::{Rows, Trust, export_sealed};
+use crate::store::NewRetention;
 
 impl Forgetting for Served {
     fn forget(&self, stream: &str, target: &Target, keep: &[String]) -> Result<Ordered> {
@@ -50,6 +52,20 @@ impl Forgetting for Served {
 
     fn retire_site(&self, name: &str) -> Result<()> {
         self.run(&Task::RetireSite { name: name.to_owned() })
+    }
+}
+
+impl Retention for Served {
+    fn set_retention(&self, new: &NewRetention) -> Result<bool> {
+        self.run(&Task::SetRetention { new: new.clone() })
+    }
+
+    fn accept_gap(&self, stream: &str) -> Result<u64> {
+        self.run(&Task::AcceptGap { stream: stream.to_owned() })
+    }
+
+    fn retention(&self) -> Result<Vec<RetainedStream>> {
+        self.edge.retention()
     }
 }
 

@@ -25,6 +25,7 @@ use crate::http::client::Client;
 use crate::http::documents::{self, NewEvent};
 use crate::peers::application::ViewDefinition;
 use crate::progress::Progress;
+use crate::site::retention::{RetainedStream, Retention};
 use crate::site::task::Task;
 use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
@@ -198,6 +199,10 @@ impl Site for Served {
 
     fn streams(&self) -> Result<Vec<StreamRow>> {
         self.reader().streams()
+    }
+
+    fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
+        self.retention()
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>> {

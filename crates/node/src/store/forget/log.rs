@@ -6,13 +6,14 @@ use gundb_core::bundle::decode_hello;
 use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
-use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, SiteId, StreamId};
+use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, SiteId, StreamId};
 use gundb_trust::{Expected, Key};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::keys::{Keys, distrust};
-use crate::store::reader::{ReadSnapshot, Reader, originals};
+use crate::store::reader::{ReadSnapshot, Reader, originals, records};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Definitions, Shown, append, apply, consume, meta_keys};
@@ -113,6 +114,27 @@ macro_rules! log {
                 originals(self.parts().0, dots)
             }
         }
+
+        impl RetainedLog for $store {
+            fn event_from(&self, dot: &Dot) -> Result<Option<Event>> {
+                event_from(self.parts().0, dot)
+            }
+
+            fn holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>> {
+                self.parts().0.stream_holes(stream)
+            }
+
+            fn since(&self, stream: &str) -> Result<Option<Hlc>> {
+                self.parts().0.window(StreamId::of_name(stream))
+            }
+
+            fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {
+                all(self.parts().0.consumers()?, |(name, kept)| {
+                    let (read, position) = consume::read(&kept)?;
+                    Ok(Vec::from_iter((read == stream).then_some((name, position))))
+                })
+            }
+        }
     };
 }
 
@@ -206,10 +228,6 @@ pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> R
     members.requests(log, &readers)
 }
 
-fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {
-    reader.metas(prefix)?.iter().map(|bytes| serde_json::from_slice(bytes).map_err(Error::damaged)).collect()
-}
-
 fn last_of_key(reader: &dyn Reader, group: u32, key: &str, count_max: usize) -> Result<Vec<Event>> {
     let mut lanes = BTreeMap::<u32, Vec<EventAddress>>::new();
     reader.each_keyed(group, Some(hash(key.as_bytes())), &mut |_, place| {
@@ -221,6 +239,17 @@ fn last_of_key(reader: &dyn Reader, group: u32, key: &str, count_max: usize) -> 
     events.retain(|event| event.key.as_deref() == Some(key));
     events.sort_by(Event::cmp_total);
     Ok(events.split_off(events.len().saturating_sub(count_max)))
+}
+
+fn event_from(reader: &dyn Reader, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
+    let (lane, mut first) = (LaneKey { site, stream, lane }, None);
+    if let Some((number, head)) = reader.lane(&lane)?.filter(|(_, head)| seq <= head.seq) {
+        reader.each_event((number, &lane), (seq, head.seq), &mut |_, event| {
+            first = Some(event);
+            Ok(false)
+        })?;
+    }
+    Ok(first)
 }
 
 fn place_of(reader: &dyn Reader, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<EventAddress>> {

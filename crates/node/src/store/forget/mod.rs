@@ -26,6 +26,7 @@ use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::{Edge, meta_keys};
 
+pub(super) use log::members;
 pub use log::{Parts, ReadLog};
 
 impl Edge {
@@ -69,11 +70,7 @@ impl Edge {
 
     /// Appends an acknowledgement now.
     pub fn acknowledge(&self) -> Result<()> {
-        self.writer.call(true, |writing| {
-            let members = log::members(writing)?;
-            let statement = members.statement(&log::requests(writing, &members)?);
-            writing.append(system_stream(), vec![statement.event(writing.state.site, uuid_v7(now_ms())?)])
-        })
+        self.writer.call(true, acknowledge)
     }
 
     /// Notes that parcels are addressed to the code of an invited peer, which is no member until it answers.
@@ -123,6 +120,13 @@ impl ReadLog {
     pub fn requests(&self, members: &Members) -> Result<Vec<Request>> {
         log::requests(self, members)
     }
+}
+
+/// Appends an acknowledgement. Other sites drop events on its word, so the commit must wait for the disk.
+pub(super) fn acknowledge(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
+    let members = log::members(writing)?;
+    let statement = members.statement(&log::requests(writing, &members)?);
+    writing.append(system_stream(), vec![statement.event(writing.state.site, uuid_v7(now_ms())?)])
 }
 
 /// Returns the requests to which the owner's word about an id applies.

@@ -1,6 +1,6 @@
 //! The page of one stream: its events from the newest back, by type, key and site.
 
-use gundb_core::{Dot, Hlc, SiteId, StreamId};
+use gundb_core::{Dot, Hlc, SiteId};
 use maud::{Markup, html};
 use uuid::Uuid;
 
@@ -26,9 +26,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let has_older = events.len() > EVENTS_MAX;
     events.truncate(EVENTS_MAX);
     let context = Context::read(site, &stream, &events)?;
-    let id = StreamId::of_name(&stream);
-    // A lock on another stream hides the total, and nothing else.
-    let total = site.clock().map(|clock| clock.iter().filter(|dot| dot.stream == id).map(|dot| dot.seq).sum());
+    // A lock hides the total, and nothing else.
+    let total = site.event_count(&stream);
     let columns = [
         Column::Text("Key"),
         Column::State("Type"),

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use crate::error::Result;
 use crate::site::inspect::{Inspect, StreamSize, Table};
+use crate::site::retention::RetainedStream;
 use crate::web::age::Age;
 use crate::web::form::filled;
 use crate::web::pages::{stream_link, table_link};
@@ -11,7 +12,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{MAGNIFIER, Tone, bar, empty, faint, search};
 use crate::web::section::Section;
-use crate::web::text::{bytes, count, natural_order, number, sentence};
+use crate::web::text::{bytes, count, interval, moment, name, natural_order, number, sentence};
 
 /// Maximum streams on one page, and the number from which they can be searched.
 const STREAMS_MAX: usize = 25;
@@ -22,6 +23,8 @@ pub struct Listed {
     streams: Vec<StreamSize>,
     /// None while a lock hides them.
     tables: Option<Vec<Table>>,
+    /// Empty while a lock hides them.
+    retained: Vec<RetainedStream>,
 }
 
 impl Listed {
@@ -33,7 +36,11 @@ impl Listed {
             Err(error) if error.concerns_a_part() => None,
             tables => Some(tables?),
         };
-        Ok(Listed { streams, tables })
+        let retained = match site.retained_streams() {
+            Err(error) if error.concerns_a_part() => Vec::new(),
+            retained => retained?,
+        };
+        Ok(Listed { streams, tables, retained })
     }
 }
 
@@ -51,6 +58,8 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
         Column::Prose("Problem"),
     ];
     let total_bytes: u64 = all.iter().filter_map(|stream| stream.bytes).sum();
+    let is_on_page = |one: &&RetainedStream| paging.entries(&chosen).iter().any(|stream| stream.name == one.stream);
+    let retained = Vec::from_iter(listed.retained.iter().filter(is_on_page));
     let heading = if all.is_empty() { "Streams".to_owned() } else { count(all.len() as u64, "stream") };
     html! {
         div #live {
@@ -61,7 +70,25 @@ pub fn page(listed: &Listed, age: Age, query: &str) -> Markup {
             @else if chosen.is_empty() { (empty(MAGNIFIER, "No stream matches", html! {})) }
             @else { (table(&columns, paging.entries(&chosen).iter().map(|stream| row(stream, listed, total_bytes)))) }
             (paging.links())
+            @if !retained.is_empty() { (retention(&retained)) }
         }
+    }
+}
+
+fn retention(streams: &[&RetainedStream]) -> Markup {
+    let columns = ["Stream", "Keeps", "Keeper", "Views since", "Held up by"].map(Column::Text);
+    let row = |one: &&RetainedStream| {
+        vec![
+            stream_link(&one.stream),
+            one.keep_ms.map_or_else(|| faint("drops no more"), |keep_ms| html! { (interval(keep_ms)) }),
+            one.kept_by.as_deref().map_or_else(|| faint("none"), name),
+            html! { (one.since_ms.map(moment).unwrap_or_default()) },
+            one.held_up_by.as_deref().map(name).unwrap_or_default(),
+        ]
+    };
+    html! {
+        h2 { "Retention" }
+        (table(&columns, streams.iter().map(row)))
     }
 }
 

@@ -81,6 +81,8 @@ impl Problem {
             "self_check" => ("The self-check has found a difference", true),
             "consumers" => ("A consumer needs attention", true),
             "forgotten" => ("An order to forget needs attention", false),
+            "retention" if finding.status == Status::Critical => ("Events are missing that a peer has dropped", false),
+            "retention" => ("Old events are not being dropped", false),
             "keys" => ("A key or a revocation needs attention", false),
             _ => return Problem { link, ..problem },
         };

@@ -1,0 +1,116 @@
+//! Retention, at either kind of site.
+
+use gundb_core::health::{Commands, Finding};
+use gundb_core::retention::{self, Blocker, Plan, RetainedLog, Settings};
+use std::collections::BTreeMap;
+
+use crate::error::{Error, Result};
+use crate::site::postgres::connection::{Connection, Record, Value};
+use crate::store::forget::ReadLog;
+use crate::store::transaction::now_ms;
+use crate::store::{Edge, NewRetention};
+
+/// A stream of which a site drops old events or has dropped some, as in `gundb.retention`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RetainedStream {
+    pub stream: String,
+    pub keep_ms: Option<u64>,
+    pub kept_by: Option<String>,
+    /// Time from which views show events, in milliseconds since 1970.
+    pub since_ms: Option<u64>,
+    pub held_up_by: Option<String>,
+}
+
+/// The functions of the same names in SQL.
+pub trait Retention {
+    /// Returns false if the stream has not arrived yet.
+    fn set_retention(&self, new: &NewRetention) -> Result<bool>;
+    /// Returns the time before which events may be missing, in milliseconds since 1970.
+    fn accept_gap(&self, stream: &str) -> Result<u64>;
+    /// Returns the streams by name.
+    fn retention(&self) -> Result<Vec<RetainedStream>>;
+}
+
+impl Retention for Edge {
+    fn set_retention(&self, new: &NewRetention) -> Result<bool> {
+        Edge::set_retention(self, new).map(|()| self.shown().definitions.streams.contains_key(&new.stream))
+    }
+
+    fn accept_gap(&self, stream: &str) -> Result<u64> {
+        Ok(Edge::accept_gap(self, stream)?.millis())
+    }
+
+    fn retention(&self) -> Result<Vec<RetainedStream>> {
+        let (log, definitions) = (self.log()?, self.shown().definitions);
+        let settings = Settings::read(&log)?;
+        let with_window = definitions.streams.iter().filter(|(_, stream)| stream.upcasts.since.is_some());
+        let all = with_window.map(|(name, _)| (name.clone(), None)).chain(blockers(&log, &settings)?);
+        let row = |(stream, blocker): (String, Option<Blocker>)| {
+            let setting = settings.of(&stream);
+            Ok(RetainedStream {
+                keep_ms: setting.keep_ms,
+                kept_by: setting.keeper.map(|keeper| keeper.name),
+                since_ms: log.since(&stream)?.map(|since| since.millis()),
+                held_up_by: blocker.map(|blocker| blocker.text(|site| definitions.site_name(site))),
+                stream,
+            })
+        };
+        BTreeMap::from_iter(all).into_iter().map(row).collect()
+    }
+}
+
+/// Runs the health check `retention` of an edge store.
+pub(super) fn finding(edge: &Edge) -> Result<Finding> {
+    let (log, definitions) = (edge.log()?, edge.shown().definitions);
+    let settings = Settings::read(&log)?;
+    let named = |(stream, before)| Some((definitions.name(stream)?.to_owned(), before));
+    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().filter_map(named));
+    Ok(retention::finding(&gaps, &blockers(&log, &settings)?, |site| definitions.site_name(site), &Commands::SHELL))
+}
+
+/// Returns the streams with a retention, each with the reason why old events stay.
+fn blockers(log: &ReadLog, settings: &Settings) -> Result<Vec<(String, Option<Blocker>)>> {
+    let retained = || settings.own().filter(|setting| setting.keep_ms.is_some()).map(|setting| &setting.stream);
+    if retained().next().is_none() {
+        return Ok(Vec::new());
+    }
+    let (members, now_ms) = (log.members()?, now_ms());
+    let blocker =
+        |name: &String| Ok((name.clone(), Plan::of(log, &members, settings, name, now_ms)?.blocker(log, now_ms)?));
+    retained().map(blocker).collect()
+}
+
+impl Retention for Connection {
+    fn set_retention(&self, new: &NewRetention) -> Result<bool> {
+        let keep = new.keep.map(|keep| format!("{} milliseconds", keep.as_millis()));
+        let statement = format!(
+            "SELECT EXISTS (SELECT FROM gundb.stream_table WHERE name = $1)::text
+               FROM gundb.set_retention($1, $2::interval, $3, {})",
+            new.shrink_views
+        );
+        let values = [Value::Text(&new.stream), Value::Maybe(keep.as_deref()), Value::Maybe(new.kept_by.as_deref())];
+        let for_shell =
+            |hint: String| hint.replace("add shrink_views => true", "run gundb stream retain with --shrink-views");
+        self.value(&statement, &values).map_err(|error| Error { hint: error.hint.map(for_shell), ..error })
+    }
+
+    fn accept_gap(&self, stream: &str) -> Result<u64> {
+        let statement = "SELECT (pg_catalog.date_part('epoch', gundb.accept_gap($1)) * 1000)::bigint::text";
+        self.value(statement, &[Value::Text(stream)])
+    }
+
+    fn retention(&self) -> Result<Vec<RetainedStream>> {
+        // Earlier versions of the extension keep all events.
+        if self.value("SELECT (pg_catalog.to_regclass('gundb.retention') IS NULL)::text", &[])? {
+            return Ok(Vec::new());
+        }
+        let statement = "SELECT stream, (pg_catalog.date_part('epoch', keep) * 1000)::bigint::text, kept_by,
+                                (pg_catalog.date_part('epoch', since) * 1000)::bigint::text, held_up_by
+                           FROM gundb.retention ORDER BY stream COLLATE \"C\"";
+        let row = |row: &Record| {
+            let (stream, keep_ms, kept_by) = (row.parsed(0)?, row.number(1)?, row.owned(2)?);
+            Ok(RetainedStream { stream, keep_ms, kept_by, since_ms: row.number(3)?, held_up_by: row.owned(4)? })
+        };
+        self.rows(statement, &[])?.iter().map(row).collect()
+    }
+}

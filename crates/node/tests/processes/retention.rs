@@ -1,0 +1,163 @@
+//! Retention between edge nodes, with a window of one second.
+
+use crate::site::{Site, until};
+use crate::support::{carry, create, event, every_fold, open};
+use crate::trust::{enrol, listen, medium, sync};
+use gundb_core::Clock;
+use gundb_node::store::NewRetention;
+use gundb_node::store::tables::{EPOCH, SPAN};
+use redb::{ReadableDatabase, ReadableTableMetadata};
+use serde_json::Value;
+use std::path::Path;
+use std::time::Duration;
+use tempfile::TempDir;
+
+const RETAIN: [&str; 7] = ["stream", "retain", "readings", "1s", "--kept-by", "hub", "--shrink-views"];
+
+/// Returns the line of a command's output that has this text.
+fn line(site: &Site, command: &[&str], text: &str) -> Value {
+    let lines = String::from_utf8(site.run(&[&["--json"], command].concat()).stdout).unwrap();
+    lines.lines().find(|line| line.contains(text)).map_or(Value::Null, |line| serde_json::from_str(line).unwrap())
+}
+
+fn held(site: &Site) -> Value {
+    line(site, &["stream", "list"], "readings")["events"].clone()
+}
+
+fn health(site: &Site) -> Value {
+    line(site, &["health"], r#""check":"retention""#)["status"].clone()
+}
+
+/// Waits until a site holds so many events, and checks that they are sound.
+fn has(site: &Site, count: usize) {
+    until(&format!("{} holds {count} events", site.directory.display()), || held(site) == count);
+    assert_eq!(site.says(&["--json", "read", "readings"]).matches(r#""type":"#).count(), count);
+    site.says(&["verify"]);
+    assert_eq!(site.says(&["--json", "pending"]), "");
+}
+
+#[test]
+fn gateway_drops_what_its_keeper_has_and_new_sites_join_without_it() {
+    let root = TempDir::new().unwrap();
+    let hub = Site::new(root.path(), "hub", &["readings"]);
+    let (_hub, of_hub) = listen(&hub);
+    let gateway = enrol(&hub, root.path().join("gateway"), "gateway", &of_hub);
+    gateway.says(&["view", "create", "totals", "readings", r#"{"n": {"fold": "count"}}"#]);
+    gateway.append("readings", 300);
+    let early = gateway.clock();
+    gateway.says(&["consume", "readings", "alarm"]);
+    gateway.append("readings", 10);
+    let daemon = gateway.start();
+    assert!(gateway.fails(&RETAIN[..6]).1.contains("--shrink-views"));
+    gateway.says(&RETAIN);
+    has(&gateway, 11);
+    gateway.says(&["consume", "readings", "alarm"]);
+    has(&gateway, 1);
+    has(&hub, 310);
+    assert_eq!(gateway.says(&["--json", "view", "show", "totals"]), "");
+    gateway.says(&["self-check"]);
+    assert!(gateway.fails(&["view", "at", "totals", "--clock", early.trim()]).1.contains("no longer keeps"));
+    let expecting = ["append", "readings", "Measured", "--key", "new", "--expected-version", "0"];
+    assert!(gateway.fails(&expecting).1.contains("does not keep all events"));
+    assert_eq!(line(&gateway, &["stream", "retention"], "readings")["kept_by"], "hub");
+    assert_eq!(hub.fails(&["stream", "retain", "readings", "1d", "--kept-by", "gateway"]).0, 5);
+
+    let till = Site { directory: root.path().join("till") };
+    let code = hub.says(&["invite", "till", "--address", &of_hub]);
+    for keep in ["readings", "readings=0s", "=1d"] {
+        assert_eq!(till.fails(&["join", code.trim(), "--keep", keep]).0, 2);
+    }
+    assert!(!till.directory.exists());
+    till.says(&["join", code.trim(), "--keep", "readings=1s"]);
+    has(&till, 1);
+
+    gateway.says(&["stream", "retain", "readings", "all"]);
+    gateway.append("readings", 2);
+    daemon.stop();
+    let (_gateway, of_gateway) = listen(&gateway);
+    let late = Site { directory: root.path().join("late") };
+    let code = gateway.says(&["invite", "late", "--address", &of_gateway]);
+    let (_, complaint) = late.fails(&["join", code.trim(), "--timeout", "10"]);
+    assert!(complaint.contains("dropped"), "{complaint}");
+    assert_eq!(health(&late), "CRITICAL");
+    let _late = late.start();
+    late.says(&["stream", "accept-gap", "readings"]);
+    has(&late, 3);
+    assert_eq!(health(&late), "OK");
+    assert_eq!(late.fails(&["stream", "accept-gap", "readings"]).0, 5);
+}
+
+#[test]
+fn device_without_a_daemon_drops_what_a_stick_has_brought_to_its_keeper() {
+    let root = TempDir::new().unwrap();
+    let (hub, (_, stick)) = (Site::new(root.path(), "hub", &["readings"]), medium(root.path(), "stick"));
+    let ship = enrol(&hub, root.path().join("ship"), "ship", &stick);
+    ship.says(&RETAIN);
+    ship.append("readings", 4_100);
+    until("only the last event is left", || {
+        sync(&[&hub, &ship]);
+        held(&ship) == 1
+    });
+    has(&ship, 1);
+    assert_eq!(held(&hub), 4_100);
+    ship.says(&["compact"]);
+    ship.append("readings", 1);
+    sync(&[&ship, &hub]);
+    assert_eq!(held(&hub), 4_101);
+}
+
+/// Returns the bytes of a closed store's entries, those of its epochs, and the number of its spans.
+fn used(store: &Path) -> (u64, u64, u64) {
+    let database = redb::Database::open(store.join("gundb.redb")).unwrap();
+    let (all, reading) =
+        (database.begin_write().unwrap().stats().unwrap().stored_bytes(), database.begin_read().unwrap());
+    let epochs = reading.open_table(EPOCH).unwrap().stats().unwrap().stored_bytes();
+    (all, epochs, reading.open_table(SPAN).unwrap().len().unwrap())
+}
+
+#[test]
+fn store_stops_growing_over_many_windows() {
+    const WINDOWS: u64 = 5;
+    let (root, streams) = (TempDir::new().unwrap(), ["readings", "alarms"]);
+    let [of_hub, of_gateway] = ["hub", "gateway"].map(|name| root.path().join(name));
+    let (hub, gateway) = (create(&of_hub, "hub"), create(&of_gateway, "gateway"));
+    for stream in streams {
+        hub.create_stream(stream, false).unwrap();
+        carry(&hub, &gateway);
+        let (keep, kept_by) = (Some(Duration::from_secs(1)), Some("hub".to_owned()));
+        gateway
+            .set_retention(&NewRetention { stream: stream.to_owned(), keep, kept_by, ..Default::default() })
+            .unwrap();
+    }
+    gateway.create_view("totals", every_fold("readings")).unwrap();
+    drop((hub, gateway));
+    let mut sizes = Vec::new();
+    for window in 0..WINDOWS {
+        let (hub, gateway) = (open(&of_hub), open(&of_gateway));
+        for (from, to) in [(&gateway, &hub), (&hub, &gateway)].repeat(8) {
+            let events = (0..20).map(|at| event(streams[at % 2], "Moved", &format!("{window}/{at}"), r#"{"qty": 1}"#));
+            from.append(events.collect(), None).unwrap();
+            carry(from, to);
+        }
+        drop((hub, gateway));
+        until("each lane has one event", || {
+            // Stores that stay open would rest after each upkeep.
+            let (hub, gateway) = (open(&of_hub), open(&of_gateway));
+            carry(&hub, &gateway);
+            streams.iter().all(|stream| gateway.read_stream(stream, &Clock::new(), 100).unwrap().events.len() == 2)
+        });
+        let gateway = open(&of_gateway);
+        let id = gundb_core::StreamId::of_name("readings");
+        let last = gateway.last_events(id, None, 10, |_| Ok(true)).unwrap();
+        assert!(last.len() == 2 && gateway.clock_at(u64::MAX).unwrap().covers(&last[1].dot));
+        assert!(gateway.verify().unwrap().is_empty() && gateway.check_view("totals").unwrap().is_empty());
+        gateway.close().unwrap();
+        sizes.push(used(&of_gateway));
+    }
+    // Acknowledgements stay, with their epochs and proofs.
+    let ((first, first_epochs, _), (last, epochs, spans), (all, all_epochs, _)) =
+        (sizes[0], sizes[sizes.len() - 1], used(&of_hub));
+    let ratio = (last + all / WINDOWS) as f64 / (first + all / WINDOWS) as f64;
+    println!("with a full window, the last size is {ratio:.3} times the first: {sizes:?}; hub {all}, {all_epochs}");
+    assert!(ratio < 1.25 && epochs - first_epochs < (all_epochs - first_epochs) / 2 && spans == 2);
+}
