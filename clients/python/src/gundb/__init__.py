@@ -39,6 +39,7 @@ from gundb.errors import (
 )
 from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored, derived_id
 from gundb.personal import Personal
+from gundb.retention import accept_gap, set_retention
 from gundb.schema import Schema
 from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for, wait_for_flush
 from gundb.stream import EventStream
@@ -98,6 +99,7 @@ __all__ = [
     "ViewDiffersWarning",
     "ViewNotUpdatedWarning",
     "ViewWriteError",
+    "accept_gap",
     "conflicts",
     "create_all",
     "derived_id",
@@ -107,6 +109,7 @@ __all__ = [
     "key_column",
     "metadata",
     "set_context",
+    "set_retention",
     "settle",
     "site_clock",
     "track",

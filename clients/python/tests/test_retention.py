@@ -1,0 +1,28 @@
+"""Setting and ending the retention of a stream."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+from sqlalchemy import Engine, text
+from sqlalchemy.orm import Session
+
+import gundb
+from conftest import Declared
+
+
+def test_retention_is_set_and_ended(paris: Engine, session: Session, declared: Declared) -> None:
+    class Readings(declared.Streams):  # type: ignore[name-defined,misc]
+        __streamname__ = declared.name("readings")
+
+    gundb.create_all(paris, declared.metadata)
+    keep = text("SELECT keep FROM gundb.retention WHERE stream = :name").bindparams(name=Readings.__streamname__)
+    for age in (timedelta(days=7), None):
+        gundb.set_retention(session, Readings, age)
+        assert session.scalar(keep) == age
+    with pytest.raises(Exception, match='"nowhere" is not known'):
+        gundb.set_retention(session, Readings, timedelta(days=7), kept_by="nowhere")
+    session.rollback()
+    with pytest.raises(Exception, match="no peer has reported dropped events"):
+        gundb.accept_gap(session, Readings)
