@@ -26,6 +26,8 @@ const IDS_AT_ONCE: usize = 100;
 pub struct Plan {
     /// The stamp from which views are to show events. Store it, and rebuild them, before anything is removed.
     pub since: Option<Hlc>,
+    /// The stamp before which events are old. It is earlier than `since` after `keep` was raised.
+    old_before: Option<Hlc>,
     pub(super) setting: Setting,
     /// The heads of the stream's lanes.
     pub(super) held: Clock,
@@ -60,7 +62,7 @@ impl Plan {
         let (setting, id) = (settings.of(stream), StreamId::of_name(stream));
         let (held, holes) = (members.clock().restrict_to_streams(|other| other == id), log.holes(Some(id))?);
         let limits = log.consumers(stream)?.into_iter().map(|(name, done)| (Blocker::Consumer(name), done)).collect();
-        let mut plan = Plan { since: None, setting, held, limits, orders: log.orders(id)?, holes };
+        let mut plan = Plan { since: None, old_before: None, setting, held, limits, orders: log.orders(id)?, holes };
         if let Some((keep_ms, (_, stated))) = plan.setting.keep_ms.zip(settings.all.get(&(settings.own, stream.into())))
         {
             let mut witnessed_ms = None;
@@ -73,6 +75,7 @@ impl Plan {
                 None => log.since(stream)?.min(Some(window_at(now_ms, keep_ms))),
             };
         }
+        plan.old_before = plan.since;
         let anchors = plan.holes.iter().filter(|hole| hole.cause == Cause::Retention).map(|hole| hole.hlc);
         plan.since = plan.since.max(anchors.max().and_then(|newest| Hlc::tick(newest, 0)));
         Ok(plan)
@@ -104,7 +107,7 @@ impl Plan {
 
     /// Returns the next removals, of about `events_max` events in all.
     pub fn removals<L: RetainedLog>(&self, log: &L, mut events_max: Seq) -> Result<Vec<Removal>, L::Error> {
-        let (Some(since), mut removals) = (self.since.filter(|_| self.setting.keep_ms.is_some()), Vec::new()) else {
+        let (Some(since), mut removals) = (self.since.min(self.old_before), Vec::new()) else {
             return Ok(Vec::new());
         };
         for last in self.limits.iter().fold(self.held.clone(), |all, (_, limit)| all.meet(limit)).iter() {

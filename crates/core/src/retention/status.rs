@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::setting::{stamp, step_ms};
-use super::{Plan, RetainedLog, RetentionError, Settings, next_hole};
+use super::{Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
 use crate::health::{Commands, Finding, Status};
 use crate::{Dot, Hlc, SiteId, StreamId, quantity};
 
@@ -80,7 +80,11 @@ impl Plan {
 pub fn gaps<L: RetainedLog>(log: &L, settings: &Settings) -> Result<BTreeMap<StreamId, Hlc>, L::Error> {
     let mut missing = log.holes(None)?;
     let accepted = BTreeMap::from_iter(settings.own().filter_map(|one| Some((one.stream_id(), one.gaps_before?))));
-    missing.retain(|hole| !hole.is_taken() && Some(&hole.hlc) >= accepted.get(&hole.anchor.stream));
+    // A hole may have been noted without its anchor arriving. Peers stop at it once the site takes no holes any more.
+    let windows = if missing.is_empty() { Vec::new() } else { Window::all(log)? };
+    let takes_holes = |stream| windows.iter().any(|Window(one)| one.keep_ms.is_some() && one.stream_id() == stream);
+    missing.retain(|hole| !hole.is_taken() || !takes_holes(hole.anchor.stream));
+    missing.retain(|hole| Some(&hole.hlc) >= accepted.get(&hole.anchor.stream));
     if !missing.is_empty() {
         let held = log.clock()?;
         missing.retain(|hole| !held.covers(&hole.last()));

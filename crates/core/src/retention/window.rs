@@ -1,7 +1,7 @@
 //! The holes that a site takes from its peers. Its hello names them.
 //!
 //! Invariant: a site takes a hole only if its owner has given the events up, or if they are older than the site keeps
-//! them and no consumer would read them. Only its keeper makes holes for it.
+//! them and no consumer would read them. Only its keeper makes holes for it, and only if that has no keeper itself.
 
 use super::setting::{stamp, window_at};
 use super::{Cause, RetainedLog, Setting, Settings};
@@ -29,7 +29,8 @@ impl Window {
             if !log.consumers(&setting.stream)?.is_empty() || super::is_tracked(log, &setting.stream)? {
                 setting.keep_ms = None;
             }
-            windows.extend((setting.keep_ms.is_some() || setting.gaps_before.is_some()).then_some(Window(setting)));
+            let matters = setting.keep_ms.is_some() || setting.keeper.is_some() || setting.gaps_before.is_some();
+            windows.extend(matters.then_some(Window(setting)));
         }
         Ok(windows)
     }
@@ -50,9 +51,14 @@ impl Window {
         let keeper = setting.keeper.as_ref();
         let is_keeper =
             keeper.is_some_and(|keeper| keeper.site.map_or(keeper.name == mine.name, |site| site == mine.site));
+        // The hole could reach the sender's own keeper, which would then acknowledge events that only the sender holds.
+        let has_keeper = mine.windows.iter().any(|Window(own)| own.stream == setting.stream && own.keeper.is_some());
         HoleLimits {
             taken_before: self.old_before(now_ms).max(setting.gaps_before).unwrap_or(Hlc::MIN),
-            skipped_before: setting.keep_ms.filter(|_| is_keeper).map(|keep_ms| window_at(now_ms, keep_ms)),
+            skipped_before: setting
+                .keep_ms
+                .filter(|_| is_keeper && !has_keeper)
+                .map(|keep_ms| window_at(now_ms, keep_ms)),
         }
     }
 
