@@ -3,7 +3,8 @@
 //! A proof that continues the hash of an earlier one replaces it. So a block usually has one proof, however many
 //! bundles have brought its events.
 //!
-//! Invariant: if any event of a proof is held, so is its whole body. Leaves of the body are read from the events.
+//! Invariant: a signed event that is held has a proof whose whole body is held.
+//! Leaves of the body are read from the events.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -81,13 +82,17 @@ impl Writes {
             old.proof.first.seq < first && old.proof.last() <= last && old.hash_at(first - 1) == Some(new.proof.before)
         };
         if let Some(old) = proofs.iter().find(is_continued).filter(|_| new.proof.body_last() <= head)
+            // The transaction of the old proof may have been refused, and have come again without its beginning.
+            && holds_all(log, &place.0, old.proof.first.seq..=old.proof.first.seq)?
             && holds_all(log, &place.0, old.proof.body_last() + 1..=first - 1)?
         {
             let earlier = old.proof.ends.iter().take((first - old.proof.first.seq) as usize);
             new.proof.ends = earlier.chain(&new.proof.ends).copied().collect();
             (new.proof.first, new.proof.before) = (old.proof.first, old.proof.before);
         }
-        proofs.retain(|old| old.proof.first.seq < new.proof.first.seq || old.proof.last() > last);
+        // A body that is not held yet may lie in the hole of a waiting anchor, which then needs its own proof.
+        let replaced = new.proof.first.seq..=if new.proof.body_last() <= head { last } else { first };
+        proofs.retain(|old| !replaced.contains(&old.proof.first.seq) || old.proof.last() > last);
         proofs.push(new);
         self.blocks.insert(place, encode(&proofs));
         Ok(())

@@ -62,7 +62,8 @@ pub struct Writes {
     pub blocks: BTreeMap<(LaneKey, u64), Vec<u8>>,
     /// Notes to store, and [`Change::ReviewSessions`].
     pub changes: Vec<Change>,
-    /// Holes, each in place of one with the same anchor. A missing one replaces none.
+    /// Holes, each in place of one with the same anchor. A missing one replaces none. If both are taken, the
+    /// lower `first` stays, since a waiting anchor may rely on it.
     pub holes: Vec<Hole>,
     /// Refused events.
     pub evidence: Vec<Evidence>,

@@ -36,6 +36,9 @@ pub(super) enum Finding {
 #[derive(Default)]
 pub(super) struct Proven {
     pub contexts: Contexts,
+    /// Lanes with new events that were judged as held. These may lie in the hole of a waiting anchor, and never be
+    /// stored. So their proofs keep all leaves.
+    pub passed_over: BTreeSet<LaneKey>,
     /// The proofs of each lane, ascending.
     verified: BTreeMap<LaneKey, Vec<Verified>>,
     /// The first event of each lane whose proof does not verify.
@@ -159,7 +162,10 @@ impl Proven {
                 // A transaction is stored whole, so the first one needs no leaves even if it waits.
                 let first_ends = first.seq + one.proof.ends.iter().take_while(|end| **end == 0).count() as u64;
                 let head = held.get(first.site, first.stream, first.lane);
-                let after_body = one.end_body_at(head.max(first_ends).min(one.delivered));
+                let after_body = match self.passed_over.contains(&lane_of(&first)) {
+                    true => one.proof.before,
+                    false => one.end_body_at(head.max(first_ends).min(one.delivered)),
+                };
                 writes.add_proof(log, StoredProof { proof: one.proof, after_body }, head)?;
             }
         }

@@ -179,6 +179,11 @@ impl Verifier {
             let was_judged = refusal.is_none();
             let Some(verdict) = refusal.map(Verdict::Refuse).or_else(|| judged.next()) else { break };
             let waits = matches!(verdict, Verdict::Wait(_));
+            let passed_over = lanes.iter().map(|lane| &lane.events.first).filter(|first| match &verdict {
+                Verdict::Take(fresh) => fresh.held.covers(first),
+                other => *other == Verdict::Held,
+            });
+            self.proven.passed_over.extend(passed_over.map(lane_of));
             match &verdict {
                 Verdict::Take(_) | Verdict::Wait(_) => {
                     for NewEvents { events, lacks_signature, .. } in lanes {
