@@ -308,6 +308,12 @@ fn part<S: Snapshot>(snapshot: &S, ranges: &[Range], bytes_max: u64) -> Result<P
         let mut next = range.first;
         while next <= range.last && bytes < bytes_max && events.len() < EVENTS_MAX {
             let found = snapshot.events(&range.lane, next, range.last, bytes_max - bytes)?;
+            let wanted = Dot { seq: next, ..range.last_dot() };
+            if found.first().is_none_or(|first| first.dot != wanted)
+                && snapshot.holes(&range.lane)?.iter().any(|hole| hole.has(&wanted))
+            {
+                return Err(StoreError::Unavailable("old events were dropped while they were being sent".into()).into());
+            }
             let Some(last) = found.last() else {
                 return Err(StoreError::Broken("an event to be sent is missing".into()).into());
             };
