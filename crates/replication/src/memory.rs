@@ -5,12 +5,15 @@ use std::sync::{Mutex, MutexGuard, PoisonError, Weak};
 
 use gundb_core::apply::{BlockedTransactions, Bounds, Incoming, LaneHead, Receiver, Verdict};
 use gundb_core::bundle::Part;
+use gundb_core::forget::is_order;
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
+use gundb_core::retention::Hole;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::sync::message::Hello;
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, LaneKey, Limits, Run, Seq, SiteId, StreamId, TransactionId,
 };
+use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
 use crate::scope::{Page, Query};
@@ -33,6 +36,8 @@ pub struct Contents {
     pub bounds: Bounds,
     /// All events.
     pub events: BTreeMap<Dot, Event>,
+    /// Holes in lanes, by their anchors.
+    pub holes: BTreeMap<Dot, Hole>,
     /// Clocks of all known epochs.
     pub epochs: BTreeMap<Epoch, Clock>,
     /// Transactions that wait.
@@ -83,6 +88,7 @@ impl MemoryStore {
                 key_bytes_max: KEY_BYTES_MAX,
             },
             events: BTreeMap::new(),
+            holes: BTreeMap::new(),
             epochs: BTreeMap::new(),
             pending: Vec::new(),
             buffered_reads: 0,
@@ -209,6 +215,15 @@ impl Snapshot for Contents {
         Ok(transactions.iter().filter_map(span).collect())
     }
 
+    fn holes(&self, lane: &LaneKey) -> Result<Vec<Hole>, StoreError> {
+        Ok(self.holes.values().filter(|hole| lane_of(&hole.anchor) == *lane).copied().collect())
+    }
+
+    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
+        let (stream, orders) = (StreamId::of_name(stream), self.events.values().filter(|event| is_order(event)));
+        Ok(Some(orders.map(|order| order.dot).filter(|dot| dot.stream == stream).collect()))
+    }
+
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {
         let record = |&epoch: &Epoch| Some(EpochRecord { epoch, clock: self.epochs.get(&epoch)?.clone() });
         Ok(epochs.iter().filter_map(record).collect())
@@ -230,6 +245,10 @@ impl Receiver for Applying<'_> {
 
     fn chain(&self, dot: &Dot) -> Option<Chain> {
         self.contents.events.get(dot).map(|event| event.chain)
+    }
+
+    fn holes(&self, dot: &Dot) -> Vec<Hole> {
+        self.contents.holes(&lane_of(dot)).unwrap_or_default()
     }
 
     fn has_stream(&self, stream: StreamId) -> bool {

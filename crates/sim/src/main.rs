@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use gundb_sim::{
-    Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, run, run_quietly, shrink, signatures, tables,
+    Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, retention, run, run_quietly, shrink, signatures, tables,
 };
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
@@ -67,6 +67,12 @@ struct Arguments {
     /// Switch a check of signatures off, to see whether a lie then passes
     #[arg(long, value_name = "FAULT", requires = "signatures")]
     plant_in_signatures: Option<signatures::Mutation>,
+    /// Simulate sites that drop old events instead
+    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables", "forget", "signatures"])]
+    retention: bool,
+    /// Plant a fault in retention, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "retention")]
+    plant_in_retention: Option<retention::Mutation>,
 }
 
 /// Results of all seeds.
@@ -114,6 +120,9 @@ impl Arguments {
         if self.signatures {
             return signatures::run(seed, self.plant_in_signatures, None).map_err(failed);
         }
+        if self.retention {
+            return retention::run(seed, self.plant_in_retention, self.trace).map_err(failed);
+        }
         if self.forget {
             return forget::run(seed, self.plant_in_forgetting, self.trace).map_err(failed);
         }
@@ -129,7 +138,7 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        if !self.tables && !self.forget && !self.signatures && !self.trace && self.cut.is_none() {
+        if !self.tables && !self.forget && !self.signatures && !self.retention && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }

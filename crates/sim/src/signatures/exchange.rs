@@ -17,6 +17,8 @@ const PAUSE_MS_MAX: u64 = 1_000;
 pub struct Link<'a> {
     /// The streams that it carries.
     pub streams: Filter,
+    /// The authors whose events the answering end of a session accepts.
+    pub accept: Accept,
     pub bundle_bytes: u64,
     /// Number of calls after which a session is cut.
     pub calls_max: u64,
@@ -26,7 +28,13 @@ pub struct Link<'a> {
 
 impl Default for Link<'_> {
     fn default() -> Self {
-        Link { streams: Filter::all(), bundle_bytes: 1 << 20, calls_max: 10_000, alter: Box::new(|_| ()) }
+        Link {
+            streams: Filter::all(),
+            accept: Accept::Any,
+            bundle_bytes: 1 << 20,
+            calls_max: 10_000,
+            alter: Box::new(|_| ()),
+        }
     }
 }
 
@@ -36,17 +44,19 @@ impl Link<'_> {
         let (pull, bundle_bytes_max, limits) = (self.streams.clone(), self.bundle_bytes, WireLimits::default());
         let configuration = LinkConfiguration { pull, bundle_bytes_max, compression: 0, ..LinkConfiguration::all() };
         let mut client = ClientSession::new(&there.identity()?.name, configuration.clone(), limits);
-        let mut server = ServerSession::new("peers", configuration, limits);
+        let mut server =
+            ServerSession::new("peers", LinkConfiguration { accept: self.accept, ..configuration }, limits);
         client.connected();
         for _ in 0..self.calls_max {
+            let there_ms = now_ms + there.retention.ahead_ms;
             match client.next(here, now_ms)? {
                 Next::Call(call, request) => {
                     let response = match request {
-                        Request::Hello(hello) => Response::Hello(server.hello(there, &hello, now_ms)?),
+                        Request::Hello(hello) => Response::Hello(server.hello(there, &hello, there_ms)?),
                         Request::Push(bundle) => Response::Receipt(server.push(there, &self.pass(&bundle))?),
-                        Request::Pull(receipt) => {
-                            Response::Bundle(server.pull(there, receipt.as_deref(), now_ms)?.map(|one| self.pass(&one)))
-                        }
+                        Request::Pull(receipt) => Response::Bundle(
+                            server.pull(there, receipt.as_deref(), there_ms)?.map(|one| self.pass(&one)),
+                        ),
                     };
                     client.answered(call, response, now_ms)?;
                 }

@@ -181,7 +181,7 @@ impl World {
                 counts.hit(name);
             }
         });
-        let mut link = Link { streams, bundle_bytes, calls_max, alter };
+        let mut link = Link { streams, accept: Accept::Any, bundle_bytes, calls_max, alter };
         let exchanged = match way {
             0 if bundle_bytes > BUNDLE_BYTES[0] => link.stick(relay, receiver).map(drop),
             1 | 2 => link.session(relay, receiver, self.now_ms),

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use gundb_core::apply::{Problem, Refusal, Verdict};
 use gundb_core::bundle::Part;
+use gundb_core::retention::{Hole, Window};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction};
 use gundb_replication::memory::{MemoryStore, NewEvent};
@@ -19,6 +20,7 @@ use uuid::Uuid;
 
 use super::Mutation;
 use crate::random::Random;
+use crate::retention::Retention;
 
 pub const STREAMS: [&str; 2] = ["orders", "audit"];
 
@@ -41,6 +43,7 @@ pub struct Site {
     /// True if it verifies a large transaction part by part, as PostgreSQL does.
     pub keeps_parts: bool,
     pub mutation: Option<Mutation>,
+    pub retention: Retention,
     pub state: RefCell<State>,
 }
 
@@ -51,6 +54,8 @@ pub struct State {
     pub blocks: BTreeMap<(LaneKey, u64), Vec<u8>>,
     /// The reasons of refusals that are kept as evidence.
     pub evidence: Vec<String>,
+    /// Refusals for another reason than that an earlier event is missing.
+    pub alarms: Vec<Refusal>,
     pub definers: BTreeSet<SiteId>,
     pub random: Random,
     notes: BTreeMap<String, String>,
@@ -63,9 +68,9 @@ impl Site {
         let (id, mut random) = (SiteId(Uuid::from_u128(number as u128 + 1)), Random::new(seed));
         let run = Run::new(random.between(1, 1 << 40)).expect("a run");
         let store = MemoryStore::new(Identity { site: id, run, name: name_of(id) }, &STREAMS);
-        let (secrets, blocks, evidence, definers, notes, parts) = Default::default();
-        let state = RefCell::new(State { secrets, blocks, evidence, definers, random, notes, parts });
-        Site { id, store, release, keeps_parts: false, mutation: None, state }
+        let (secrets, blocks, evidence, alarms, definers, notes, parts) = Default::default();
+        let state = RefCell::new(State { secrets, blocks, evidence, alarms, definers, random, notes, parts });
+        Site { id, store, release, keeps_parts: false, mutation: None, retention: Retention::default(), state }
     }
 
     /// Appends one transaction, with an event for each of these streams.
@@ -96,6 +101,15 @@ impl Site {
     pub fn make(&self, writes: Writes) {
         let mut state = self.state.borrow_mut();
         state.blocks.extend(writes.blocks);
+        state.blocks.retain(|_, proofs| !proofs.is_empty());
+        for hole in writes.holes {
+            let mut contents = self.store.contents();
+            let stored = contents.holes.entry(hole.anchor).or_insert(hole);
+            if hole.is_taken() {
+                *stored =
+                    Hole { first: if stored.is_taken() { hole.first.min(stored.first) } else { hole.first }, ..hole };
+            }
+        }
         state.evidence.extend(writes.evidence.into_iter().map(|evidence| evidence.reason));
         for change in writes.changes {
             match change {
@@ -137,6 +151,10 @@ impl Site {
         self.state.borrow_mut().definers.extend(delivery.signatures.definers(&delivery.transactions));
         let (verdicts, writes) = verifier.finish(self, self.store.apply(origin, delivery).expect("memory"))?;
         self.make(writes);
+        self.state.borrow_mut().alarms.extend(verdicts.iter().filter_map(|verdict| match verdict {
+            Verdict::Refuse(one) if !matches!(one.problem, Problem::Gap { .. } | Problem::Cause) => Some(one.clone()),
+            _ => None,
+        }));
         let is_ignored = |verdict: &Verdict| match (verdict, self.mutation) {
             (Verdict::Refuse(Refusal { problem: Problem::Forged(_), .. }), Some(Mutation::MismatchIgnored)) => true,
             (Verdict::Refuse(Refusal { problem: Problem::Unproven(why), .. }), Some(Mutation::CutIgnored)) => {
@@ -172,7 +190,7 @@ impl Store for Site {
     }
 
     fn read(&self, query: &Query) -> Result<Page, StoreError> {
-        self.store.read(query)
+        self.store.read(&self.retention.planted_in(query))
     }
 
     fn apply(&self, origin: &Origin, mut delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
@@ -208,6 +226,10 @@ impl Store for Site {
 
     fn announcement(&self) -> Result<Option<Announcement>, StoreError> {
         (self.release != Release::Old).then(|| Announcement::of(self)).transpose().map_err(broken)
+    }
+
+    fn windows(&self) -> Result<Vec<Window>, StoreError> {
+        Ok(self.stated_windows())
     }
 
     fn signing_key(&self) -> Result<Option<SigningKey>, StoreError> {
@@ -249,7 +271,7 @@ impl Keyring for Site {
     }
 
     fn now_ms(&self) -> u64 {
-        0
+        self.retention.now_ms + self.retention.ahead_ms
     }
 
     fn random(&self) -> Result<[u8; 32], Denial> {
@@ -324,6 +346,10 @@ impl SignedLog for Site {
 
     fn proofs(&self, lane: &LaneKey, block: u64) -> Result<Option<Vec<u8>>, Denial> {
         Ok(self.state.borrow().blocks.get(&(*lane, block)).cloned())
+    }
+
+    fn own_windows(&self) -> Result<Vec<Window>, Denial> {
+        Ok(self.stated_windows())
     }
 
     fn definers(&self) -> Result<BTreeSet<SiteId>, Denial> {

@@ -1,0 +1,216 @@
+//! The retention of a signing site, which calls core as a database's worker does. Faults are planted here.
+
+use std::collections::BTreeSet;
+
+use gundb_core::forget::{Log, NewEvent, Record, UpkeepInput};
+use gundb_core::members::{KnownSites, Members, Statement};
+use gundb_core::retention::{
+    Hole, Keeper, Plan, RetainedLog, RetentionError, Setting, Settings, Window, acknowledgement_due, gaps, obsolete,
+};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, Limits, Seq, SiteId, StreamId, canonical_text};
+use gundb_replication::Snapshot;
+use gundb_replication::scope::Query;
+use gundb_replication::signatures::before_dropping;
+use uuid::Uuid;
+
+use super::{Mutation, STREAM};
+use crate::signatures::Site;
+
+type Result<T> = std::result::Result<T, RetentionError>;
+
+/// The state of a site that only retention reads.
+#[derive(Clone, Default)]
+pub struct Retention {
+    /// The true time.
+    pub now_ms: u64,
+    /// The error of the site's clock.
+    pub ahead_ms: u64,
+    /// The events that the consumer has read, if there is one.
+    pub consumer: Option<Clock>,
+    pub(super) known: KnownSites,
+    pub(super) mutation: Option<Mutation>,
+    since: Option<Hlc>,
+}
+
+impl Retention {
+    /// Returns a query as the planted fault changes it.
+    pub(crate) fn planted_in(&self, query: &Query) -> Query {
+        let mut query = query.clone();
+        if let (Query::Next { scope, .. }, Some(Mutation::AnyPeerSkips)) = (&mut query, self.mutation) {
+            scope.holes.iter_mut().flatten().for_each(|(_, limits)| limits.skipped_before = Some(limits.taken_before));
+        }
+        query
+    }
+}
+
+impl Site {
+    pub fn holds(&self) -> Clock {
+        gundb_replication::Store::clock(&self.store).expect("memory")
+    }
+
+    pub fn setting(&self) -> Setting {
+        self.settings().of(STREAM)
+    }
+
+    /// Sets the retention, unless core refuses it.
+    pub fn retain(&self, keep_ms: Option<u64>, keeper: Option<SiteId>) -> Result<()> {
+        let keeper = keep_ms.and(keeper).map(|site| Keeper { name: site.to_string(), site: Some(site) });
+        let new = Setting { keep_ms, keeper, ..self.setting() };
+        self.settings().check(self, &self.members(), &new, |site| Ok(site.to_string()))?;
+        self.define(new.event(Uuid::nil()));
+        Ok(())
+    }
+
+    /// Returns the stamp before which the site reports missing events.
+    pub fn gap(&self) -> Option<Hlc> {
+        gaps(self, &self.settings()).expect("memory").into_values().next()
+    }
+
+    /// Returns false if no gap is reported.
+    pub fn accept_gap(&self) -> bool {
+        let Some(before) = self.gap() else { return false };
+        self.define(Setting { gaps_before: Some(before), ..self.setting() }.event(Uuid::nil()));
+        true
+    }
+
+    /// Acknowledges if another site waits for that.
+    pub fn acknowledge(&self) {
+        let input = UpkeepInput { now_ms: self.retention.now_ms, ..UpkeepInput::default() };
+        let due_ms = acknowledgement_due(self, &self.members(), &self.settings(), &input).expect("memory");
+        if due_ms.is_some_and(|due_ms| due_ms <= input.now_ms) {
+            self.define(Statement::default().event(self.id, Uuid::nil()));
+        }
+    }
+
+    /// Drops about so many old events, and returns them.
+    pub fn drop_old(&mut self, events_max: Seq) -> Vec<Event> {
+        let obsolete = obsolete(&self.holes(None).expect("memory"), &self.holds());
+        self.store.contents().holes.retain(|anchor, _| !obsolete.contains(anchor));
+        let (plan, mut dropped) = (self.plan(), Vec::new());
+        self.retention.since = plan.since;
+        for removal in plan.removals(self, events_max).expect("memory") {
+            let writes = before_dropping(self, &removal).expect("memory");
+            self.store.contents().holes.retain(|anchor, _| !removal.replaced.contains(anchor));
+            self.make(writes);
+            let (first, anchor) = (removal.first.dot, removal.anchor.dot);
+            let remove = |seq| self.store.contents().events.remove(&Dot { seq, ..first });
+            dropped.extend((first.seq..anchor.seq).filter_map(remove));
+        }
+        dropped
+    }
+
+    pub(super) fn plan(&self) -> Plan {
+        let now_ms = self.retention.now_ms + self.retention.ahead_ms;
+        Plan::of(self, &self.members(), &self.settings(), STREAM, now_ms).expect("memory")
+    }
+
+    pub(crate) fn stated_windows(&self) -> Vec<Window> {
+        match self.retention.mutation {
+            Some(Mutation::AnyHoleTaken) => vec![Window(Setting {
+                gaps_before: Hlc::new(self.retention.now_ms, 0),
+                keep_ms: None,
+                ..self.setting()
+            })],
+            _ => Window::all(self).expect("memory"),
+        }
+    }
+
+    fn settings(&self) -> Settings {
+        Settings::read(self).expect("memory")
+    }
+
+    fn members(&self) -> Members {
+        Members::read(self, self.retention.known.clone()).expect("memory")
+    }
+
+    fn define(&self, NewEvent { kind, key, data, meta, .. }: NewEvent) {
+        let mut contents = self.store.contents();
+        let (site, stream, lane) = (self.id, system_stream(), Lane::new(contents.identity.run, 0));
+        let head = contents.head(site, stream, lane);
+        let (seq, chain) = head.map_or((1, Chain::genesis(site, stream, lane)), |head| (head.seq + 1, head.chain));
+        let (epoch, hlc) = (contents.current_epoch().number, contents.tick(self.retention.now_ms));
+        let (dot, id) = (Dot { site, stream, lane, seq }, Uuid::from_u64_pair(lane.to_bits(), seq));
+        let data = canonical_text(&data, Limits::default()).expect("JSON");
+        let event = Event { dot, hlc, xact: hlc, epoch, id, kind, key, data, meta, salt: id.into_bytes(), chain };
+        contents.insert(Event { chain: event.chain_after(&chain), ..event });
+    }
+
+    pub(super) fn select(&self, stream: StreamId, is_wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
+        let contents = self.store.contents();
+        contents.events.values().filter(|event| event.dot.stream == stream && is_wanted(event)).cloned().collect()
+    }
+}
+
+impl Log for Site {
+    type Error = RetentionError;
+
+    fn site(&self) -> SiteId {
+        self.id
+    }
+
+    fn clock(&self) -> Result<Clock> {
+        Ok(self.holds())
+    }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>> {
+        if self.retention.mutation == Some(Mutation::NoConfirmationAwaited) && epoch.site != self.id {
+            return Ok(Some(self.holds()));
+        }
+        Ok(self.store.contents().epochs.get(epoch).cloned())
+    }
+
+    fn event(&self, dot: &Dot) -> Result<Option<Event>> {
+        Ok(self.store.contents().events.get(dot).cloned())
+    }
+
+    fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>> {
+        Ok(self.select(stream, |event| ids.contains(&event.id)))
+    }
+
+    fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
+        let mut events = self.select(stream, |event| event.key.as_deref() == Some(key));
+        events.sort_by(|a, b| Event::cmp_total(b, a));
+        events.truncate(count_max);
+        Ok(events)
+    }
+
+    fn records(&self) -> Result<Vec<Record>> {
+        Ok(Vec::new())
+    }
+
+    fn records_of(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<Record>> {
+        Ok(Vec::new())
+    }
+
+    fn names(&self, _: StreamId, _: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
+        Ok(Vec::new())
+    }
+
+    fn originals(&self, _: &[Dot]) -> Result<Vec<Event>> {
+        Ok(Vec::new())
+    }
+}
+
+/// Only [`STREAM`] has a retention, so the arguments that name a stream are ignored.
+impl RetainedLog for Site {
+    fn event_from(&self, dot: &Dot) -> Result<Option<Event>> {
+        Ok(self.store.contents().events.range(*dot..=Dot { seq: Seq::MAX, ..*dot }).next().map(|(_, one)| one.clone()))
+    }
+
+    fn holes(&self, _: Option<StreamId>) -> Result<Vec<Hole>> {
+        Ok(self.store.contents().holes.values().copied().collect())
+    }
+
+    fn since(&self, _: &str) -> Result<Option<Hlc>> {
+        Ok(self.retention.since)
+    }
+
+    fn consumers(&self, _: &str) -> Result<Vec<(String, Clock)>> {
+        Ok(self.retention.consumer.iter().map(|done| ("reader".to_owned(), done.clone())).collect())
+    }
+
+    fn orders(&self, _: StreamId) -> Result<BTreeSet<Dot>> {
+        Ok(self.store.contents().orders_unless_tracked(STREAM).expect("memory").unwrap_or_default())
+    }
+}
