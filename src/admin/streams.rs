@@ -147,7 +147,8 @@ fn note_removal(name: &str) -> Result<()> {
 fn leave(name: &str) -> Result<()> {
     catalog::delete_orphaned_spans()?;
     catalog::delete_orders(Some(gundb_core::StreamId::of_name(name)))?;
-    catalog::clear_retention(name)?;
+    catalog::clear_holes(name)?;
+    catalog::set_window(name, None)?;
     catalog::leave_stream(name)?;
     transaction::with(|t| t.peers_changed = true);
     Ok(())
@@ -277,7 +278,7 @@ sql_function! {
             let streams = catalog::lock_all_streams()?;
             for stream in streams.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
                 as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
-                catalog::clear_retention(&stream.name)?;
+                catalog::clear_holes(&stream.name)?;
             }
             for view in catalog::views()? {
                 catalog::clear_view_states(view.number)?;
@@ -317,6 +318,7 @@ sql_function! {
             // The worker checks for a deadlock once, soon after it starts to wait. With locks that are taken one by
             // one, the cycle could close later, and the caller would be its victim.
             let streams = catalog::lock_all_streams()?;
+            streams.iter().filter(|_| !keep).try_for_each(|stream| crate::retention::refuse_if_relied_on(&stream.name))?;
             for view in catalog::views()? {
                 as_table_owner(view.relation, || {
                     drop_permission::allowed(|| {

@@ -58,7 +58,11 @@ fn has_rows(stream: StreamId) -> Result<bool> {
 pub fn put_hole(hole: &Hole) -> Result<()> {
     let rest =
         [arg::int8(hole.first as i64), hlc_arg(hole.hlc)?, arg::uuid(&hole.chain.0), arg::text(hole.cause.name())];
-    let action = if hole.is_taken() { "UPDATE SET first = $5, hlc = $6, chain = $7, cause = $8" } else { "NOTHING" };
+    let action = if hole.is_taken() {
+        "UPDATE SET first = least(hole.first, $5), hlc = $6, chain = $7, cause = $8"
+    } else {
+        "NOTHING"
+    };
     let statement =
         "INSERT INTO gundb.hole VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (stream, site, lane, anchor)";
     write(&format!("{statement} DO {action}"), &[dot_args(&hole.anchor), rest].concat())
@@ -72,10 +76,9 @@ pub fn delete_holes(anchors: &[Dot], only_missing: bool) -> Result<()> {
     anchors.iter().try_for_each(|anchor| write(&statement, &dot_args(anchor)))
 }
 
-/// Deletes the holes and the window of a stream that has no events any more.
-pub fn clear_retention(stream: &str) -> Result<()> {
-    write("DELETE FROM gundb.hole WHERE stream = $1", &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])?;
-    set_window(stream, None)
+/// Deletes the holes of a stream that has no events any more.
+pub fn clear_holes(stream: &str) -> Result<()> {
+    write("DELETE FROM gundb.hole WHERE stream = $1", &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])
 }
 
 /// Returns the stamp from which views show the events of a stream, in the active snapshot.

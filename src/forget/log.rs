@@ -10,7 +10,7 @@ use crate::log::{heads, run};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::{advisory, spi};
-use crate::replication::keyring::distrust;
+use crate::replication::keyring::{self, distrust};
 use crate::replication::lanes;
 use crate::state::appending::appending;
 use crate::state::deferred::DeferredWork;
@@ -20,7 +20,7 @@ use crate::view::online_build::with_stream;
 use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
 use gundb_core::retention::{Hole, RetainedLog};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
@@ -194,6 +194,17 @@ impl RetainedLog for Database {
             }
         }
         Ok(consumers)
+    }
+
+    fn unanswered_peers(&self, stream: &str) -> Result<Vec<String>> {
+        let mut names = Vec::new();
+        for peer in catalog::peers()? {
+            let is_sent = Filter::parse(&peer.push).is_ok_and(|filter| filter.matches(stream));
+            if is_sent && keyring::read(|keys| gundb_trust::site_of_peer(keys, &peer.name))?.is_none() {
+                names.push(peer.name);
+            }
+        }
+        Ok(names)
     }
 
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {

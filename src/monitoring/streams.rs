@@ -97,8 +97,8 @@ sql_function! {
     }
 }
 
-/// Counts the events of a stream from the heads of its lanes and its holes. A binary search finds the first event since a
-/// stamp.
+/// Counts the events of a stream from the heads of its lanes and its holes. A binary search finds the first event since
+/// a stamp.
 fn rows(table: &StreamTable, since: Hlc) -> Result<Rows> {
     let (mut lanes, mut rows) = (Vec::new(), Rows { all: 0, since: 0 });
     // Monitoring waits for no lock.

@@ -13,6 +13,7 @@ use crate::state::change_log::{self, Change};
 use crate::state::shared::Running;
 use crate::state::transaction;
 use gundb_core::SiteId;
+use gundb_core::retention::Settings;
 use gundb_replication::signatures::before_new_identity;
 use gundb_trust::Keyring;
 use gundb_trust::signatures::{has_secret, signing_key};
@@ -64,6 +65,10 @@ fn leave_identity(new: SiteId, name: &str, run: u64) -> Result<()> {
     // The name is an event of the old identity, since the new one does not append yet.
     if !catalog::keeps_signatures()? {
         return catalog::name_site(&new, name);
+    }
+    for setting in keyring::read(|keys| Settings::read(keys.log()?))?.own().filter(|one| one.keep_ms.is_some()) {
+        let message = format!("the new site has no retention of stream \"{}\"", setting.stream);
+        boundary::warning_with_hint(message, "To go on dropping old events, call gundb.set_retention again.")?;
     }
     let has_key = keyring::read(has_secret)?;
     let has_written = keyring::read(|keys| Ok(keys.clock()?.iter().any(|head| head.lane.run().number() == run)))?;

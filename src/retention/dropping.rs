@@ -10,13 +10,14 @@ use crate::log::{epoch, run};
 use crate::pg::{advisory, spi};
 use crate::replication::keyring::{self, Keys};
 use crate::replication::{lanes, signatures};
-use crate::state::drop_permission;
+use crate::state::{drop_permission, shared};
 use crate::view::upcast::rebuild_outdated;
 use gundb_core::Hlc;
 use gundb_core::retention::{Plan, Removal, Settings, changes_views};
+use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::upcast::Upcasts;
 use gundb_replication::signatures::before_dropping;
-use gundb_trust::signatures::lane_of;
+use gundb_trust::signatures::{lane_of, new_hellos};
 use pgrx::pg_sys;
 
 /// Events that one transaction deletes.
@@ -31,16 +32,41 @@ pub fn move_window(table: &StreamTable) -> Result<()> {
     rebuild_outdated(&Vec::from_iter(catalog::views_of(&table.name)?.iter().map(|view| view.relation)))
 }
 
-/// Deletes some events before the window. Returns false if none may go now.
-pub fn delete_some(table: &StreamTable) -> Result<bool> {
+/// The result of [`delete_some`].
+pub enum Deleted {
+    /// No event may go now.
+    Nothing,
+    Some,
+    /// The next events go after [`end_run`].
+    NotOfThisRun,
+}
+
+/// Ends the site's run, once all transactions that append have ended. Readers go on.
+pub fn end_run() -> Result<()> {
+    spi::as_owner(|| {
+        catalog::lock_streams()?;
+        let mut streams = spi::with_latest_snapshot(catalog::streams)?;
+        streams.sort_by_key(|stream| stream.name == SYSTEM_STREAM);
+        streams.iter().try_for_each(|stream| catalog::lock(stream.table, pg_sys::ShareLock))?;
+        keyring::apply(new_hellos(run::now_ms()))?;
+        // Otherwise the stamps of the next run would begin some seconds ahead.
+        catalog::set_mark_back(shared::database()?.hlc())?;
+        run::end()
+    })
+}
+
+/// Deletes some events before the window.
+pub fn delete_some(table: &StreamTable) -> Result<Deleted> {
     advisory::lock_contents(table.table, pg_sys::ExclusiveLock)?;
     catalog::lock(table.table, pg_sys::RowExclusiveLock)?;
-    let (views, since, removals) = keyring::read(|keys| {
+    let (views, since, mut removals) = keyring::read(|keys| {
         let (views, mut plan) = (catalog::views_of(&table.name)?, plan(keys, table)?);
         let shown = views.iter().map(|view| Upcasts::from_texts(&view.upcasts).since);
         plan.since = shown.fold(plan.since.min(catalog::window(&table.name)?), Option::min);
         Ok((views, plan.since, plan.removals(keys.log()?, EVENTS_AT_ONCE)?))
     })?;
+    let (count, running) = (removals.len(), shared::database()?.running());
+    removals.retain(|removal| !removal.is_of_run(running.run));
     advisory::lock_origins(removals.iter().map(|removal| removal.first.dot.site))?;
     let mut are_views_changed = false;
     for removal in &removals {
@@ -50,7 +76,11 @@ pub fn delete_some(table: &StreamTable) -> Result<bool> {
         spi::with_latest_snapshot(|| epoch::release(first.epoch_id(), anchor.epoch))?;
     }
     views.iter().filter(|_| are_views_changed).try_for_each(|view| catalog::rebuild_view(view.relation))?;
-    Ok(!removals.is_empty())
+    Ok(match removals.len() {
+        0 if count == 0 => Deleted::Nothing,
+        0 => Deleted::NotOfThisRun,
+        _ => Deleted::Some,
+    })
 }
 
 fn plan(keys: &Keys, table: &StreamTable) -> Result<Plan> {

@@ -10,4 +10,4 @@ pub mod dropping;
 mod setting;
 mod status;
 
-pub use setting::{refuse_if_relied_on, state_setting};
+pub use setting::refuse_if_relied_on;

@@ -114,7 +114,7 @@ fn accept_gap(log: &Database, name: &str) -> Result<Hlc> {
 }
 
 /// Appends a setting, and lets sessions begin anew with it.
-pub fn state_setting(setting: &Setting) -> Result<()> {
+fn state_setting(setting: &Setting) -> Result<()> {
     catalog::append_definition(&setting.event(Uuid::nil()))?;
     keyring::apply(new_hellos(run::now_ms()))
 }

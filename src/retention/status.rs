@@ -39,8 +39,8 @@ sql_function! {
     /// `judge_retention()`
     fn gundb_judge_retention(call) {
         let (log, settings) = open()?;
-        let named = |(stream, before)| Some((log.table(stream)?.name.clone(), before));
-        let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().filter_map(named));
+        let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
+        let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
         let blockers = blockers(&log, &settings)?;
         let names = blockers.iter().filter_map(|(_, blocker)| member_name(blocker.as_ref()).transpose());
         let names = names.collect::<Result<BTreeMap<_, _>>>()?;

@@ -1,21 +1,23 @@
-//! The worker's duties for retention: dropping this site's old events, and acknowledging for the sites that drop theirs.
+//! The worker's duties for retention: dropping old events, and acknowledging for the sites that drop theirs.
 //!
-//! Must hold: each stream has its own transactions, and its failure stops nothing else. Deleting takes at most a fifth of
-//! the worker's time, and looking a twentieth.
+//! Must hold: each stream has its own transactions, and its failure stops nothing else. Deleting takes at most a fifth
+//! of the worker's time, and looking a twentieth.
 
 use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
 use crate::replication::keyring;
-use crate::retention::{dropping, state_setting};
+use crate::retention::dropping::{self, Deleted};
 use crate::state::place::{Standing, standing};
 use crate::worker::chore::chore;
 use gundb_core::forget::Log;
+use gundb_core::members::Members;
 use gundb_core::retention::{self, Setting, Settings};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_trust::signatures::has_lost_secret;
 use std::time::{Duration, Instant};
+use uuid::Uuid;
 
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// Pause after a failure, and while the database is not ready.
@@ -60,8 +62,9 @@ fn look() -> Result<Duration> {
         let what = format!("drop old events of stream \"{}\"", stream.name);
         let has_moved = chore(&what, || dropping::move_window(stream))?.is_some();
         pause = pause.min(match chore(&what, || dropping::delete_some(stream))? {
-            Some(true) => Duration::ZERO,
-            Some(false) if has_moved => PAUSE_MAX,
+            Some(Deleted::Some) => Duration::ZERO,
+            Some(Deleted::NotOfThisRun) if chore(&what, dropping::end_run)?.is_some() => Duration::ZERO,
+            Some(Deleted::Nothing) if has_moved => PAUSE_MAX,
             _ => NOT_YET,
         });
     }
@@ -85,21 +88,23 @@ fn find_work() -> Result<Option<(Vec<StreamTable>, Duration)>> {
     if standing()? != Standing::Settled || keyring::read(has_lost_secret)? {
         return Ok(None);
     }
+    let members = members::read(&log)?;
     for setting in settings.own() {
-        let found = setting.with_keeper_found(|name| keyring::read(|keys| gundb_trust::site_of_peer(keys, name)))?;
-        found.iter().try_for_each(state_setting)?;
+        let found = setting.completed(&members, |name| keyring::read(|keys| gundb_trust::site_of_peer(keys, name)))?;
+        found.iter().try_for_each(|found| catalog::append_definition(&found.event(Uuid::nil())))?;
     }
-    let pauses = settings.own().filter_map(Setting::pause_ms).chain(acknowledge(&log, &settings)?);
+    let pauses = settings.own().filter_map(Setting::pause_ms).chain(acknowledge(&log, &members, &settings)?);
     let streams = settings.own().filter_map(|setting| log.table(setting.stream_id())).cloned().collect();
     Ok(Some((streams, pauses.map(Duration::from_millis).fold(PAUSE_MAX, Duration::min).max(PAUSE_MIN))))
 }
 
 /// Acknowledges if another site waits for that. Returns the milliseconds until one may.
-fn acknowledge(log: &Database, settings: &Settings) -> Result<Option<u64>> {
-    let (situation, members) = (members::situation()?, members::read(log)?);
-    let due_ms = retention::acknowledgement_due(log, &members, settings, &situation)?;
+fn acknowledge(log: &Database, members: &Members, settings: &Settings) -> Result<Option<u64>> {
+    let situation = members::situation()?;
+    let due_ms = retention::acknowledgement_due(log, members, settings, &situation)?;
     if due_ms.is_some_and(|due_ms| due_ms <= situation.now_ms) {
-        members::acknowledge(&members.statement(&members::requests(log, &members)?))?;
+        let pledges = retention::pledges(log, members, settings, situation.now_ms)?;
+        members::acknowledge(&members.statement(&members::requests(log, members)?).with_pledges(pledges))?;
     }
     Ok(due_ms.map(|due_ms| due_ms.saturating_sub(situation.now_ms)))
 }

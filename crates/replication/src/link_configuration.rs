@@ -2,6 +2,7 @@
 
 use crate::{Store, StoreError};
 use gundb_core::bundle::WireError;
+use gundb_core::retention::Window;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Abridgement, Accept, Hello, Mismatch, ON_POSTGRESQL, PROTOCOL, PROTOCOL_MIN};
 use gundb_trust::{Denial, Terms};
@@ -57,7 +58,7 @@ impl LinkConfiguration {
             bundle_bytes_max: self.bundle_bytes_max,
             now_ms,
             signing: store.announcement()?.map(|announcement| announcement.encode()).unwrap_or_default(),
-            windows: store.windows()?,
+            windows: Window::encode(&store.windows()?),
         })
     }
 }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use gundb_core::forget::is_shortened;
-use gundb_core::retention::{Hole, HoleLimits};
+use gundb_core::retention::{Hole, HoleLimits, Window};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{
@@ -253,7 +253,10 @@ impl ReplicationSet {
             receiver_accepts: Some(theirs.accept),
             reads_shortened: theirs.reads_shortened(),
             holes: Some(
-                theirs.windows.iter().map(|window| (window.0.stream_id(), window.limits(mine, theirs))).collect(),
+                Window::of_hello(theirs)
+                    .iter()
+                    .map(|window| (window.0.stream_id(), window.limits(mine, theirs)))
+                    .collect(),
             ),
             blocked: BTreeMap::new(),
             hold_back: None,

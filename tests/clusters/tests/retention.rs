@@ -69,11 +69,11 @@ async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_r
     is_held_up(&gateway, "consumer alarm").await;
     has(&gateway, 21).await;
     gateway
-        .run("SELECT gundb.park('alarm', stream, id) FROM gundb.consume('alarm') WHERE gundb.seq_of(dot) = 10311")
+        .run("SELECT gundb.park('alarm', stream, id) FROM gundb.consume('alarm') WHERE gundb.seq_of(dot) = 11")
         .await;
-    has(&gateway, 10).await;
+    has(&gateway, 11).await;
     gateway.run("SELECT gundb.drop_consumer('alarm')").await;
-    has(&gateway, 1).await;
+    has(&gateway, 2).await;
     assert_eq!(gateway.value("SELECT count(*) FROM totals").await, "0");
     let digest = "SELECT gundb.digest('readings')";
     assert_eq!(gateway.value(digest).await, hub.value(digest).await);
@@ -84,7 +84,7 @@ async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_r
     for bundle in hub.rows("SELECT b FROM gundb.export_bundle() b").await {
         gateway.run(&format!("SELECT gundb.import_bundle('{}')", bundle[0])).await;
     }
-    has(&gateway, 1).await;
+    has(&gateway, 2).await;
     gateway.run("SELECT gundb.self_check('totals')").await;
     let unwell = "SELECT count(*) = 0 FROM gundb.health WHERE status <> 'OK' AND \"check\" <> 'durability'";
     until(&gateway, unwell).await;
@@ -155,7 +155,7 @@ async fn site_without_a_keeper_waits_for_each_member_until_that_is_retired() {
     is_held_up(&hub, "site gateway").await;
     has(&hub, 6).await;
     hub.run("SELECT gundb.retire_site('gateway')").await;
-    has(&hub, 1).await;
+    has(&hub, 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -175,5 +175,51 @@ async fn sites_that_name_each_other_while_apart_drop_nothing() {
         until(site, witnessed).await;
         until(site, &format!("SELECT {HEALTH} LIKE 'WARNING%each other%'")).await;
         has(site, 5).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retry_after_the_window_is_a_duplicate_at_the_keeper() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    let append = "SELECT gundb.append('readings', 'Read', key => 'a', id => md5('a')::uuid)";
+    gateway.run(&format!("{append}; {KEPT_BY_HUB}")).await;
+    write(&gateway, "a", 2).await;
+    has(&gateway, 1).await;
+    gateway.run(append).await;
+    has(&hub, 4).await;
+    hub.run(VIEW).await;
+    assert_eq!(hub.value("SELECT n FROM totals").await, "3");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn events_stay_that_the_keeper_has_dropped_itself() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    write(&hub, "a", 10).await;
+    gateway.run(KEPT_BY_HUB).await;
+    has(&gateway, 1).await;
+    gateway.run("SELECT gundb.set_retention('readings', NULL)").await;
+    until(&gateway, "SELECT gundb.sync_now('hub')").await;
+    write(&hub, "b", 5).await;
+    hub.run("SELECT gundb.set_retention('readings', '1 s', 'gateway')").await;
+    has(&hub, 11).await;
+    assert_eq!(hub.value("SELECT count(*) FROM readings WHERE key = 'a'").await, "10");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keeper_that_has_dropped_the_stream_and_peer_that_never_answers_confirm_nothing() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let ((hub, gateway), lone) = (hub_and_gateway(&server, &server).await, site(&server, "lone").await);
+    let retain = "SELECT gundb.create_stream('readings'), gundb.set_retention('readings', '1 s')";
+    lone.run(&format!("{}; {retain}", dial(&server, "nowhere"))).await;
+    write(&lone, "a", 10).await;
+    write(&gateway, "a", 10).await;
+    has(&hub, 10).await;
+    hub.run("SELECT gundb.drop_stream('readings')").await;
+    gateway.run(KEPT_BY_HUB).await;
+    for (site, by) in [(&gateway, "keeper hub"), (&lone, "peer nowhere")] {
+        is_held_up(site, by).await;
+        has(site, 10).await;
     }
 }

@@ -133,7 +133,7 @@ impl Printer {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn escaped(&mut self, value: &str) -> Result<(), TooLarge> {
         let mut rest = value;
         while let Some((plain, escaped, after)) = split_at_escape(rest) {

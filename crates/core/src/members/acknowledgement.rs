@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::Members;
 use crate::forget::{DAY_MS, Log, NewEvent, Progress, Receipt, Record, Request, UpkeepInput, has_seen};
 use crate::sync::filter::system_stream;
-use crate::{Clock, Dot, Event, Run, SiteId, StreamId, as_text};
+use crate::{Clock, Dot, Event, Hlc, Run, SiteId, StreamId, as_text};
 
 /// Type of acknowledgements.
 pub const ACKNOWLEDGED: &str = "Acknowledged";
@@ -46,6 +46,21 @@ pub struct Statement {
     /// Results that no earlier acknowledgement has told, by the ids of their requests.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) receipts: BTreeMap<String, Receipt>,
+    /// The site's word as a keeper, by the names of the streams.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) pledges: BTreeMap<String, Pledge>,
+}
+
+/// A keeper's word that it answers for the events of a stream which the context of its acknowledgement covers.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Pledge {
+    /// Events before this stamp are excepted, since the keeper lacks some of them.
+    #[serde(with = "as_text::optional", skip_serializing_if = "Option::is_none")]
+    pub(crate) from: Option<Hlc>,
+    /// The keeper's own events, which the context may not cover.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub(crate) own: Clock,
 }
 
 /// An acknowledgement that is held.
@@ -53,7 +68,7 @@ pub struct Statement {
 pub struct Acknowledgement {
     pub(crate) event: Event,
     pub(crate) context: Clock,
-    pub(super) statement: Statement,
+    pub(crate) statement: Statement,
 }
 
 /// The time for this site's next acknowledgement.
@@ -87,7 +102,12 @@ impl Statement {
 
     /// Returns the part whose change is a reason to acknowledge.
     fn news(&self) -> Statement {
-        Statement { holds: Clock::new(), receipts: BTreeMap::new(), ..self.clone() }
+        Statement { holds: Clock::new(), receipts: BTreeMap::new(), pledges: BTreeMap::new(), ..self.clone() }
+    }
+
+    /// Adds the [pledges](crate::retention::pledges) of a keeper.
+    pub fn with_pledges(self, pledges: BTreeMap<String, Pledge>) -> Statement {
+        Statement { pledges, ..self }
     }
 
     /// Returns a site's acknowledgement, with a new id.
@@ -189,7 +209,7 @@ impl Members {
         // A restored site has content again that it has said to be destroyed. That cannot wait for a day.
         let is_of_earlier_run = own.first().is_some_and(|last| Some(last.event.dot.lane.run()) != run);
         let retracts = is_of_earlier_run && !said.destroyed.difference(&statement.destroyed).is_empty();
-        let has_news = said.news() != statement.news() || self.was_restored && said != Statement::default();
+        let has_news = said.news() != statement.news() || self.was_restored && said.news() != Statement::default();
         let orders_ms = has_news.then(|| if retracts { 0 } else { last_ms + situation.day_ms() });
         // An acknowledgement vouches that the transactions have ended that were open at the one before.
         if !situation.has_none_open_since(last_ms) {

@@ -32,7 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::forget::{Log, has_seen};
 use crate::{Clock, Dot, SiteId};
 
-pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Statement};
+pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Pledge, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;

@@ -1,6 +1,6 @@
 //! Holes in lanes, and where one may be made.
 //!
-//! Invariant: a hole begins with the first event of a transaction. So of each transaction, a lane has the end or nothing.
+//! Invariant: a hole begins with the first event of a transaction. So a lane has its end, or nothing of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -32,7 +32,7 @@ pub enum Cause {
     Retention,
     /// The owner has given the events up.
     Accepted,
-    /// A peer has dropped the events, and the lane waits for another. Such a note never replaces one with another cause.
+    /// A peer has dropped the events, and the lane waits for another. Such a note replaces no other.
     Missing,
 }
 

@@ -11,6 +11,7 @@
 //! | `hole` | holes, and where one may be made |
 //! | `setting` | the retention of each site, as events of the system stream |
 //! | `window` | the holes that a site takes from its peers |
+//! | `witness` | the acknowledgements on which a site relies, and those that it owes |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
@@ -19,6 +20,7 @@ mod plan;
 mod setting;
 mod status;
 mod window;
+mod witness;
 
 use std::collections::BTreeSet;
 
@@ -26,10 +28,11 @@ use crate::forget::Log;
 use crate::{Clock, Dot, Event, Hlc, StreamId};
 
 pub use hole::{Cause, Hole, chain_before, next_hole, obsolete};
-pub use plan::{Plan, Removal, acknowledgement_due, changes_views};
-pub use setting::{Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked};
+pub use plan::{Plan, Removal, changes_views};
+pub use setting::{KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked};
 pub use status::{Blocker, finding, gaps};
 pub use window::{HoleLimits, Window};
+pub use witness::{acknowledgement_due, pledges};
 
 /// A log whose lanes may have holes.
 pub trait RetainedLog: Log {
@@ -41,6 +44,10 @@ pub trait RetainedLog: Log {
     fn since(&self, stream: &str) -> Result<Option<Hlc>, Self::Error>;
     /// Returns the consumers of a stream, each with the events that it will not read again.
     fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>, Self::Error>;
+    /// Returns the peers that are to get a stream, and are no members yet because they have never answered.
+    fn unanswered_peers(&self, _stream: &str) -> Result<Vec<String>, Self::Error> {
+        Ok(Vec::new())
+    }
     /// Returns the orders to forget of a stream, also those that are not carried out yet.
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Self::Error> {
         Ok(self.records()?.iter().map(|record| record.dot).filter(|dot| dot.stream == stream).collect())

@@ -1,20 +1,16 @@
 //! The events that a site may drop now.
-//!
-//! A site's *witnesses* are its keeper, or else all members that hold the stream. Their acknowledgements say which events
-//! they have on their disks, and what time it is.
-//!
-//! Invariant: a keeper's acknowledgement counts only if the keeper had seen the setting. So its own setting has come
-//! here before, or was checked against this one.
 
 use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
 use super::setting::window_at;
+use super::witness::Testimony;
 use super::{Blocker, Cause, Hole, RetainedLog, Setting, Settings, next_hole};
 use crate::fold::REVERTED;
-use crate::forget::{Content, Log, UpkeepInput};
+use crate::forget::{Content, Log};
 use crate::members::{Acknowledgement, Members};
+use crate::page::transaction_end;
 use crate::view::reverted_by;
 use crate::{Clock, Dot, Event, Hlc, Json, Seq, StreamId};
 
@@ -28,6 +24,8 @@ pub struct Plan {
     pub since: Option<Hlc>,
     /// The stamp before which events are old. It is earlier than `since` after `keep` was raised.
     old_before: Option<Hlc>,
+    /// Events before this stamp stay, since the keeper may lack them.
+    pub kept_before: Option<Hlc>,
     pub(super) setting: Setting,
     /// The heads of the stream's lanes.
     pub(super) held: Clock,
@@ -50,6 +48,14 @@ pub struct Removal {
     pub replaced: Vec<Dot>,
 }
 
+impl Removal {
+    /// Returns true if the events are of this run. A site must end its run before it drops any: it could take one of
+    /// their ids again, and no site stores an id twice for one run.
+    pub fn is_of_run(&self, run: u64) -> bool {
+        self.first.dot.lane.run().number() == run
+    }
+}
+
 impl Plan {
     /// Makes the plan for a stream.
     pub fn of<L: RetainedLog>(
@@ -62,13 +68,22 @@ impl Plan {
         let (setting, id) = (settings.of(stream), StreamId::of_name(stream));
         let (held, holes) = (members.clock().restrict_to_streams(|other| other == id), log.holes(Some(id))?);
         let limits = log.consumers(stream)?.into_iter().map(|(name, done)| (Blocker::Consumer(name), done)).collect();
-        let mut plan = Plan { since: None, old_before: None, setting, held, limits, orders: log.orders(id)?, holes };
+        let mut plan = Plan {
+            since: None,
+            old_before: None,
+            kept_before: None,
+            setting,
+            held,
+            limits,
+            orders: log.orders(id)?,
+            holes,
+        };
         if let Some((keep_ms, (_, stated))) = plan.setting.keep_ms.zip(settings.all.get(&(settings.own, stream.into())))
         {
             let mut witnessed_ms = None;
             match settings.problem(log, members, &plan.setting)? {
                 Some(problem) => plan.limits.insert(0, (Blocker::Problem(problem), Clock::new())),
-                None => witnessed_ms = plan.add_witnesses(members, stated),
+                None => witnessed_ms = plan.add_witnesses(plan.witnesses(log, members, settings, stated)?),
             }
             plan.since = match witnessed_ms {
                 Some(witnessed_ms) => Some(window_at(now_ms.min(witnessed_ms), keep_ms)),
@@ -82,27 +97,47 @@ impl Plan {
     }
 
     /// Adds the limits of the witnesses. Returns the latest time that one has told; no limit if there is none.
-    fn add_witnesses(&mut self, members: &Members, stated: &Event) -> Option<u64> {
-        let (own, stream) = (stated.dot.site, self.setting.stream_id());
-        let informed = |site| members.last_acknowledgement(site).filter(|last| last.has_seen(stated));
-        let lacks_stream = |site| {
-            informed(site).is_some_and(|last| last.context.origins().all(|(_, other)| other != stream))
-                && self.held.of_site(site).is_empty()
-        };
-        let witnesses = match &self.setting.keeper {
-            Some(keeper) => vec![(Blocker::Keeper(keeper.name.clone()), keeper.site.and_then(informed))],
-            None => {
-                let others =
-                    members.sites().filter(|site| *site != own && !members.is_gone(*site) && !lacks_stream(*site));
-                others.map(|site| (Blocker::Member(site), members.last_acknowledgement(site))).collect()
-            }
-        };
+    fn add_witnesses(&mut self, witnesses: Vec<(Blocker, Option<Testimony>)>) -> Option<u64> {
         let mut latest_ms = witnesses.is_empty().then_some(u64::MAX);
-        for (blocker, last) in witnesses {
-            latest_ms = latest_ms.max(last.map(|last| last.event.hlc.millis()));
-            self.limits.push((blocker, last.map(|last| confirmed(last, &self.held)).unwrap_or_default()));
+        for (blocker, testimony) in witnesses {
+            latest_ms = latest_ms.max(testimony.as_ref().map(|one| one.at_ms));
+            self.kept_before = self.kept_before.max(testimony.as_ref().and_then(|one| one.from));
+            self.limits.push((blocker, testimony.map(|one| one.events).unwrap_or_default()));
         }
         latest_ms
+    }
+
+    fn witnesses<L: RetainedLog>(
+        &self,
+        log: &L,
+        members: &Members,
+        settings: &Settings,
+        stated: &Event,
+    ) -> Result<Vec<(Blocker, Option<Testimony>)>, L::Error> {
+        let (Setting { stream, keeper, has_events, .. }, id) = (&self.setting, self.setting.stream_id());
+        if let Some(keeper) = keeper {
+            return Ok(vec![(Blocker::Keeper(keeper.name.clone()), Testimony::of_keeper(members, settings, stream))]);
+        }
+        // Events that this site had at its setting have gone wherever the setting has, unless a filter stops them.
+        let lacks_stream = |last: &Acknowledgement| {
+            *has_events
+                && last.has_seen(stated)
+                && last.context.origins().all(|(_, other)| other != id)
+                && self.held.of_site(last.event.dot.site).is_empty()
+        };
+        let others = members.sites().filter(|site| *site != settings.own && !members.is_gone(*site));
+        let others = others.map(|site| (site, members.last_acknowledgement(site)));
+        let holders = others.filter(|(_, last)| !last.is_some_and(lacks_stream));
+        let holders = holders
+            .map(|(site, last)| (Blocker::Member(site), last.map(|last| Testimony::of_member(last, &self.held))));
+        Ok(holders.chain(log.unanswered_peers(stream)?.into_iter().map(|name| (Blocker::Peer(name), None))).collect())
+    }
+
+    /// Returns the first seq of a lane after the transactions that stay because the keeper may lack them.
+    pub(super) fn start<L: RetainedLog>(&self, log: &L, lane: Dot) -> Result<Seq, L::Error> {
+        let Some(before) = self.kept_before else { return Ok(1) };
+        let stays = |seq| Ok(log.event_from(&Dot { seq, ..lane })?.is_some_and(|event| event.xact < before));
+        Ok(transaction_end(0, stays)? + 1)
     }
 
     /// Returns the next removals, of about `events_max` events in all.
@@ -112,7 +147,7 @@ impl Plan {
         };
         for last in self.limits.iter().fold(self.held.clone(), |all, (_, limit)| all.meet(limit)).iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..last });
-            let mut from = 1;
+            let mut from = self.start(log, last)?;
             while events_max > 0
                 && let Some(seqs) = next_hole(event_from, (from, last), since, &self.orders)?
                 && let Some(first) = event_from(seqs.start)?
@@ -139,12 +174,6 @@ impl Plan {
     }
 }
 
-/// Returns those of these events that the author of an acknowledgement had, or has written in the same run.
-fn confirmed(last: &Acknowledgement, held: &Clock) -> Clock {
-    let Dot { site, lane, .. } = last.event.dot;
-    held.meet(&last.context).join(&held.of_site(site).iter().filter(|head| head.lane.run() == lane.run()).collect())
-}
-
 /// Returns true if views must be rebuilt once the old events with these ids are gone: an event from `since` on has the
 /// id of one of them, or of one that they revert, and counts then.
 pub fn changes_views<L: Log>(log: &L, stream: StreamId, old: &[Uuid], since: Hlc) -> Result<bool, L::Error> {
@@ -161,43 +190,4 @@ pub fn changes_views<L: Log>(log: &L, stream: StreamId, old: &[Uuid], since: Hlc
         }
     }
     Ok(false)
-}
-
-/// Returns when to ask again whether this site must acknowledge for the retention of others; a time that has come if it
-/// must now. The acknowledgement must be on the disk before it is sent.
-pub fn acknowledgement_due<L: Log>(
-    log: &L,
-    members: &Members,
-    settings: &Settings,
-    input: &UpkeepInput,
-) -> Result<Option<u64>, L::Error> {
-    let (last, last_ms) = (members.last_acknowledgement(settings.own), members.acknowledged_ms());
-    let (mut due, mut periods) = (Vec::new(), BTreeSet::new());
-    for ((site, _), (setting, stated)) in &settings.all {
-        let Some((keep_ms, pause_ms)) = setting.keep_ms.zip(setting.pause_ms()) else { continue };
-        if *site != settings.own
-            && !members.is_gone(*site)
-            && (setting.keeper.is_none() || setting.is_kept_by(settings.own))
-        {
-            due.extend(last.is_none_or(|last| !last.has_seen(stated)).then_some(0));
-            periods.insert((setting.stream_id(), keep_ms, pause_ms));
-        }
-    }
-    for (stream, keep_ms, pause_ms) in periods {
-        let has_news = |last: &Acknowledgement| {
-            let held = members.clock().restrict_to_streams(|other| other == stream);
-            let (confirmed, since) = (confirmed(last, &held), window_at(last_ms, keep_ms));
-            for head in held.iter() {
-                if !confirmed.covers(&head) || log.event(&head)?.is_some_and(|event| event.hlc >= since) {
-                    return Ok(true);
-                }
-            }
-            Ok(false)
-        };
-        let is_idle = last_ms + pause_ms <= input.now_ms && !last.map_or(Ok(true), has_news)?;
-        due.push(if is_idle { input.now_ms } else { last_ms } + pause_ms);
-    }
-    // An acknowledgement vouches that the transactions have ended that were open at the one before.
-    let not_before = if input.has_none_open_since(last_ms) { 0 } else { input.now_ms + 1_000 };
-    Ok(due.into_iter().min().map(|due_ms| due_ms.max(not_before)))
 }

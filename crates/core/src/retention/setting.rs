@@ -18,7 +18,7 @@ pub const RETENTION_SET: &str = "RetentionSet";
 /// Key of all these events, so that an index finds them.
 const KEY: &str = "retention/";
 /// The periods that events can be kept for.
-const KEEP_MS: std::ops::RangeInclusive<u64> = 1_000..=36_600 * DAY_MS;
+pub const KEEP_MS: std::ops::RangeInclusive<u64> = 1_000..=36_600 * DAY_MS;
 
 /// One site's retention of one stream.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +33,8 @@ pub struct Setting {
     /// The owner has given up the events before this stamp that peers have dropped.
     #[serde(with = "as_text::optional")]
     pub gaps_before: Option<Hlc>,
+    /// True if the site had events of the stream when it stated the setting.
+    pub has_events: bool,
 }
 
 /// The site that holds the events which another drops.
@@ -97,11 +99,17 @@ impl Setting {
         NewEvent { id, kind: RETENTION_SET.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
     }
 
-    /// Returns the setting with the site of its keeper, once the peer of that name has answered.
-    pub fn with_keeper_found<E>(
+    /// Returns the setting to state anew: once its keeper has answered, or without one, once the stream has events.
+    pub fn completed<E>(
         &self,
+        members: &Members,
         site_of_peer: impl FnOnce(&str) -> Result<Option<SiteId>, E>,
     ) -> Result<Option<Setting>, E> {
+        if self.keep_ms.is_some() && self.keeper.is_none() && !self.has_events {
+            let id = self.stream_id();
+            let has_events = members.clock().origins().any(|(_, stream)| stream == id);
+            return Ok(has_events.then(|| Setting { has_events, ..self.clone() }));
+        }
         let Some(Keeper { name, site: None }) = &self.keeper else { return Ok(None) };
         let found = |site| Setting { keeper: Some(Keeper { name: name.clone(), site: Some(site) }), ..self.clone() };
         Ok(site_of_peer(name)?.map(found))

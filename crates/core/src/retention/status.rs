@@ -23,6 +23,8 @@ pub enum Blocker {
     Keeper(String),
     /// This member has not acknowledged them.
     Member(SiteId),
+    /// The peer with this name has never answered.
+    Peer(String),
     /// The site is still deleting them, or fails to.
     Deleting,
 }
@@ -35,6 +37,7 @@ impl Blocker {
             Blocker::Consumer(name) => format!("consumer {name}"),
             Blocker::Keeper(name) => format!("keeper {name}"),
             Blocker::Member(site) => format!("site {}", name_of(*site)),
+            Blocker::Peer(name) => format!("peer {name}"),
             Blocker::Deleting => "deleting is not finished".to_owned(),
         }
     }
@@ -45,7 +48,8 @@ impl Blocker {
             Blocker::Consumer(_) => "Let the consumer read and retry its parked events, or drop it.",
             Blocker::Keeper(_) => "Connect the keeper. It must take all events of the stream that this site has.",
             Blocker::Member(_) => "Connect that site, or retire it.",
-            Blocker::Deleting => "If deleting does not finish, the log says why.",
+            Blocker::Peer(_) => "Connect that peer, or drop it.",
+            Blocker::Deleting => "If deleting does not finish, see \"Retention\" in the manual.",
         }
     }
 }
@@ -61,7 +65,9 @@ impl Plan {
         let mut found = None;
         for head in self.held.iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..head });
-            let Some(seqs) = next_hole(event_from, (1, head), overdue, &self.orders)? else { continue };
+            let Some(seqs) = next_hole(event_from, (self.start(log, head)?, head), overdue, &self.orders)? else {
+                continue;
+            };
             let Some(anchor) = event_from(seqs.end)? else { continue };
             let is_witness = |blocker: &Blocker| !matches!(blocker, Blocker::Consumer(_));
             let waits_for_time = Some(anchor.hlc) >= self.since;

@@ -8,6 +8,9 @@ use super::{Cause, RetainedLog, Setting, Settings};
 use crate::Hlc;
 use crate::sync::message::Hello;
 
+/// Maximum bytes of the windows that are read. A site with more is sent no holes.
+const WINDOWS_BYTES_MAX: usize = 1 << 20;
+
 /// A site's setting as far as it allows holes.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Window(pub Setting);
@@ -35,6 +38,19 @@ impl Window {
         Ok(windows)
     }
 
+    /// Returns the bytes for a hello.
+    pub fn encode(windows: &[Window]) -> Vec<u8> {
+        if windows.is_empty() { Vec::new() } else { serde_json::to_vec(windows).unwrap_or_default() }
+    }
+
+    /// Returns the windows that a hello names.
+    pub fn of_hello(hello: &Hello) -> Vec<Window> {
+        match hello.windows.len() {
+            1..=WINDOWS_BYTES_MAX => serde_json::from_slice(&hello.windows).unwrap_or_default(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the cause under which this site notes a peer's hole, given the stamp of its anchor.
     pub fn cause(&self, anchor: Hlc, now_ms: u64) -> Cause {
         match anchor {
@@ -52,7 +68,8 @@ impl Window {
         let is_keeper =
             keeper.is_some_and(|keeper| keeper.site.map_or(keeper.name == mine.name, |site| site == mine.site));
         // The hole could reach the sender's own keeper, which would then acknowledge events that only the sender holds.
-        let has_keeper = mine.windows.iter().any(|Window(own)| own.stream == setting.stream && own.keeper.is_some());
+        let has_keeper =
+            Window::of_hello(mine).iter().any(|Window(own)| own.stream == setting.stream && own.keeper.is_some());
         HoleLimits {
             taken_before: self.old_before(now_ms).max(setting.gaps_before).unwrap_or(Hlc::MIN),
             skipped_before: setting

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gundb_core::StreamName;
-use gundb_core::retention::RetentionError;
+use gundb_core::retention::{KEEP_MS, RetentionError};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use serde_json::json;
 
@@ -17,9 +17,6 @@ use crate::site::forgetting::time;
 use crate::site::postgres::connection::Connection;
 use crate::site::retention::{RetainedStream, Retention};
 use crate::store::{Edge, NewRetention};
-
-/// The periods that a site accepts. `gundb join` must check them before there is a site.
-const KEEP_SECONDS: std::ops::RangeInclusive<u64> = 1..=36_600 * 86_400;
 
 #[derive(Debug, clap::Args)]
 pub struct Retain {
@@ -116,7 +113,7 @@ pub(super) fn parse_stream_and_keep(text: &str) -> Result<(String, Duration), St
     let keep = parse_duration(keep)?;
     match stream.parse::<StreamName>() {
         _ if stream == SYSTEM_STREAM => Err(RetentionError::Definitions.to_string()),
-        _ if !KEEP_SECONDS.contains(&keep.as_secs()) => Err(RetentionError::Keep.to_string()),
+        _ if !KEEP_MS.contains(&keep.as_secs().saturating_mul(1_000)) => Err(RetentionError::Keep.to_string()),
         name => name.map(|_| (stream.to_owned(), keep)).map_err(|why| why.to_string()),
     }
 }

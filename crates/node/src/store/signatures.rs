@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use gundb_core::retention::Hole;
 use gundb_core::retention::{RetainedLog, Window};
 use gundb_core::{Clock, Epoch, EpochRecord, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
 use gundb_replication::signatures::{Evidence, Mark, SignedLog, Writes};
@@ -62,8 +63,11 @@ pub(super) fn write(writing: &mut StoreTransaction<'_, '_>, writes: Writes) -> R
     }
     for hole in &writes.holes {
         let key = meta_keys::hole(&hole.anchor);
-        if hole.is_taken() || writing.tables.meta(&key)?.is_none() {
-            writing.put_meta(&key, &hole.to_bytes())?;
+        let old = writing.tables.meta(&key)?.and_then(|bytes| Hole::from_bytes(&bytes));
+        if hole.is_taken() || old.is_none() {
+            // An anchor that waits relies on the earlier beginning.
+            let first = old.map_or(hole.first, |old| old.first.min(hole.first));
+            writing.put_meta(&key, &Hole { first, ..*hole }.to_bytes())?;
             writing.state.needs_upkeep = true;
         }
     }

@@ -118,7 +118,8 @@ impl World {
     pub(super) fn check_at_rest(&self, site: &Site, all: &Clock) -> Result<(), Failure> {
         let (held, waiting) = (site.holds(), site.store.contents().pending.len());
         ensure(*all <= held && waiting == 0, ARRIVES, site, (all.difference(&held), waiting))?;
-        let blocker = site.plan().blocker(site, self.now_ms).expect("memory");
+        let plan = site.plan();
+        let blocker = plan.blocker(site, self.now_ms).expect("memory");
         if site.setting().keep_ms.is_none()
             || self.retired.contains(&site.id)
             || matches!(blocker, Some(Blocker::Problem(_)))
@@ -128,8 +129,9 @@ impl World {
         let (events, mut order) = (site.select(StreamId::of_name(STREAM), |_| true), None);
         for event in &events {
             order = is_order(event).then(|| event.transaction()).or(order);
-            let stays =
-                order == Some(event.transaction()) || !held.covers(&Dot { seq: event.dot.seq + 1, ..event.dot });
+            let stays = order == Some(event.transaction())
+                || Some(event.xact) < plan.kept_before
+                || !held.covers(&Dot { seq: event.dot.seq + 1, ..event.dot });
             ensure(stays && blocker.is_none(), "old events go in the end", site, (event.dot, &blocker))?;
         }
         for mut bytes in site.state.borrow().blocks.values().map(Vec::as_slice) {

@@ -6,6 +6,7 @@ use gundb_core::forget::{Log, NewEvent, Record, UpkeepInput};
 use gundb_core::members::{KnownSites, Members, Statement};
 use gundb_core::retention::{
     Hole, Keeper, Plan, RetainedLog, RetentionError, Setting, Settings, Window, acknowledgement_due, gaps, obsolete,
+    pledges,
 };
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, Limits, Seq, SiteId, StreamId, canonical_text};
@@ -77,9 +78,16 @@ impl Site {
     /// Acknowledges if another site waits for that.
     pub fn acknowledge(&self) {
         let input = UpkeepInput { now_ms: self.retention.now_ms, ..UpkeepInput::default() };
-        let due_ms = acknowledgement_due(self, &self.members(), &self.settings(), &input).expect("memory");
-        if due_ms.is_some_and(|due_ms| due_ms <= input.now_ms) {
-            self.define(Statement::default().event(self.id, Uuid::nil()));
+        let completed = self.setting().completed(&self.members(), |_| Ok::<_, ()>(None)).expect("no peer");
+        completed.iter().for_each(|setting| self.define(setting.event(Uuid::nil())));
+        let settings = self.settings();
+        while let members = self.members()
+            && acknowledgement_due(self, &members, &settings, &input)
+                .expect("memory")
+                .is_some_and(|ms| ms <= input.now_ms)
+        {
+            let pledges = pledges(self, &members, &settings, input.now_ms).expect("memory");
+            self.define(Statement::default().with_pledges(pledges).event(self.id, Uuid::nil()));
         }
     }
 

@@ -90,7 +90,7 @@ pub fn context(record: &EpochRecord) -> Hash {
     hash::<25>(Domain::Context, &[&record.epoch.number.to_be_bytes(), &record.clock.tree_digest()])
 }
 
-/// Returns the hash of the [outline] of an order or a revert. A chain says nothing about it once the event is shortened.
+/// Returns the hash of the [outline] of an order or a revert. The chain of a shortened event does not cover it.
 #[inline]
 pub fn outline_hash(event: &Event) -> Option<Hash> {
     has_outline(&event.kind).then(|| blake3::hash(outline(event).as_bytes()))?.as_bytes().first_chunk().copied()

@@ -26,8 +26,8 @@ use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::{Edge, meta_keys};
 
-pub(super) use log::members;
 pub use log::{Parts, ReadLog};
+pub(super) use log::{members, requests};
 
 impl Edge {
     /// Removes the content of events, here and at every site that the order reaches. `keep` has the paths that stay.
@@ -123,7 +123,7 @@ impl ReadLog {
 }
 
 /// Appends an acknowledgement. Other sites drop events on its word, so the commit must wait for the disk.
-pub(super) fn acknowledge(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
+fn acknowledge(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
     let members = log::members(writing)?;
     let statement = members.statement(&log::requests(writing, &members)?);
     writing.append(system_stream(), vec![statement.event(writing.state.site, uuid_v7(now_ms())?)])

@@ -31,6 +31,9 @@ impl StoreTransaction<'_, '_> {
         let mut plan = self.retention_plan(stream)?;
         plan.since = views.iter().map(|view| view.upcasts.since).fold(plan.since.min(self.since(stream)?), Option::min);
         let (removals, mut are_views_changed) = (plan.removals(self, EVENTS_AT_ONCE)?, false);
+        if self.state.run.take_if(|run| removals.iter().any(|removal| removal.is_of_run(run.number()))).is_some() {
+            self.run()?;
+        }
         for removal in &removals {
             are_views_changed |= remove(self, removal, plan.since.filter(|_| !views.is_empty()))?;
         }

@@ -8,7 +8,7 @@ use gundb_core::retention::{self, Plan, RetainedLog, Setting, Settings};
 use gundb_core::sync::filter::system_stream;
 
 use crate::error::Result;
-use crate::store::forget::{acknowledge, members};
+use crate::store::forget::{members, requests};
 use crate::store::keys::Keys;
 use crate::store::meta_keys;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
@@ -24,18 +24,22 @@ impl StoreTransaction<'_, '_> {
         if !self.state.definitions.has_retention {
             return Ok((Vec::new(), None));
         }
-        let settings = Settings::read(self)?;
+        let (settings, members) = (Settings::read(self)?, members(self)?);
         for setting in settings.own() {
             // Open sessions go on, so that this does not interrupt the first exchange.
-            if let Some(found) = setting.with_keeper_found(|name| gundb_trust::site_of_peer(&Keys::of(&*self), name))? {
+            if let Some(found) =
+                setting.completed(&members, |name| gundb_trust::site_of_peer(&Keys::of(&*self), name))?
+            {
                 self.append(system_stream(), vec![found.event(uuid_v7(now_ms())?)])?;
             }
         }
         let input = UpkeepInput { now_ms: now_ms(), ..UpkeepInput::default() };
-        let due_ms = retention::acknowledgement_due(self, &members(self)?, &settings, &input)?;
+        let due_ms = retention::acknowledgement_due(self, &members, &settings, &input)?;
         let due_in_ms = due_ms.map(|due_ms| due_ms.saturating_sub(input.now_ms));
         if due_in_ms == Some(0) {
-            acknowledge(self)?;
+            let pledges = retention::pledges(self, &members, &settings, input.now_ms)?;
+            let statement = members.statement(&requests(self, &members)?).with_pledges(pledges);
+            self.append(system_stream(), vec![statement.event(self.state.site, uuid_v7(now_ms())?)])?;
         }
         let held = settings.own().filter(|setting| self.group_of(setting.stream_id()).is_some());
         let pause_ms = settings.own().filter_map(Setting::pause_ms).chain(due_in_ms).min();
