@@ -294,7 +294,7 @@ impl Thread {
             }
         };
         let (dropping, review_in_ms) = self.call(|writing| writing.review_retention()).unwrap_or_default();
-        for stream in dropping.iter().cloned() {
+        for stream in dropping.clone() {
             self.call(move |writing| writing.move_window(&stream));
         }
         let pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));

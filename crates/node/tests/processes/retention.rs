@@ -132,7 +132,8 @@ fn store_stops_growing_over_many_windows() {
     gateway.create_view("totals", every_fold("readings")).unwrap();
     drop((hub, gateway));
     let (id, mut sizes) = (gundb_core::StreamId::of_name("readings"), Vec::new());
-    let lanes = |store: &Store| store.clock_at(u64::MAX).unwrap().restrict_to_streams(|other| other == id).len();
+    let lanes =
+        |store: &gundb_node::Edge| store.clock_at(u64::MAX).unwrap().restrict_to_streams(|other| other == id).len();
     for window in 0..WINDOWS {
         let (hub, gateway) = (open(&of_hub), open(&of_gateway));
         for (from, to) in [(&gateway, &hub), (&hub, &gateway)].repeat(8) {
