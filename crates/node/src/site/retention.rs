@@ -60,11 +60,11 @@ impl Retention for Edge {
 }
 
 /// Runs the health check `retention` of an edge store.
-pub(super) fn finding(edge: &Edge) -> Result<Finding> {
+pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
     let settings = Settings::read(&log)?;
-    let named = |(stream, before)| Some((definitions.name(stream)?.to_owned(), before));
-    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().filter_map(named));
+    let named = |(id, before)| (definitions.name(id).map_or_else(|| id.0.to_string(), str::to_owned), before);
+    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
     Ok(retention::finding(&gaps, &blockers(&log, &settings)?, |site| definitions.site_name(site), &Commands::SHELL))
 }
 

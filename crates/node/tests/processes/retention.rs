@@ -5,7 +5,7 @@ use crate::support::{carry, create, event, every_fold, open};
 use crate::trust::{enrol, listen, medium, sync};
 use gundb_core::Clock;
 use gundb_node::store::NewRetention;
-use gundb_node::store::tables::{EPOCH, SPAN};
+use gundb_node::store::tables::SPAN;
 use redb::{ReadableDatabase, ReadableTableMetadata};
 use serde_json::Value;
 use std::path::Path;
@@ -80,6 +80,9 @@ fn gateway_drops_what_its_keeper_has_and_new_sites_join_without_it() {
     let (_, complaint) = late.fails(&["join", code.trim(), "--timeout", "10"]);
     assert!(complaint.contains("dropped"), "{complaint}");
     assert_eq!(health(&late), "CRITICAL");
+    for _ in 0..3 {
+        assert!(late.fails(&["sync", "--once"]).1.contains("not everything"));
+    }
     let _late = late.start();
     late.says(&["stream", "accept-gap", "readings"]);
     has(&late, 3);
@@ -106,13 +109,12 @@ fn device_without_a_daemon_drops_what_a_stick_has_brought_to_its_keeper() {
     assert_eq!(held(&hub), 4_101);
 }
 
-/// Returns the bytes of a closed store's entries, those of its epochs, and the number of its spans.
-fn used(store: &Path) -> (u64, u64, u64) {
+/// Returns the bytes of a closed store's entries, and the number of its spans.
+fn used(store: &Path) -> (u64, u64) {
     let database = redb::Database::open(store.join("gundb.redb")).unwrap();
     let (all, reading) =
         (database.begin_write().unwrap().stats().unwrap().stored_bytes(), database.begin_read().unwrap());
-    let epochs = reading.open_table(EPOCH).unwrap().stats().unwrap().stored_bytes();
-    (all, epochs, reading.open_table(SPAN).unwrap().len().unwrap())
+    (all, reading.open_table(SPAN).unwrap().len().unwrap())
 }
 
 #[test]
@@ -158,9 +160,14 @@ fn store_stops_growing_over_many_windows() {
         sizes.push(used(&of_gateway));
     }
     // Acknowledgements stay, with their epochs and proofs.
-    let ((first, first_epochs, _), (last, epochs, spans), (all, all_epochs, _)) =
-        (sizes[0], sizes[sizes.len() - 1], used(&of_hub));
+    let ((first, _), (last, spans), (all, _)) = (sizes[0], sizes[sizes.len() - 1], used(&of_hub));
     let ratio = (last + all / WINDOWS) as f64 / (first + all / WINDOWS) as f64;
-    println!("with a full window, the last size is {ratio:.3} times the first: {sizes:?}; hub {all}, {all_epochs}");
-    assert!(ratio < 1.25 && epochs - first_epochs < (all_epochs - first_epochs) / 2 && spans == WINDOWS + 1);
+    println!("with a full window, the last size is {ratio:.3} times the first: {sizes:?}; hub {all}");
+    assert!(ratio < 1.25 && spans == WINDOWS + 1);
+    let (hub, gateway) = (open(&of_hub), open(&of_gateway));
+    let events = hub.last_events(id, None, 1_000, |_| Ok(true)).unwrap();
+    let has_epoch = |event: &&gundb_core::Event| {
+        gundb_replication::Store::epoch_clock(&gateway, &event.epoch_id()).unwrap().is_some()
+    };
+    assert!(events.iter().filter(has_epoch).count() < events.len() * 2 / 3);
 }
