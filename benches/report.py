@@ -39,7 +39,7 @@ class Row:
             return f"≤ {self.most:g}{self.unit}"
         if self.bar is None:
             return "–"
-        return f"{'≤' if self.at_most else '≥'} {self.bar:.2f}"
+        return f"{'≤' if self.at_most else '≥'} {self.bar:.3f}".removesuffix("0")
 
     def verdict(self, ratio, figure):
         if self.most is not None:
