@@ -96,14 +96,14 @@ class World:
         """A site writes no more about a person once it holds the order, or has reported that it has nothing to forget.
 
         So the order covers each such text. A restored site has lost both, and may write again if it still has an event
-        about the person. Without one, nobody may know the key any more, and the text begins a new life of it.
+        about the person. Once the key is removed from the order, any other site would begin a new life of it.
         """
         if marker not in self.orders:
             return True
-        done = "SELECT site FROM gundb.forgotten WHERE id = %s AND state = 'destroyed'"
+        done = "SELECT true FROM gundb.forgotten WHERE id = %s AND (key IS NULL OR site = %s AND state = 'destroyed')"
         knows_key = member in self.restored and "visits" in member.places_with(marker)
-        has_reported = not knows_key and member.name in self.hub.session.ask(done, self.orders[marker])
-        return not has_reported and self.orders[marker] not in member.orders()
+        is_over = not knows_key and self.hub.session.ask(done, self.orders[marker], member.name)
+        return not is_over and self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
         self.serial += 1
