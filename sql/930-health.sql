@@ -98,13 +98,19 @@ BEGIN
                   FROM pg_settings WHERE name IN ('fsync', 'full_page_writes', 'synchronous_commit') AND setting = 'off') d;
 
     WHEN 'disk' THEN
-        SELECT CASE WHEN count(s.problem) > 0 THEN 'UNKNOWN' ELSE 'OK' END,
-               coalesce('Cannot be checked now: ' || min(s.problem) || '.',
-                        format('Streams take %s and grow by %s a day.',
-                               pg_size_pretty(coalesce(sum(s.bytes), 0)), pg_size_pretty(coalesce(sum(s.bytes_a_day), 0)))),
-               CASE WHEN count(s.problem) > 0 THEN 'To see which streams are affected, run SELECT * FROM gundb.stream;' END
+        -- The forecast counts on no dropping, since that stops when a site is cut off.
+        SELECT CASE WHEN s.problem IS NOT NULL THEN 'UNKNOWN' WHEN days < 3 THEN 'WARNING' ELSE 'OK' END,
+               coalesce('Cannot be checked now: ' || s.problem || '.',
+                        format('Streams take %s and grow by %s a day.', pg_size_pretty(s.bytes), pg_size_pretty(s.growth))
+                        || CASE WHEN days < 1000 THEN format(' Unless events are dropped, the disk is full in %s days.', days)
+                                ELSE '' END),
+               CASE WHEN s.problem IS NOT NULL THEN 'To see which streams are affected, run SELECT * FROM gundb.stream;'
+                    WHEN days < 3 THEN 'Make room, or drop old events with gundb.set_retention.' END
           INTO status, message, what_to_do
-          FROM gundb.stream s;
+          FROM (SELECT min(one.problem) AS problem, coalesce(sum(one.bytes), 0) AS bytes,
+                       coalesce(sum(one.bytes_a_day), 0) AS growth
+                  FROM gundb.stream one) s,
+               round(gundb.disk_free() / nullif(s.growth, 0), 1) AS days;
 
     WHEN 'skew' THEN
         SELECT json_build_object('skew_ms', max(abs(p.skew_ms)),

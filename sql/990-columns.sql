@@ -102,7 +102,8 @@ COMMENT ON COLUMN gundb.peer_status.problem IS 'Why figures are NULL: the sessio
 COMMENT ON COLUMN gundb.pending.kind IS
     'event: a view cannot use the event, or its table rejects the row. key: the event is still missing from a row of '
     'a view, because another transaction holds the row, or the view''s table rejects it. row: the same for a tracked '
-    'table. forget: the event is not hidden yet, or it is shortened and its order has not come. The other kinds are '
+    'table. history: a tracked table lacks old events, and the cut that stands for them. '
+    'forget: the event is not hidden yet, or it is shortened and its order has not come. The other kinds are '
     'transactions of other sites, each shown by its first event. time: its events are in the future. stream: its '
     'stream does not exist here. table: a constraint, index or trigger of yours on the stream''s table rejects it. '
     'behind: it waits for one of these. bundle: a part of something whose rest has not arrived. fork, malformed: it '

@@ -177,6 +177,11 @@ pub fn due_events(stream: StreamId, tries_again: bool) -> Result<Vec<DueEvent>> 
     })
 }
 
+/// Returns true if events of a stream are not hidden yet, or are shortened without an order.
+pub fn has_due_events(stream: StreamId) -> Result<bool> {
+    Ok(!read("SELECT FROM gundb.forget_due WHERE stream = $1 LIMIT 1", &[stream_arg(stream)], |_| Some(()))?.is_empty())
+}
+
 /// Returns the streams that have events that are due.
 pub fn streams_with_due_events() -> Result<Vec<StreamId>> {
     let statement = "SELECT DISTINCT stream FROM gundb.forget_due WHERE sqlstate IS DISTINCT FROM 'GD007'";

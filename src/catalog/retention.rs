@@ -76,9 +76,11 @@ pub fn delete_holes(anchors: &[Dot], only_missing: bool) -> Result<()> {
     anchors.iter().try_for_each(|anchor| write(&statement, &dot_args(anchor)))
 }
 
-/// Deletes the holes of a stream that has no events any more.
+/// Deletes the holes and cuts of a stream that has no events any more.
 pub fn clear_holes(stream: &str) -> Result<()> {
-    write("DELETE FROM gundb.hole WHERE stream = $1", &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])
+    let statement =
+        "WITH cuts AS (DELETE FROM gundb.stream_cut WHERE stream = $1) DELETE FROM gundb.hole WHERE stream = $1";
+    write(statement, &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])
 }
 
 /// Returns the stamp from which views show the events of a stream, in the active snapshot.
@@ -90,7 +92,8 @@ pub fn window(stream: &str) -> Result<Option<Hlc>> {
 pub fn drops_events(stream: &str) -> Result<bool> {
     let (Some(site), Some(_)) = (super::site_if_any()?, own_table("definition")?) else { return Ok(false) };
     let statement = "SELECT data->>'keep_ms' IS NOT NULL FROM gundb.definition
-                      WHERE key = 'retention/' AND site = $1 AND data->>'stream' = $2 ORDER BY hlc DESC LIMIT 1";
+                      WHERE key = 'retention/' AND type = 'RetentionSet' AND site = $1 AND data->>'stream' = $2
+                      ORDER BY hlc DESC LIMIT 1";
     let args = [arg::uuid(site.0.as_bytes()), arg::text(stream)];
     Ok(spi::with_latest_snapshot(|| read(statement, &args, |row| row.bool(1)))?.contains(&true))
 }
@@ -190,7 +193,7 @@ fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> 
     as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Read, 0)?.iter().map(of_row).collect()))
 }
 
-fn write(statement: &str, args: &[Arg]) -> Result<()> {
+pub(super) fn write(statement: &str, args: &[Arg]) -> Result<()> {
     if retains()? {
         as_owner(|| spi::connect(|spi| spi.run(statement, args, Mode::Latest, 0).map(drop)))
     } else {

@@ -8,7 +8,7 @@ use crate::tracking::forget::{first_text, texts_of};
 use crate::tracking::table::Tracked;
 use gundb_core::fold::{REVERTED, is_reverted, revert_id};
 use gundb_core::forget::{Log, is_order};
-use gundb_core::tracked::{BECAME, DELETED, INSERTED, SEEN, WAS};
+use gundb_core::tracked::{BECAME, Carried, DELETED, INSERTED, SEEN, WAS};
 use gundb_core::{Clock, Epoch, Event, Hlc, StreamId, happened_before};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,8 +65,10 @@ impl<'a> Lives<'a> {
         for event in events {
             let holds = |id: &_| Ok::<_, ()>(reverts.contains(id));
             let stands = event.kind != REVERTED && is_reverted(&event.id, holds) == Ok(false);
-            let index = match (life_of_id.get(&event.id), event.kind.as_str()) {
-                (Some(index), _) => Some(*index),
+            let is_copy_in = |life: &Life| life.inserts.iter().any(|insert| insert.dot == event.dot);
+            let carried_in = || lives.iter().position(|life| event.kind == INSERTED && is_copy_in(life));
+            let index = match (life_of_id.get(&event.id).copied().or_else(carried_in), event.kind.as_str()) {
+                (Some(index), _) => Some(index),
                 (None, INSERTED) => {
                     let (key, events, inserts) = (key.to_owned(), Vec::new(), Vec::new());
                     lives.push(Life { key, events, inserts, is_alive: stands, has_moved: false });
@@ -143,10 +145,10 @@ impl<'a> Lives<'a> {
     }
 }
 
-/// Returns the events of a key in total order.
+/// Returns the events of a key in total order, with carried rows as copies of their inserts.
 pub fn events_of_key(log: &Database, stream: StreamId, key: &str) -> Result<Vec<Event>> {
-    let mut events = log.events_of_key(stream, key, usize::MAX)?;
-    events.retain(|event| !is_order(event));
+    let events = log.events_of_key(stream, key, usize::MAX)?.into_iter();
+    let mut events = Vec::from_iter(events.filter(|event| !is_order(event)).map(Carried::as_insert));
     events.sort_by(Event::cmp_total);
     Ok(events)
 }

@@ -4,7 +4,7 @@
 
 use crate::apply::in_replica_mode;
 use crate::catalog::lock_wait::Deadline;
-use crate::catalog::{self, Backlog, DueEvent, StreamTable};
+use crate::catalog::{self, Backlog, CutFor, DueEvent, StreamTable};
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{heads, run};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
@@ -21,6 +21,7 @@ use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
 use gundb_core::retention::{Hole, RetainedLog};
 use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::{BTreeMap, BTreeSet};
@@ -178,6 +179,14 @@ impl RetainedLog for Database {
 
     fn since(&self, stream: &str) -> Result<Option<Hlc>> {
         self.reading(|| catalog::window(stream))
+    }
+
+    fn cut(&self, stream: &str) -> Result<Option<Cut>> {
+        self.reading(|| catalog::cut(StreamId::of_name(stream), CutFor::Window))
+    }
+
+    fn is_definer(&self, site: &SiteId) -> Result<bool> {
+        self.reading(|| catalog::is_definer(site))
     }
 
     fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {

@@ -11,8 +11,10 @@ use crate::pg::attempt::LockTimeout;
 use crate::pg::boundary::{notice, warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
 use crate::pg::{datum, random, spi};
+use crate::replication::keyring;
 use crate::{sql_function, tracking, view};
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, Orders, Request, Target};
+use gundb_core::retention::cut_to_restore;
 use pgrx::pg_sys::{self, Datum};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -113,7 +115,8 @@ sql_function! {
                 warning_with_hint(format!("an earlier row with key \"{key}\" of \"{}\" is not restored", table.name), hint)?;
                 return forget::decide(log, request, Decision::Approve);
             }
-            let events = forget::restore(log, request)?;
+            let cut = keyring::read(|keys| cut_to_restore(keys.log()?, &table.name, request))?;
+            let events = forget::restore_under(log, request, cut.as_ref())?;
             count += events.len();
             let Some(tracked) = tracking::table::of_stream(&table.name)? else { return Ok(()) };
             tracking::merge::refresh(tracked, events.iter().filter_map(|event| event.key.clone()).collect(), None)

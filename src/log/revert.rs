@@ -112,7 +112,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     ids.dedup();
     let keys = keys_of(&stream, &ids)?;
     let mut new = Vec::with_capacity(ids.len());
-    for id in ids {
+    for &id in &ids {
         let Some(key) = keys.get(&id).cloned() else {
             let why = format!("stream \"{name}\" has no event with id {id}");
             return Err(Error::new(state::UNDEFINED_OBJECT, why)
@@ -128,6 +128,7 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
         }
         new.push(New { id: revert_id(&last), reverts: last, key });
     }
+    undo::refuse_final(name, &ids)?;
     // An event and its last revert, if both are given, lead to the same new revert.
     new.sort_by_key(|new| new.id);
     new.dedup_by_key(|new| new.id);

@@ -479,8 +479,8 @@ fn check_type(stream: &Stream, kind: &str, data: &str) -> Result<()> {
         return if is_appending(stream.table) { Ok(()) } else { Err(error().hint("Use gundb.forget().").into()) };
     }
     let Some(definition) = stream.types.get(kind) else {
-        // Reverts are allowed wherever events are.
-        if !stream.closed || kind == gundb_core::fold::REVERTED {
+        // Reverts and carried rows are allowed wherever events are.
+        if !stream.closed || [gundb_core::fold::REVERTED, gundb_core::tracked::CARRIED].contains(&kind) {
             return Ok(());
         }
         let known = stream.types.keys().map(String::as_str);

@@ -261,6 +261,19 @@ fn pending(call: Call, with_ids: bool) -> Result<Datum> {
             }
         }
     }
+    let is_readable =
+        catalog::retains()? && super::ensure_readable(&["hole", "stream_cut", "definition", "staged"]).is_ok();
+    for (table, hole) in if is_readable { catalog::awaiting_cuts()? } else { Vec::new() } {
+        let relation = catalog::table_tracked_by(&table.name)?.unwrap_or(table.table);
+        if sees_all || catalog::may_own(relation)? {
+            let why = "old events were left out, and the cut that stands for them has not arrived";
+            let [kind, why, state] = ["history", why, "GD007"].map(|text| Some(ret::text(text)));
+            let dot = Some(ret::dot(&hole.anchor));
+            rows.push(
+                &[kind, Some(relation.into()), None, dot, why, state, None, Some(0.into()), None][..columns.len()],
+            );
+        }
+    }
     Ok(rows.done())
 }
 

@@ -66,7 +66,12 @@ fn leave_identity(new: SiteId, name: &str, run: u64) -> Result<()> {
     if !catalog::keeps_signatures()? {
         return catalog::name_site(&new, name);
     }
-    for setting in keyring::read(|keys| Settings::read(keys.log()?))?.own().filter(|one| one.keep_ms.is_some()) {
+    let settings = keyring::read(|keys| Settings::read(keys.log()?))?;
+    for stream in settings.closed_here() {
+        let message = format!("the new site does not cut the history of \"{stream}\"");
+        boundary::warning_with_hint(message, "If the old site is gone, call gundb.close_history again.")?;
+    }
+    for setting in settings.own().filter(|one| one.keep_ms.is_some()) {
         let message = format!("the new site has no retention of stream \"{}\"", setting.stream);
         boundary::warning_with_hint(message, "To go on dropping old events, call gundb.set_retention again.")?;
     }

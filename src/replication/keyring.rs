@@ -16,6 +16,7 @@ use crate::state::appending::appending;
 use crate::state::{stream, transaction};
 use crate::tracking;
 use gundb_core::forget::{Log, NewEvent, Progress, Record};
+use gundb_core::retention::refuse_final;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, revocation};
@@ -197,6 +198,7 @@ pub fn distrust(mut records: Vec<Record>) -> Result<Vec<Record>> {
 fn revert(stream: StreamId, reverts: Vec<NewEvent>) -> Result<()> {
     let streams = catalog::streams()?;
     let table = streams.iter().find(|table| table.stream == stream).ok_or_else(|| internal("a stream is gone"))?;
+    read(|keys| refuse_final(keys.log()?, &table.name, &gundb_trust::late::named_by_hand(&reverts), run::now_ms()))?;
     let label = stream::label(table.table)?;
     let insert = |spi: &spi::Spi| appending(table.table, || catalog::append_events(spi, &label, &reverts));
     tracking::capture::write_all()?;

@@ -84,11 +84,20 @@ fn site_and_name() -> Result<Option<(SiteId, String)>> {
 fn own((site, name): (SiteId, String)) -> Result<Report> {
     monitoring::ensure_readable(catalog::LINK_TABLES)?;
     let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
-    // The process works in the data directory.
     let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
     Ok(Report { site, name, software, now_ms: run::now_ms(), disk, alerts: Vec::new(), peers, checks: Vec::new() })
 }
 
+sql_function! {
+    /// `disk_free()`
+    fn gundb_disk_free(call) {
+        // SAFETY: set since the backend connected.
+        let found = disk(unsafe { CStr::from_ptr(pg_sys::DatabasePath) });
+        Ok(found.map_or_else(|| call.null(), |disk| ret::int8(i64::try_from(disk.free).unwrap_or(i64::MAX))))
+    }
+}
+
+/// Measures the disk of a path in the data directory, in which the process works.
 #[allow(clippy::useless_conversion, reason = "the widths differ between systems")]
 fn disk(path: &CStr) -> Option<Disk> {
     let mut found = core::mem::MaybeUninit::<libc::statvfs>::uninit();

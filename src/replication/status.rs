@@ -306,6 +306,10 @@ pub fn is_here(clock: &Clock) -> Result<bool> {
     if !held.is_some_and(|held| covers(&held, clock)) {
         return Ok(false);
     }
+    let awaiting = spi::with_latest_snapshot(catalog::awaiting_cuts)?;
+    if awaiting.iter().any(|(table, _)| clock.origins().any(|(_, stream)| stream == table.stream)) {
+        return Ok(false);
+    }
     if shared::database()?.deferred(DeferredWork::TableRows).may_exist() && catalog::rows_lack_any_of(clock)? {
         return Ok(false);
     }

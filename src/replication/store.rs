@@ -13,7 +13,7 @@ use crate::replication::{incoming, lanes};
 use crate::state::shared;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
-use gundb_core::retention::{Hole, RetainedLog, Window, is_tracked};
+use gundb_core::retention::{Cuts, Hole, RetainedLog, Window, is_tracked};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
@@ -232,9 +232,12 @@ impl Snapshot for ReadSnapshot {
         catalog::holes_of_lane(lane)
     }
 
-    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>> {
-        let id = StreamId::of_name(stream);
-        keyring::read(|keys| (!is_tracked(keys.log()?, stream)?).then(|| keys.log()?.orders(id)).transpose())
+    fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>> {
+        keyring::read(|keys| keys.log()?.orders(StreamId::of_name(stream)).map(Some))
+    }
+
+    fn cuts(&self, stream: &str) -> Result<Option<Cuts>> {
+        keyring::read(|keys| is_tracked(keys.log()?, stream)?.then(|| Cuts::read(keys.log()?, stream)).transpose())
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {

@@ -1,9 +1,9 @@
 //! Moves the window of a stream's views, and deletes the events before it.
 //!
-//! Must hold: an event is deleted only while no view reads it, no view is being built, and nobody applies events of its
-//! site. Its hole is noted in the same transaction.
+//! Must hold: an event is deleted only while no view or table reads it, no view is being built, and nobody applies
+//! events of its site. Its hole is noted in the same transaction.
 
-use crate::catalog::{self, StreamTable};
+use crate::catalog::{self, CutFor, StreamTable};
 use crate::error::Result;
 use crate::forget::members;
 use crate::log::{epoch, run};
@@ -25,9 +25,10 @@ const EVENTS_AT_ONCE: u64 = 10_000;
 
 /// Moves the window if that is due, and rebuilds the views for it.
 pub fn move_window(table: &StreamTable) -> Result<()> {
-    let since = keyring::read(|keys| plan(keys, table))?.since;
-    if since != spi::with_latest_snapshot(|| catalog::window(&table.name))? {
+    let (Plan { since, cut, .. }, shown) = (keyring::read(|keys| plan(keys, table))?, catalog::upcasts(&table.name)?);
+    if since != shown.since || cut != shown.cut {
         catalog::set_window(&table.name, since)?;
+        catalog::set_cut(table.stream, CutFor::Window, cut.as_ref())?;
     }
     rebuild_outdated(&Vec::from_iter(catalog::views_of(&table.name)?.iter().map(|view| view.relation)))
 }
@@ -61,8 +62,12 @@ pub fn delete_some(table: &StreamTable) -> Result<Deleted> {
     catalog::lock(table.table, pg_sys::RowExclusiveLock)?;
     let (views, since, mut removals) = keyring::read(|keys| {
         let (views, mut plan) = (catalog::views_of(&table.name)?, plan(keys, table)?);
-        let shown = views.iter().map(|view| Upcasts::from_texts(&view.upcasts).since);
-        plan.since = shown.fold(plan.since.min(catalog::window(&table.name)?), Option::min);
+        for shown in views.iter().map(|view| Upcasts::from_texts(&view.upcasts)).chain([catalog::upcasts(&table.name)?])
+        {
+            plan.since = plan.since.min(shown.since);
+            plan.limit_to(shown.cut.as_ref());
+        }
+        plan.limit_to(catalog::cut(table.stream, CutFor::Rows)?.as_ref());
         Ok((views, plan.since, plan.removals(keys.log()?, EVENTS_AT_ONCE)?))
     })?;
     let (count, running) = (removals.len(), shared::database()?.running());

@@ -2,10 +2,12 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `setting` | `set_retention` and `accept_gap` |
+//! | `setting` | `set_retention`, `close_history` and `accept_gap` |
+//! | `cutting` | making the cuts of a table, and following them |
 //! | `dropping` | moving the window of views, and deleting events |
 //! | `status` | `gundb.retention` and the health check |
 
+pub mod cutting;
 pub mod dropping;
 mod setting;
 mod status;

@@ -1,4 +1,4 @@
-//! `set_retention` and `accept_gap`.
+//! `set_retention`, `close_history` and `accept_gap`.
 //!
 //! Must hold: a setting changes under the lock that dropping holds, so nothing is dropped by an earlier one afterwards.
 
@@ -9,9 +9,11 @@ use crate::log::{clock_at, run};
 use crate::pg::call::ret;
 use crate::pg::{advisory, boundary, spi};
 use crate::replication::keyring;
+use crate::tracking::table;
 use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
-use gundb_core::retention::{self, Keeper, RetentionError, Setting, Settings};
+use gundb_core::forget::Log;
+use gundb_core::retention::{self, Closing, KEEP_MS, Keeper, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::{Hlc, StreamId, StreamName};
 use gundb_trust::signatures::new_hellos;
@@ -21,7 +23,7 @@ use uuid::Uuid;
 impl From<RetentionError> for Failure {
     fn from(error: RetentionError) -> Failure {
         let (sqlstate, hint) = match error {
-            RetentionError::Definitions | RetentionError::Tracked => (state::WRONG_OBJECT, None),
+            RetentionError::Definitions => (state::WRONG_OBJECT, None),
             RetentionError::Keep | RetentionError::Itself => (state::INVALID_PARAMETER, error.hint()),
             RetentionError::Views(_) => {
                 (state::WRONG_STATE, Some("If that is what you want, add shrink_views => true."))
@@ -44,6 +46,20 @@ sql_function! {
             boundary::notice(format!("stream \"{name}\" does not exist here; the retention applies once it does"))?;
         }
         Ok(call.void())
+    }
+}
+
+sql_function! {
+    /// `close_history(table, after)`
+    fn gundb_close_history(call) {
+        let table = pg_sys::Oid::from(call.required(call.arg(0), "table")?.value() as u32);
+        let after_ms = call.arg(1).map(catalog::keep_ms).transpose()?;
+        let Some(tracked) = table::find(table)? else { return Err(table::not_tracked(table)?.into()) };
+        lock(&tracked.stream)?;
+        if after_ms.is_some_and(|ms| !KEEP_MS.contains(&ms)) {
+            return Err(Error::new(state::INVALID_PARAMETER, "after must be between one second and a hundred years").into());
+        }
+        keyring::read(|keys| close(keys.log()?, &tracked.stream, after_ms)).map(|()| call.void())
     }
 }
 
@@ -83,6 +99,20 @@ fn set(log: &Database, name: &str, keep_ms: Option<u64>, kept_by: Option<&str>, 
         return Err(RetentionError::Views(labels.collect::<Result<_>>()?).into());
     }
     if new == old { Ok(()) } else { state_setting(&new) }
+}
+
+fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {
+    let settings = Settings::read(log)?;
+    match settings.closing(&members::read(log)?, stream) {
+        Some((_, stated)) if stated.dot.site != log.site() => {
+            let site = catalog::name_of_site(&stated.dot.site)?;
+            boundary::notice(format!("site \"{site}\" no longer cuts the history of \"{stream}\""))?;
+        }
+        Some((present, _)) if present.after_ms == after_ms => return Ok(()),
+        _ => {}
+    }
+    let has_events = log.clock()?.origins().any(|(_, id)| id == StreamId::of_name(stream));
+    catalog::append_definition(&Closing { stream: stream.to_owned(), after_ms, has_events }.event(Uuid::nil()))
 }
 
 /// Finds a keeper, and checks the filters of the links to it as far as they are known.

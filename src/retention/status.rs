@@ -1,5 +1,6 @@
 //! `gundb.retention`, and the health check of that name.
 
+use crate::catalog::CutFor;
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
@@ -7,9 +8,10 @@ use crate::log::run;
 use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
+use crate::retention::cutting;
 use crate::{catalog, sql_function};
 use gundb_core::health::Commands;
-use gundb_core::retention::{self, Blocker, Plan, Settings};
+use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
 use gundb_core::{SiteId, StreamId};
 use std::collections::BTreeMap;
 
@@ -17,8 +19,10 @@ sql_function! {
     /// `retention_rows()`
     fn gundb_retention_rows(call) {
         let ((log, settings), rows, sees_all) = (open()?, call.rows(), sees_all()?);
-        let ended = catalog::streams_with_window()?.into_iter().map(|name| (name, None));
-        for (name, blocker) in BTreeMap::from_iter(ended.chain(blockers(&log, &settings)?)) {
+        let names = catalog::streams_with_window()?.into_iter().chain(settings.closed_streams().map(str::to_owned));
+        let members = settings.closed_streams().next().map(|_| members::read(&log)).transpose()?;
+        for (name, blocker) in BTreeMap::from_iter(names.map(|name| (name, None)).chain(blockers(&log, &settings)?)) {
+            let closing = members.as_ref().and_then(|members| settings.closing(members, &name));
             let (table, setting) = (log.table(StreamId::of_name(&name)), settings.of(&name));
             if sees_all || table.map_or(Ok(false), |table| catalog::has_privilege(table.table, "SELECT"))? {
                 let member = member_name(blocker.as_ref())?.map(|(_, name)| name).unwrap_or_default();
@@ -28,6 +32,9 @@ sql_function! {
                     setting.keeper.map(|keeper| ret::text(&keeper.name)),
                     catalog::window(&name)?.map(ret::hlc),
                     blocker.map(|blocker| ret::text(&blocker.text(|_| member))),
+                    closing.and_then(|(closing, _)| closing.after_ms).map(|after_ms| ret::int8(after_ms as i64)),
+                    closing.map(|(_, stated)| catalog::name_of_site(&stated.dot.site)).transpose()?.as_deref().map(ret::text),
+                    catalog::cut(StreamId::of_name(&name), CutFor::Rows)?.map(|cut| ret::hlc(cut.before)),
                 ]);
             }
         }
@@ -42,34 +49,44 @@ sql_function! {
         let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
         let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
         let blockers = blockers(&log, &settings)?;
-        let names = blockers.iter().filter_map(|(_, blocker)| member_name(blocker.as_ref()).transpose());
+        let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
         let names = names.collect::<Result<BTreeMap<_, _>>>()?;
         let name_of = |site| names.get(&site).cloned().unwrap_or_default();
-        let finding = retention::finding(&gaps, &blockers, name_of, &Commands::SQL);
+        let finding = retention::finding(&gaps, &settings, &blockers, name_of, &Commands::SQL);
         let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
         call.row(&texts.map(|text| text.map(ret::text)))
     }
 }
 
 fn open() -> Result<(Database, Settings)> {
-    ensure_readable(&["definition", "own_run", "hole", "stream_window"])?;
+    ensure_readable(&["definition", "definer", "own_run", "hole", "stream_window", "stream_cut"])?;
     let log = Database::for_reading()?;
     Settings::read(&log).map(|settings| (log, settings))
 }
 
-/// Returns the streams with a retention, each with the reason why old events stay.
-fn blockers(log: &Database, settings: &Settings) -> Result<Vec<(String, Option<Blocker>)>> {
-    let retained = || settings.own().filter(|setting| setting.keep_ms.is_some()).map(|setting| &setting.stream);
-    if retained().next().is_none() {
-        return Ok(Vec::new());
+/// Returns [`retention::blockers`], with the reasons why this site cannot make its cuts.
+fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
+    if settings.own().next().is_none() && settings.closed_here().next().is_none() {
+        return Ok(BTreeMap::new());
     }
     let (_limited, members, now_ms) = (short_lock_timeout(), members::read(log)?, run::now_ms());
-    let blocker =
-        |name: &String| Ok((name.clone(), Plan::of(log, &members, settings, name, now_ms)?.blocker(log, now_ms)?));
-    retained().map(blocker).collect()
+    let mut all = retention::blockers(log, &members, settings, now_ms)?;
+    for name in settings.closed_here() {
+        if let Some((history, closed)) =
+            log.table(StreamId::of_name(name)).zip(ClosedHistory::of(settings, &members, name))
+            && let Some(blocker @ None) = all.get_mut(name)
+        {
+            let draft =
+                catalog::cut(history.stream, CutFor::Draft)?.filter(|cut| cut.before < closed.overdue_before(now_ms));
+            let remedy = "If that lasts, see the server's log: a whole row must fit into gundb.max_event_size.";
+            *blocker = cutting::obstacle(history)?
+                .or(draft.map(|_| Blocker::Cutting("the cut is not finished".to_owned(), remedy)));
+        }
+    }
+    Ok(all)
 }
 
 fn member_name(blocker: Option<&Blocker>) -> Result<Option<(SiteId, String)>> {
-    let Some(Blocker::Member(site)) = blocker else { return Ok(None) };
+    let Some(Blocker::Member(site) | Blocker::MemberOfCut(site)) = blocker else { return Ok(None) };
     Ok(Some((*site, catalog::name_of_site(site)?)))
 }

@@ -1,5 +1,5 @@
-//! The steps of the [self-check](crate::self_check) in a tracked table. Rows that are late are skipped, since
-//! `gundb.pending` lists them.
+//! The steps of the [self-check](crate::self_check) in a tracked table. Rows that are late or wait for a cut are
+//! skipped, since `gundb.pending` lists them.
 
 use crate::catalog;
 use crate::error::{Result, internal};
@@ -37,6 +37,7 @@ pub fn subject(tracked: &Tracked) -> Subject {
 pub fn step(tracked: &Tracked, cursor: &mut Cursor, scope: Scope, found: &mut Vec<Difference>) -> Result<bool> {
     let step = |histories: &Histories, lookup: &mut Lookup| {
         let (expected, has_more) = match scope {
+            _ if histories.is_incomplete()? => return Ok(false),
             Scope::Keys(keys) => {
                 let expected = keys.iter().flatten().map(|key| Ok((key.clone(), row_of(histories, key)?)));
                 (expected.collect::<Result<_>>()?, false)
@@ -86,7 +87,7 @@ fn fold_next(histories: &Histories, cursor: &mut KeyCursor, tally: &mut Tally) -
     };
     let mut expected = Vec::with_capacity(keys.len());
     for (key, mut events) in keys {
-        events.retain(|(change, _)| !histories.is_apart(&change.mark.site));
+        events.retain(|(change, _)| histories.counts(change));
         let (whole, row) = fold(events.clone());
         tally.add(1, |clock: &Clock| {
             let is_covered = |(change, _): &&(Change, EventMark)| clock.covers(&change.mark.dot(stream.id));

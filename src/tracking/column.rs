@@ -69,7 +69,6 @@ impl Column {
             pg_sys::NUMERICOID => limit.map(|bits| if bits & 0x400 == 0 { bits & 0x3ff } else { 0 }),
             _ => None,
         };
-        let is_crdt = |name: &str| name.trim_matches('"').parse::<gundb_core::crdt::Kind>().is_ok();
         Column {
             place,
             name,
@@ -89,7 +88,7 @@ impl Column {
             base: (base, modifier),
             is_time: [pg_sys::TIMESTAMPOID, pg_sys::TIMESTAMPTZOID].contains(&base),
             has_money: has_money(base),
-            is_crdt: type_name.strip_prefix("gundb.").is_some_and(is_crdt),
+            is_crdt: is_crdt(&type_name),
             type_name,
             other_types: Vec::new(),
             first: None,
@@ -162,4 +161,11 @@ impl Form {
             _ => Form::Printed,
         }
     }
+}
+
+/// Returns true if the values of a type merge.
+pub fn is_crdt(type_name: &str) -> bool {
+    type_name
+        .strip_prefix("gundb.")
+        .is_some_and(|name| name.trim_matches('"').parse::<gundb_core::crdt::Kind>().is_ok())
 }

@@ -19,7 +19,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table, untracked};
+use crate::tracking::{begin, blank, capture, cuts, defaults, join, keys, merge, sums, sync, table, untracked};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -154,6 +154,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
+    cuts::follow_before_joining(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;

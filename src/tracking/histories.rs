@@ -1,12 +1,15 @@
 //! The events of a tracked table's stream, read by key.
 //!
-//! Must hold: events of sites that began the table apart are kept out of its rows.
+//! Must hold: events of sites that began the table apart are kept out of its rows, and so are those that its cut
+//! covers. Whoever reads as of now holds a lock that keeps another cut away: on the rows, or against all writers.
 //!
 //! Unsafe: the stream's table.
 
+use crate::catalog::{self, CutFor};
 use crate::error::{Error, Result, state};
 use crate::pg::jsonb::{self, Binary};
 use crate::pg::scan::{self, EventScan, IndexWalk, Stored, Visibility};
+use crate::pg::spi;
 use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::table::Tracked;
@@ -15,7 +18,7 @@ use crate::view::duplicate_ids::{Occurrence, Probe};
 use crate::view::online_build::with_stream;
 use gundb_core::fold::EventPosition;
 use gundb_core::forget::{FORGOTTEN, NO_SALT};
-use gundb_core::tracked::{self, ADD, Change, INSERTED, UPDATED};
+use gundb_core::tracked::{self, ADD, CARRIED, Change, Cut, INSERTED, UPDATED};
 use gundb_core::view::Document;
 use gundb_core::{Hlc, Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
@@ -31,6 +34,8 @@ pub type History<'a> = tracked::History<'a, Contexts>;
 pub struct Histories<'a> {
     pub tracked: &'a Tracked,
     pub stream: &'a Stream,
+    /// The cut that the rows follow.
+    pub cut: Option<Cut>,
     relation: pg_sys::Relation,
     by_key: Oid,
     at: Visibility,
@@ -52,13 +57,40 @@ pub fn with_histories<T>(tracked: &Tracked, at: Visibility, f: impl FnOnce(&Hist
         };
         let only_of = tracked.declarations.origin.is_none().then(own_sites).transpose()?;
         let (contexts, open_scan) = (contexts(stream.id), Cell::new(None));
-        let histories = Histories { tracked, stream, relation, by_key, at, contexts, only_of, open_scan };
+        let cut = reading(at, || catalog::cut(stream.id, CutFor::Rows))?;
+        let histories = Histories { tracked, stream, cut, relation, by_key, at, contexts, only_of, open_scan };
         let value = f(&histories)?;
         histories.check().map(|()| value)
     })
 }
 
+fn reading<T>(at: Visibility, f: impl FnOnce() -> Result<T>) -> Result<T> {
+    if matches!(at, Visibility::Latest) { spi::with_latest_snapshot(f) } else { f() }
+}
+
+/// Returns the error for a history that waits for a cut.
+pub fn incomplete(stream: &str) -> Error {
+    Error::new(state::WRONG_STATE, format!("the history of \"{stream}\" has not fully arrived yet"))
+        .detail("Old events were left out, and the cut that stands for them is missing.")
+        .hint("Wait until SELECT * FROM gundb.pending; no longer lists it, and try again.")
+}
+
 impl Histories<'_> {
+    /// Returns true if events are missing for which no cut stands yet. The others then say nothing about the rows.
+    pub fn is_incomplete(&self) -> Result<bool> {
+        Ok(reading(self.at, || catalog::awaited_cut(self.stream.id))?.is_some())
+    }
+
+    pub fn refuse_incomplete(&self) -> Result<()> {
+        if self.is_incomplete()? { Err(incomplete(&self.stream.name).into()) } else { Ok(()) }
+    }
+
+    /// Returns true if a change, as it was read, counts here.
+    pub fn counts(&self, change: &Change) -> bool {
+        !self.is_apart(&change.mark.site)
+            && self.cut.as_ref().map_or(change.carried.is_none(), |cut| cut.counts(change))
+    }
+
     /// Runs `f`, whose lookups of keys share one scan.
     ///
     /// # Safety
@@ -82,12 +114,22 @@ impl Histories<'_> {
     }
 
     /// Returns the history of those of these changes that count here.
-    pub fn history(&self, mut changes: Vec<Change>) -> History<'_> {
+    pub fn history(&self, changes: Vec<Change>) -> History<'_> {
+        self.history_under(self.cut.as_ref(), changes)
+    }
+
+    /// Like [`Histories::history`], under another cut.
+    pub fn history_under(&self, cut: Option<&Cut>, mut changes: Vec<Change>) -> History<'_> {
         changes.retain(|change| !self.is_apart(&change.mark.site));
-        self.history_of_all(changes)
+        self.ordered(cut, changes)
     }
 
     pub fn history_of_all(&self, changes: Vec<Change>) -> History<'_> {
+        self.ordered(self.cut.as_ref(), changes)
+    }
+
+    fn ordered(&self, cut: Option<&Cut>, changes: Vec<Change>) -> History<'_> {
+        let changes = if let Some(cut) = cut { cut.apply(changes) } else { changes };
         History::new(changes, &self.tracked.crdts, &self.contexts).with_first_values(&self.tracked.first_values)
     }
 
@@ -142,12 +184,12 @@ impl Histories<'_> {
         Ok(Some(changes))
     }
 
-    /// Returns the position of a key's last event before a stamp.
+    /// Returns the position of a key's last event before a stamp, other than a carried row.
     pub fn last_before(&self, key: &str, before: Hlc) -> Result<Option<EventPosition>> {
         let mut last = None;
         let found = |event: &Stored| {
-            last = Some(event.mark);
-            Ok(ControlFlow::Break(()))
+            last = (event.kind != CARRIED).then_some(event.mark);
+            Ok(if last.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         };
         // SAFETY: the relation is open.
         unsafe { scan::walk(self.relation, EventScan::KeyBefore { index: self.by_key, key, before }, self.at, found)? };
@@ -158,7 +200,7 @@ impl Histories<'_> {
     /// each author had seen all before.
     pub fn are_contested<'c>(&self, earlier: Option<EventPosition>, changes: impl Iterator<Item = &'c Change>) -> bool {
         let mut marks = Vec::from_iter(earlier);
-        for change in changes {
+        for change in changes.filter(|change| change.carried.is_none()) {
             if !change.is_plain() {
                 return true;
             }
@@ -217,7 +259,7 @@ impl Histories<'_> {
 pub struct RawChange {
     id: Uuid,
     pub mark: EventPosition,
-    kind: String,
+    pub kind: String,
     data: Vec<u8>,
     meta: Vec<u8>,
 }

@@ -63,11 +63,22 @@ pub fn check(call: Call, tracked: &Tracked) -> Result<Datum> {
             let is_of_table = |change: &Change| {
                 change.write().is_some() && tracked.declarations.lineage.origin_of(&change.mark.site).is_some()
             };
-            for (change, reason) in history.invalid().into_iter().filter(|(change, _)| !is_of_table(change)) {
+            // The cut may cover a concurrent delete, with the insert.
+            let is_explained = |change: &Change| {
+                let dot = change.mark.dot(histories.stream.id);
+                is_of_table(change)
+                    || change.write().is_some() && histories.cut.as_ref().is_some_and(|cut| cut.knows(&dot))
+            };
+            for (change, reason) in history.invalid().into_iter().filter(|(change, _)| !is_explained(change)) {
                 useless(Some(key), change, reason);
             }
+            for Change { id, .. } in histories.cut.iter().flat_map(|cut| history.too_late_for(cut)) {
+                report(Some(key), &format!("revert {id} has no effect, since its event is in closed history"));
+            }
             let is_by_hand = |change: &&Change| {
-                !own.contains(&change.mark.site) && tracked.declarations.lineage.origin_of(&change.mark.site).is_none()
+                change.carried.is_none()
+                    && !own.contains(&change.mark.site)
+                    && tracked.declarations.lineage.origin_of(&change.mark.site).is_none()
             };
             for change in history.standing().into_iter().filter(is_by_hand) {
                 let mut names = change.write().into_iter().flat_map(|write| write.columns());

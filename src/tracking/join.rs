@@ -3,10 +3,10 @@
 //!
 //! Must hold: nobody else writes to the table or its stream.
 
-use crate::catalog::{self, RowEvent};
+use crate::catalog::{self, CutFor, RowEvent};
 use crate::error::{Error, Result, state};
 use crate::pg::scan::Visibility;
-use crate::pg::spi;
+use crate::pg::{boundary, spi};
 use crate::tracking::column::Column;
 use crate::tracking::content::Before;
 use crate::tracking::conversion::shown;
@@ -16,21 +16,28 @@ use crate::tracking::sync::{appending_for_each_key, write_unspoken};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ExpectedRow, own_text, told};
 use gundb_core::fold::{REVERTED, revert_id};
+use gundb_core::retention::Hole;
 use gundb_core::tracked::{INSERTED, row_id};
 use gundb_core::{Json, SiteId, StreamId, quantity};
+use uuid::Uuid;
 
 /// Appends events for the rows of an untracked table that the history does not know. Fails if other rows differ from
 /// the history, unless `theirs`. The values of the properties that are `only_here` become events, or they would be lost
 /// when another site adds such a column.
 pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Result<()> {
     let (stream, mut differences) = (StreamId::of_name(&tracked.stream), Differences::new(tracked));
-    appending_for_each_key(tracked, |content, key, row, history| {
+    let cut = spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))?;
+    // Closed history still tells that a row was deleted, as far as this site has it.
+    let has_events =
+        |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_events(key, 1)?.is_empty()));
+    let given = appending_for_each_key(tracked, |content, key, row, history| {
         let Some(row) = row else { return Ok(None) };
         // SAFETY: a row of the table.
         unsafe {
-            if history.changes().is_empty() {
+            if history.changes().is_empty() && (cut.is_none() || !has_events(key)?) {
                 let data = content.data(Before::Nothing, row)?.unwrap_or_default();
-                let id = Some(row_id(stream, &data));
+                // A row whose delete is closed must not get the id of its first life again.
+                let id = Some(cut.iter().fold(row_id(stream, &data), |id, cut| Uuid::new_v5(&cut.id, id.as_bytes())));
                 return Ok(Some(RowEvent { id, ..RowEvent::new(INSERTED, key.to_owned(), data) }));
             }
             let shared = |(json, column): (Option<_>, &Column)| json.filter(|_| !only_here.contains(&column.property));
@@ -41,6 +48,14 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
     })?;
     if !theirs {
         differences.refuse()?;
+    }
+    if let Some(cut) = cut.filter(|_| given > 0)
+        && spi::with_latest_snapshot(|| catalog::holes(Some(stream)))?.iter().any(Hole::is_taken)
+    {
+        let (rows, time) = (quantity(given, "row"), cut.before.time_text());
+        let message =
+            format!("this site gives {rows} to the others, and cannot tell which they have deleted before {time}");
+        boundary::warning_with_hint(message, "If the table is an old copy, delete these rows.")?;
     }
     write_unspoken(tracked, only_here, "null").map(drop)
 }
@@ -63,6 +78,11 @@ pub fn give_way(tracked: &Tracked, origin: SiteId, theirs: bool) -> Result<()> {
             let (own, others) = (histories.history(own), histories.history_of_all(others));
             let [here, there] = [&own, &others].map(|history| history.row().map(|row| told(tracked, &row)));
             differences.compare(key, here, there)?;
+            if own.changes().iter().any(|change| change.carried.is_some()) {
+                return Err(Error::new(state::WRONG_STATE, "a table whose history was cut cannot give way to another")
+                    .hint("Call gundb.track_table_with(..., theirs => true) at the other site.")
+                    .into());
+            }
             for change in own.standing().into_iter().filter(|change| !others.holds(&change.id)) {
                 let of = own.to_revert(change);
                 let event =

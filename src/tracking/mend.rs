@@ -23,6 +23,7 @@ pub fn mend(table: Oid, mut keys: BTreeSet<String>, theirs: bool) -> Result<()> 
     lock::briefly(&[(table, pg_sys::ExclusiveLock)], || Ok(()))?;
     table::find(table)?.filter(|_| !theirs).map_or(Ok(()), |tracked| blank::before_write(&tracked))?;
     let Some(tracked) = table::find(table)? else { return Ok(()) };
+    with_histories(&tracked, Visibility::Latest, |histories| histories.refuse_incomplete())?;
     let mut append = |histories: &Histories, lookup: &mut Lookup| {
         let late = catalog::late_among(table, keys.iter().map(String::as_str))?;
         keys.retain(|key| !late.contains(key));

@@ -28,6 +28,7 @@
 //! | `clashes`, `sums` | open clashes; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `once` | migrations of data |
+//! | `cuts` | carried rows, and the change from one cut of the history to the next |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
@@ -47,6 +48,7 @@ mod conflicts;
 mod constraints;
 mod content;
 mod conversion;
+pub mod cuts;
 pub mod ddl;
 mod declarations;
 pub mod declare;

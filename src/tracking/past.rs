@@ -1,14 +1,17 @@
 //! Earlier states of a tracked table and of its rows, computed from the events that the snapshot shows.
 
-use crate::catalog::{self, may_read};
+use crate::catalog::{self, CutFor, may_read};
 use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::tracking::conversion::session_text;
-use crate::tracking::histories::with_histories;
+use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{ExpectedRow, told};
+use crate::view::as_of::not_kept;
 use crate::view::build::clock_up_to;
+use gundb_core::retention::uncovered;
+use gundb_core::tracked::{CARRIED, Cut};
 use gundb_core::{Clock, Json};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
@@ -32,14 +35,30 @@ pub fn rows_at(call: Call, tracked: &Tracked, clock: Option<Clock>, key: Option<
         rows.of_texts(tracked.columns.iter().map(|column| column.name.as_str()))?.generating(tracked.table)?;
     with_histories(tracked, Visibility::Snapshot, |histories| {
         let clock = clock_up_to(histories.stream, clock)?;
+        let cut = match &histories.cut {
+            Some(cut) if cut.is_within(&clock) => histories.refuse_incomplete().map(|()| Some(cut.clone()))?,
+            _ => oldest_cut(histories)?,
+        };
+        if let Some(cut) = cut.as_ref().filter(|cut| !cut.covered.difference(&clock).is_empty()) {
+            return Err(not_kept(&tracked.stream, cut.before).into());
+        }
         histories.each(key, |_, mut changes| {
-            changes.retain(|change| clock.covers(&change.mark.dot(histories.stream.id)));
-            let Some(row) = histories.history(changes).row().map(|row| told(tracked, &row)) else { return Ok(()) };
+            changes.retain(|change| change.carried.is_some() || clock.covers(&change.mark.dot(histories.stream.id)));
+            let history = histories.history_under(cut.as_ref(), changes);
+            let Some(row) = history.row().map(|row| told(tracked, &row)) else { return Ok(()) };
             let text = |(column, json): (_, Option<String>)| json.map_or(Ok(None), |json| session_text(column, &json));
             texts.push(&tracked.columns.iter().zip(row).map(text).collect::<Result<Vec<_>>>()?)
         })
     })?;
     Ok(rows.done())
+}
+
+/// Returns the cut at which looking back ends; None if this site has all events.
+fn oldest_cut(histories: &Histories) -> Result<Option<Cut>> {
+    histories.refuse_incomplete()?;
+    let (stream, holes) = (histories.stream.id, catalog::holes(Some(histories.stream.id))?);
+    let candidates = [None, catalog::cut(stream, CutFor::Window)?, histories.cut.clone()];
+    Ok(candidates.into_iter().find(|cut| uncovered(cut.as_ref(), &holes).is_none()).flatten())
 }
 
 /// Answers `view_history`.
@@ -48,13 +67,15 @@ pub fn history(call: Call, tracked: &Tracked, key: &str) -> Result<Datum> {
     may_read(tracked.stream_table()?)?;
     let (rows, mut shown) = (call.rows(), None);
     with_histories(tracked, Visibility::Snapshot, |histories| {
-        histories.of(key)?.each_state(|change, row| {
+        histories.history_under(oldest_cut(histories)?.as_ref(), histories.changes(key)?).each_state(|change, row| {
             pgrx::check_for_interrupts!();
             let row = row.map(|row| object(tracked, told(tracked, row)));
             if row != shown {
                 let (dot, id) = (ret::dot(&change.mark.dot(histories.stream.id)), ret::uuid(change.id.as_bytes()));
-                let (kind, json) = (change.action.kind().map(ret::text), row.as_deref().map(ret::jsonb).transpose()?);
-                rows.push(&[Some(dot), Some(ret::hlc(change.mark.hlc)), kind, Some(id), json]);
+                let own = (change.action.kind(), change.mark.hlc);
+                let (kind, hlc) = change.carried.as_ref().map_or(own, |carried| (Some(CARRIED), carried.last));
+                let json = row.as_deref().map(ret::jsonb).transpose()?;
+                rows.push(&[Some(dot), Some(ret::hlc(hlc)), kind.map(ret::text), Some(id), json]);
                 shown = row;
             }
             Ok(())

@@ -25,6 +25,7 @@ pub fn each_key(
     snapshot: pg_sys::Snapshot,
     mut found: impl FnMut(&mut Content, &str, Option<&Row>, &History) -> Result<()>,
 ) -> Result<()> {
+    histories.refuse_incomplete()?;
     let mut content = Content::of(histories.tracked);
     let mut met = HashSet::<String>::from_iter(catalog::late_row_keys(histories.tracked.table)?);
     // SAFETY: the relation is open, and these are its rows.

@@ -4,9 +4,11 @@
 //! write. If a trigger makes something else of a row, that is a change like any other, and becomes an event.
 
 use crate::catalog::{self, Cell, RowAccess};
-use crate::error::{ErrorClass, Result, internal};
+use crate::error::{Error, ErrorClass, Failure, Result, internal, state};
+use crate::log::run;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi, subtransaction};
+use crate::replication::keyring;
 use crate::state::appending::appending;
 use crate::state::stream::Stream;
 use crate::tracking::capture::{write_all, write_expecting};
@@ -18,9 +20,25 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table;
 use crate::tracking::told::{ANYTHING_ELSE, ExpectedRow, key_texts, own_text, told};
 use crate::tracking::unfinished::refuse_unfinished;
+use gundb_core::retention::{self, Final};
 use gundb_core::tracked::Patch;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
+use uuid::Uuid;
+
+impl From<Final> for Failure {
+    fn from(error: Final) -> Failure {
+        Error::new(state::WRONG_STATE, error.to_string()).hint(Final::HINT).into()
+    }
+}
+
+/// Fails if one of these events is in the closed history of a table.
+pub fn refuse_final(stream: &str, ids: &[Uuid]) -> Result<()> {
+    if !catalog::retains()? || catalog::tracked_at(stream)?.is_none() {
+        return Ok(());
+    }
+    keyring::read(|keys| retention::refuse_final(keys.log()?, stream, ids, run::now_ms()))
+}
 
 /// Runs `f`, which appends reverts. If the stream is that of a tracked table, what the transaction has changed there
 /// becomes events first.
@@ -41,6 +59,7 @@ pub fn apply(stream: &Stream, keys: BTreeSet<String>) -> Result<()> {
     // A revert may take back what had settled a conflict.
     catalog::note_contested(table, stream.id, &Vec::from_iter(keys.iter().cloned()))?;
     let rows = with_histories(&tracked, Visibility::Latest, |histories| {
+        histories.refuse_incomplete()?;
         keys.into_iter().map(|key| write(histories, &access, &key).map(|row| (key, row))).collect()
     })?;
     write_expecting(Some(&Expected { table, rows }))

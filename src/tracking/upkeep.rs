@@ -11,6 +11,7 @@ use crate::state::place::{Standing, standing};
 use crate::tracking::declare::{self, Options};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::{blank, first, merge, stage};
+use gundb_core::StreamId;
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Oid};
 
@@ -41,7 +42,8 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
     if !has_work || !catalog::notes_columns()? {
         return Ok(Left::Nothing);
     }
-    if restore::is_open() || catalog::is_being_restored()? || standing()? != Standing::Settled {
+    let awaits_cut = spi::with_latest_snapshot(|| catalog::awaited_cut(StreamId::of_name(&tracked.stream)))?.is_some();
+    if awaits_cut || restore::is_open() || catalog::is_being_restored()? || standing()? != Standing::Settled {
         return Ok(Left::Waiting);
     }
     match tracked.declarations.origin {

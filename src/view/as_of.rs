@@ -171,6 +171,13 @@ fn composite(view: &ViewTable, text: &str) -> Result<Wanted> {
     Ok(Wanted::Composite(text.to_owned()))
 }
 
+/// Returns the error for a moment before a stream's window.
+pub fn not_kept(stream: &str, since: gundb_core::Hlc) -> Error {
+    Error::new(state::MISSING_DEPENDENCY, "this site no longer keeps the events of that moment")
+        .detail(format!("It keeps those of stream \"{stream}\" since {}.", since.time_text()))
+        .hint("Ask a site that keeps all events.")
+}
+
 /// The type and id of each event of a key.
 pub type Labels = HashMap<EventPosition, (String, Uuid)>;
 
@@ -199,13 +206,12 @@ impl<'a> AsOf<'a> {
         let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot) };
         let is_read =
             |last: Dot| unsafe { scan.event(&last.site, last.lane, last.seq) }.is_some_and(|one| one.hlc >= since);
-        if self.clock.iter().any(is_read) || self.clock == build::clock_up_to(self.stream, None)? {
+        // Carried rows are written long after the moment for which they stand.
+        let has_rows = self.view.upcasts.cut.as_ref().is_none_or(|cut| cut.is_within(&self.clock));
+        if has_rows && self.clock.iter().any(is_read) || self.clock == build::clock_up_to(self.stream, None)? {
             return Ok(());
         }
-        Err(Error::new(state::MISSING_DEPENDENCY, "this site no longer keeps the events of that moment")
-            .detail(format!("It keeps those of stream \"{}\" since {}.", self.stream.name, since.time_text()))
-            .hint("Ask a site that keeps all events.")
-            .into())
+        Err(not_kept(&self.stream.name, since).into())
     }
 
     /// Returns the selected events.

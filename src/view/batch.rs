@@ -4,7 +4,8 @@ use crate::catalog::LeftOut;
 use crate::pg::jsonb::Binary;
 use crate::pg::scan::Stored;
 use crate::view::table::ViewTable;
-use gundb_core::view::{self, Batch, EventView, ReadEvent};
+use gundb_core::tracked::CARRIED;
+use gundb_core::view::{self, Batch, EventView, ReadEvent, Reading};
 use gundb_core::{Datum, StreamId};
 
 /// Separator between the values of a key in its text.
@@ -44,8 +45,12 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
         data: &Binary(event.data),
         meta: &Binary(event.meta),
     };
-    let reading = view.upcasts.read(&view.view, &seen);
-    if !view.upcasts.has_type(event.kind) {
+    let reading = match event.kind {
+        // A reducer is given stored events, in their order.
+        CARRIED if view.record.reducer.is_some() => Reading::NotTaken,
+        _ => view.upcasts.read_at(&view.view, &seen, &event.mark),
+    };
+    if event.kind != CARRIED && !view.upcasts.has_type(event.kind) {
         view.misspellings.borrow_mut().check(&view.view, &seen, &reading);
     }
     ReadEvent { id: event.id, mark: event.mark, reading }

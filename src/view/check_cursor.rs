@@ -15,7 +15,7 @@ pub const EVENTS_AT_ONCE: usize = 1_000;
 const BLOCKS_AT_ONCE: u32 = 16;
 
 /// A position in the index over a stream's keys.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub struct KeyCursor {
     after: Option<String>,
     pub is_done: bool,

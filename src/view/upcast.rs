@@ -105,7 +105,7 @@ pub fn rebuild_outdated(relations: &[Oid]) -> Result<()> {
 sql_function! {
     /// `outdated_views()`
     fn gundb_outdated_views(call) {
-        monitoring::ensure_readable(&["definition", "definer", "view_definition", "view_begin", "view_upcast", "stream_window"])?;
+        monitoring::ensure_readable(&["definition", "definer", "view_definition", "view_begin", "view_upcast", "stream_window", "stream_cut"])?;
         let rows = call.values();
         outdated_views()?.into_iter().for_each(|view| rows.push(&[Some(Datum::from(view))]));
         Ok(rows.done())

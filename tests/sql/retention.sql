@@ -16,6 +16,10 @@ SELECT gundb.set_retention('readings', '1 day', 'nobody');
 SELECT gundb.set_retention('readings', '1 day', 'alone');
 SELECT gundb.set_retention('readings', '1 day');
 SELECT gundb.accept_gap('readings');
+SELECT gundb.close_history(NULL, '1 day');
+SELECT gundb.close_history('readings', '1 day');
+SELECT gundb.close_history('stock', '0');
+INSERT INTO tracked.stock (type, key) VALUES ('gundb.Carried', '1');
 BEGIN;
 SELECT gundb.add_peer('hub', 'file:///media/stick', push => '{other}', pull => '{other}');
 SELECT gundb.set_retention('readings', '1 day', 'hub', true);
@@ -30,6 +34,7 @@ SELECT gundb.grant_admin('regress_retainer');
 SET ROLE regress_retainer;
 SELECT gundb.set_retention('readings', '1 day');
 SELECT gundb.set_retention('later', '1 day');
+SELECT gundb.close_history('stock', '1 day');
 RESET ROLE;
 \set VERBOSITY default
 SELECT count(*) FROM gundb.retention;

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use gundb_core::retention::{Cause, Hole, chain_before, next_hole};
-use gundb_core::{Dot, Event, LaneKey, Seq, StreamId};
+use gundb_core::tracked::CARRIED;
+use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
 use gundb_trust::signatures::lane_of;
 
 use crate::Snapshot;
@@ -22,13 +23,29 @@ pub(crate) struct PageHoles<'a, S> {
     scope: &'a ReplicationSet,
     /// Events that are held here and are left out.
     skipped: BTreeMap<LaneKey, VecDeque<Range<Seq>>>,
-    orders: BTreeMap<StreamId, Option<BTreeSet<Dot>>>,
+    skippable: BTreeMap<StreamId, Option<Skippable>>,
     found: Vec<Hole>,
+}
+
+/// The old events of a stream that may be left out.
+struct Skippable {
+    /// These stay.
+    orders: BTreeSet<Dot>,
+    /// Set for the history of a table: the events that its last old cut covers.
+    covered: Option<Clock>,
+}
+
+impl Skippable {
+    fn read<S: Snapshot>(snapshot: &S, stream: &str, before: Hlc) -> Result<Option<Skippable>, S::Error> {
+        let last_old = snapshot.cuts(stream)?.map(|cuts| cuts.0.into_iter().rfind(|cut| cut.before <= before));
+        let covered = last_old.map(|cut| cut.map(|cut| cut.covered).unwrap_or_default());
+        Ok(snapshot.orders(stream)?.map(|orders| Skippable { orders, covered }))
+    }
 }
 
 impl<'a, S: Snapshot> PageHoles<'a, S> {
     pub fn new(snapshot: &'a S, scope: &'a ReplicationSet) -> Self {
-        PageHoles { snapshot, scope, skipped: BTreeMap::new(), orders: BTreeMap::new(), found: Vec::new() }
+        PageHoles { snapshot, scope, skipped: BTreeMap::new(), skippable: BTreeMap::new(), found: Vec::new() }
     }
 
     /// Leaves out the old events of a lane after a seq, if this site is the receiver's keeper.
@@ -43,13 +60,14 @@ impl<'a, S: Snapshot> PageHoles<'a, S> {
         if from == head.seq || event_from(from)?.is_none_or(|event| event.hlc >= before) {
             return Ok(());
         }
-        let orders = match self.orders.entry(head.stream) {
+        let skippable = match self.skippable.entry(head.stream) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(snapshot.orders_unless_tracked(stream)?),
+            Entry::Vacant(new) => new.insert(Skippable::read(snapshot, stream, before)?),
         };
-        while let Some(orders) = orders
-            && let Some(seqs) = next_hole(event_from, (from, head), before, orders)?
-        {
+        let Some(Skippable { orders, covered }) = skippable else { return Ok(()) };
+        let seq =
+            covered.as_ref().map_or(head.seq, |covered| covered.get(head.site, head.stream, head.lane).min(head.seq));
+        while let Some(seqs) = next_hole(event_from, (from, Dot { seq, ..head }), before, orders)? {
             from = seqs.end;
             self.skipped.entry(lane).or_default().push_back(seqs);
         }
@@ -68,6 +86,15 @@ impl<'a, S: Snapshot> PageHoles<'a, S> {
             }
         };
         events.truncate(events.chunk_by(|a, b| a.dot.seq + 1 == b.dot.seq).next().map_or(0, <[Event]>::len));
+        // Views of an earlier version would count a carried row once more.
+        if !self.scope.reads_cuts
+            && let Some((at, &Event { dot, hlc, chain, .. })) =
+                events.iter().enumerate().find(|(_, event)| event.kind == CARRIED)
+        {
+            let anchor = Dot { seq: dot.seq + 1, ..dot };
+            self.found.push(Hole { first: dot.seq, anchor, hlc, chain, cause: Cause::Missing });
+            events.truncate(at);
+        }
         let Some(anchor) = events.first().filter(|first| first.dot.seq > after + 1) else { return Ok(events) };
         let (stored, previous) = (self.snapshot.holes(lane)?, anchor.dot.seq - 1);
         let held = self.snapshot.events(lane, previous, previous, 1)?.first().map(|event| event.chain);

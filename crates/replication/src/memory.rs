@@ -219,7 +219,7 @@ impl Snapshot for Contents {
         Ok(self.holes.values().filter(|hole| lane_of(&hole.anchor) == *lane).copied().collect())
     }
 
-    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
+    fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
         let (stream, orders) = (StreamId::of_name(stream), self.events.values().filter(|event| is_order(event)));
         Ok(Some(orders.map(|order| order.dot).filter(|dot| dot.stream == stream).collect()))
     }

@@ -34,6 +34,8 @@ pub struct ReplicationSet {
     pub receiver_accepts: Option<Accept>,
     /// False if the receiver speaks only protocol 1. Shortened events are then withheld, with all that depends on them.
     pub reads_shortened: bool,
+    /// False if the receiver speaks no protocol after 3. A lane then stops at its first carried row.
+    pub reads_cuts: bool,
     /// Lanes in which the receiver refused an event: nothing is sent from that seq on.
     pub blocked: BTreeMap<LaneKey, Seq>,
     /// Transactions that are held back for a moment, since the receiver probably gets them from another peer.
@@ -252,6 +254,7 @@ impl ReplicationSet {
             receiver: (theirs.site, theirs.run),
             receiver_accepts: Some(theirs.accept),
             reads_shortened: theirs.reads_shortened(),
+            reads_cuts: theirs.protocol.1 >= 4,
             holes: Some(
                 Window::of_hello(theirs)
                     .iter()
@@ -273,6 +276,7 @@ impl ReplicationSet {
             receiver_accepts: None,
             // A hello may never come. An earlier release refuses such a bundle by its version.
             reads_shortened: true,
+            reads_cuts: true,
             holes: Some(BTreeMap::new()),
             blocked: BTreeMap::new(),
             hold_back: None,

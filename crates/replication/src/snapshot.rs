@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::StoreError;
-use gundb_core::retention::Hole;
+use gundb_core::retention::{Cuts, Hole};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 
 /// Bytes of events that are read at once if only their coordinates are needed.
@@ -65,8 +65,13 @@ pub trait Snapshot {
         Ok(Vec::new())
     }
 
-    /// Returns the orders to forget of a stream, if its other events may be left out: not those of a tracked table.
-    fn orders_unless_tracked(&self, _stream: &str) -> Result<Option<BTreeSet<Dot>>, Self::Error> {
+    /// Returns the orders to forget of a stream, if its other events may be left out.
+    fn orders(&self, _stream: &str) -> Result<Option<BTreeSet<Dot>>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Returns the cuts of a stream, if it is the history of a table.
+    fn cuts(&self, _stream: &str) -> Result<Option<Cuts>, Self::Error> {
         Ok(None)
     }
 

@@ -9,7 +9,9 @@ use gundb_core::sync::message::Hello;
 pub fn reason(peer: &Hello) -> String {
     let why = match peer.protocol.1 {
         ..=1 => "cannot receive forgotten events or those after them: update gundb there",
-        2..=3 => "lacks events that its peer has dropped, and cannot receive those after them: update gundb there",
+        2..=3 => {
+            "lacks events that its peer has dropped or cut, and cannot receive those after them: update gundb there"
+        }
         _ => "lacks events that its peer has dropped: see the health check retention there",
     };
     format!("site \"{}\" {why}", peer.name)
@@ -19,7 +21,9 @@ pub fn reason(peer: &Hello) -> String {
 pub fn notice(peer: &Hello) -> Option<&'static str> {
     match peer.protocol.1 {
         ..=1 => Some("withholds forgotten events and those after them: update gundb here"),
-        2..=3 => Some("has dropped events that are missing here, and withholds those after them: update gundb here"),
+        2..=3 => {
+            Some("has dropped or cut events that are missing here, and withholds those after them: update gundb here")
+        }
         _ => None,
     }
 }

@@ -39,7 +39,7 @@ impl ViewMutation {
     pub fn spoil(&self, state: &RowState, events: &mut [FoldEvent]) {
         let columns = events.iter_mut().filter_map(|event| match &mut event.effect {
             Effect::Fold(columns) => Some(columns),
-            Effect::Delete | Effect::Life(_) => None,
+            Effect::Delete | Effect::Life(_) | Effect::Carried(_) => None,
         });
         match self.mutation {
             Mutation::FloatSum => columns.flatten().flatten().for_each(through_float),

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::forget::{NewEvent, is_order};
 use gundb_core::sync::filter::system_stream;
+use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -61,6 +62,12 @@ fn revert(event: &Event, last: Uuid, revoked: Option<SiteId>) -> NewEvent {
     };
     let (id, kind) = (revert_id(&last), REVERTED.to_owned());
     NewEvent { id, kind, key: event.key.clone(), data: "{}".to_owned(), meta: meta.to_string() }
+}
+
+/// Returns the ids that a person's reverts name. Unlike a revocation, a person cannot change closed history.
+pub fn named_by_hand(reverts: &[NewEvent]) -> Vec<Uuid> {
+    let metas = reverts.iter().filter_map(|revert| serde_json::from_str::<Meta>(&revert.meta).ok());
+    metas.filter(|meta| meta.revoked_site.is_none()).filter_map(|meta| meta.reverts.first()?.parse().ok()).collect()
 }
 
 /// Returns the dots after `after` up to these heads.
@@ -153,7 +160,8 @@ pub fn review<K: Keyring>(keyring: &K) -> Result<Vec<Vec<Change>>, K::Error> {
                 reviewed.advance(dot);
                 let is_late = !register.stands(dot);
                 let root = if is_late { suspects.root(dot)? } else { former.root(dot)? };
-                let Some(root) = root.filter(|root| !is_order(root)) else { continue };
+                // A carried row stands for the events of others.
+                let Some(root) = root.filter(|root| !is_order(root) && root.kind != CARRIED) else { continue };
                 let (late, last) = suspects.state(root)?;
                 let is_automatic = |revert: &Event| meta(revert).revoked_site.is_some();
                 let is_due = match (is_late, late.is_reverted) {

@@ -13,6 +13,7 @@ use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::row::{Arrived, Lack};
 use crate::tracking::merge::slips;
 use crate::tracking::{blank, table};
+use gundb_core::tracked::CARRIED;
 use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
 use std::ops::ControlFlow;
@@ -39,7 +40,11 @@ pub unsafe fn bring_in(
             unsafe {
                 scan::walk(relation, which, Visibility::Latest, |event| {
                     let late = Lateness { hlc: event.mark.hlc, dot: event.mark.dot(stream.id), since: None, tries: 0 };
-                    event.key.map_or(Ok(()), |key| found(key.to_owned(), late, event)).map(ControlFlow::Continue)
+                    event
+                        .key
+                        .filter(|_| event.kind != CARRIED)
+                        .map_or(Ok(()), |key| found(key.to_owned(), late, event))
+                        .map(ControlFlow::Continue)
                 })
             }
         })
@@ -68,6 +73,10 @@ pub unsafe fn bring_in(
     };
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
     with_histories(&tracked, Visibility::Latest, |histories| {
+        // All rows are written when the cut has come.
+        if histories.is_incomplete()? {
+            return Ok(());
+        }
         let arrived =
             Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
         let mut batch = Batch::new(histories);

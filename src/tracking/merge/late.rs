@@ -51,6 +51,9 @@ fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
         return Ok(());
     }
     with_histories(tracked, Visibility::Latest, |histories| {
+        if histories.is_incomplete()? {
+            return Ok(());
+        }
         let mut keys = BTreeSet::from_iter(keys);
         for round in 1.. {
             let mut batch = Batch::appending(histories);

@@ -7,7 +7,7 @@ use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::writer::{Found, Writer};
 use gundb_core::fold::EventPosition;
-use gundb_core::tracked::{Change, Patch, merge_crdts, number};
+use gundb_core::tracked::{CARRIED, Change, Patch, merge_crdts, number};
 use gundb_core::{Hlc, Json, Lane, SiteId};
 use std::collections::BTreeMap;
 
@@ -153,7 +153,12 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
             if let Some(recent) = recent {
                 let earlier = match is_long {
                     true => histories.last_before(key, arrived.since)?,
-                    false => first.iter().map(|event| event.mark).filter(|mark| mark.hlc < arrived.since).max(),
+                    false => first
+                        .iter()
+                        .filter(|event| event.kind != CARRIED)
+                        .map(|event| event.mark)
+                        .filter(|mark| mark.hlc < arrived.since)
+                        .max(),
                 };
                 let since = recent.iter().filter(|change| change.mark.hlc >= arrived.since);
                 let is_contested = histories.are_contested(earlier, since);

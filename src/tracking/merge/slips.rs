@@ -44,5 +44,6 @@ fn slip(histories: &Histories, event: &Stored) -> Result<Option<String>> {
         return Ok(part);
     };
     let is_first = histories.first_events(key, 1)?.first().is_some_and(|first| first.mark == event.mark);
-    Ok(is_first.then(|| "an event, since no row has its key".to_owned()))
+    Ok((is_first && histories.changes(key)?.iter().all(|other| other.carried.is_none()))
+        .then(|| "an event, since no row has its key".to_owned()))
 }

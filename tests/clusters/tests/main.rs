@@ -9,6 +9,7 @@ mod commands;
 mod comparing;
 mod copies;
 mod couriers;
+mod cuts;
 mod dialling;
 mod drops;
 mod dump;

@@ -4,18 +4,18 @@ use crate::scripted::until;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 
-const SETTINGS: [(&str, &str); 2] = [("gundb.reconnect_max", "1"), ("max_worker_processes", "16")];
-const HEALTH: &str = "(SELECT status || ' ' || message FROM gundb.check_health('retention'))";
+pub const SETTINGS: [(&str, &str); 2] = [("gundb.reconnect_max", "1"), ("max_worker_processes", "16")];
+pub const HEALTH: &str = "(SELECT status || ' ' || message FROM gundb.check_health('retention'))";
 const VIEW: &str = "SELECT gundb.define_view('totals', $$SELECT key, count(*) AS n FROM readings GROUP BY key$$)";
 const KEPT_BY_HUB: &str = "SELECT gundb.set_retention('readings', '1 s', 'hub', shrink_views => true)";
 
-async fn site(server: &Cluster, name: &str) -> Session {
+pub async fn site(server: &Cluster, name: &str) -> Session {
     let site = server.database(name).await;
     site.run(&format!("SELECT gundb.set_site_name('{name}'), gundb.grant_peer('postgres', accept => 'any')")).await;
     site
 }
 
-fn dial(server: &Cluster, name: &str) -> String {
+pub fn dial(server: &Cluster, name: &str) -> String {
     format!("SELECT gundb.add_peer('{name}', '{}')", url(server.home(), "postgres", name))
 }
 
@@ -39,7 +39,7 @@ async fn has(site: &Session, count: u32) {
     assert_eq!(site.value("SELECT count(*) FROM gundb.refused").await, "0");
 }
 
-async fn is_held_up(site: &Session, by: &str) {
+pub async fn is_held_up(site: &Session, by: &str) {
     until(site, &format!("SELECT {HEALTH} LIKE 'WARNING%{by}.'")).await;
     assert_eq!(site.value("SELECT held_up_by FROM gundb.retention").await, by);
 }

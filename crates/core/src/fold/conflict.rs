@@ -7,7 +7,7 @@
 
 use super::Fold;
 use super::causal::Latest;
-use super::event::{Effect, FoldEvent, Operation};
+use super::event::{Effect, FoldEvent, Operation, placed};
 use super::life::Life;
 use super::position::{Causality, EventPosition, Marks};
 use super::rank::Rank;
@@ -50,6 +50,7 @@ struct Write<'a> {
 /// author saw something in the row that the delete removed. O(events × runs³). A view with `begin` has no such
 /// conflicts, since its deletes win.
 pub fn delete_conflicts(events: &[FoldEvent], causality: &impl Causality) -> Vec<DeleteConflict> {
+    let events = &*placed(events);
     let (deletes, others): (Vec<&FoldEvent>, Vec<&FoldEvent>) =
         events.iter().partition(|event| event.effect == Effect::Delete);
     let last_deletes = latest(deletes.iter().copied());
@@ -72,6 +73,7 @@ pub fn delete_conflicts(events: &[FoldEvent], causality: &impl Causality) -> Vec
         let open = deletes.iter().filter(is_open);
         conflicts.extend(open.map(|delete| DeleteConflict { event: event.mark, delete: delete.mark }));
     }
+    conflicts.retain(|conflict| !conflict.event.is_carried());
     conflicts.sort();
     conflicts
 }
@@ -81,6 +83,7 @@ pub fn delete_conflicts(events: &[FoldEvent], causality: &impl Causality) -> Vec
 ///
 /// [`RowState::is_contested_by`]: super::RowState::is_contested_by
 pub fn is_contested(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> bool {
+    let events = &*placed(events);
     if events.iter().any(|event| event.effect.life().is_some()) {
         return is_contested(folds, &Life::of(folds, events, causality).1, causality);
     }
@@ -110,6 +113,7 @@ fn latest<'a>(events: impl Iterator<Item = &'a FoldEvent>) -> Latest {
 /// Returns the conflicts of a row by column, then in total order: writes of another value than the winner's that have
 /// not seen the winner and that no other write has seen. O(writes × runs that write).
 pub fn conflicts(folds: &[Fold], events: &[FoldEvent], causality: &impl Causality) -> Vec<Conflict> {
+    let events = &*placed(events);
     if events.iter().any(|event| event.effect.life().is_some()) {
         return conflicts(folds, &Life::of(folds, events, causality).1, causality);
     }
@@ -137,6 +141,7 @@ fn of_column(column: usize, writes: &[Write<'_>], causality: &impl Causality) ->
     writes.iter().for_each(|write| latest.note(write.marks.first));
     let stands = |other: &&Write<'_>| {
         other.value != winner.value
+            && !(winner.marks.first.is_carried() || other.marks.first.is_carried())
             && !winner.marks.seen_by(&other.marks.first, causality)
             && !latest.has_seen(&other.marks, causality)
     };

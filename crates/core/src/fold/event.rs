@@ -2,6 +2,7 @@
 //!
 //! Invariant: an id counts once. Callers pass all dots that have the same id as one [`FoldEvent`].
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use uuid::Uuid;
@@ -59,6 +60,8 @@ pub enum Effect {
     Fold(Vec<Vec<Operation>>),
     /// Has an effect that depends on the life of the row. Views with `begin` have only such effects, others none.
     Life(Box<LifeEffect>),
+    /// Counts as an event at an earlier position, as the carried row of a tracked table does.
+    Carried(Box<FoldEvent>),
 }
 
 impl Effect {
@@ -101,6 +104,18 @@ impl FoldEvent {
     pub(super) fn marks(&self) -> Marks {
         Marks { first: self.mark, others: self.others.clone() }
     }
+}
+
+/// Returns events with each carried row in the place at which it counts.
+pub(super) fn placed(events: &[FoldEvent]) -> Cow<'_, [FoldEvent]> {
+    if !events.iter().any(|event| matches!(event.effect, Effect::Carried(_))) {
+        return Cow::Borrowed(events);
+    }
+    events
+        .iter()
+        .map(|event| if let Effect::Carried(earlier) = &event.effect { earlier } else { event })
+        .cloned()
+        .collect()
 }
 
 /// Groups appends by event id and returns the events in total order. The first append of an id counts; the others only

@@ -104,7 +104,7 @@ impl<E, F: Fn(&Epoch) -> Result<Option<Clock>, E>> LazyContexts<E, F> {
     }
 
     fn load(&self, mark: &EventPosition) {
-        if !self.known.borrow().knows(mark) {
+        if !mark.is_carried() && !self.known.borrow().knows(mark) {
             let epoch = mark.epoch_id();
             let clock = (self.load)(&epoch).unwrap_or_else(|error| {
                 self.error.borrow_mut().get_or_insert(error);
@@ -127,6 +127,14 @@ impl<E, F: Fn(&Epoch) -> Result<Option<Clock>, E>> Causality for LazyContexts<E,
 }
 
 impl EventPosition {
+    /// The epoch in the position at which a carried row counts. It covers nothing, since sites drop the real one.
+    pub const NO_EPOCH: u64 = u64::MAX;
+
+    /// Returns true if a carried row counts at this position. The event that was there may be gone.
+    pub fn is_carried(&self) -> bool {
+        self.epoch == Self::NO_EPOCH
+    }
+
     /// The event's dot in its stream.
     pub fn dot(&self, stream: StreamId) -> Dot {
         Dot { site: self.site, stream, lane: self.lane, seq: self.seq }

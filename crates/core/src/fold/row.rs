@@ -5,7 +5,7 @@
 //! some of the events but not all. (A repeated id and a revert need a refold too: see [`Batch`](crate::view::Batch).)
 
 use super::causal::{Causal, Hit, LaneBounds, Latest};
-use super::event::{Effect, FoldEvent, FoldValue, Operation};
+use super::event::{Effect, FoldEvent, FoldValue, Operation, placed};
 use super::life::{Life, LifeAction, Verdict};
 use super::plain::Plain;
 use super::position::{Causality, EventPosition, Marks};
@@ -120,7 +120,7 @@ impl RowState {
     /// Computes the state of a key from all of its events in one pass, as the specification defines it. O(events ×
     /// (live entries + runs that delete)).
     pub fn refold(shape: &Shape, events: &[FoldEvent], causality: &impl Causality) -> Result<RowState, FoldError> {
-        let mut state = RowState::empty(shape);
+        let (mut state, events) = (RowState::empty(shape), &*placed(events));
         if shape.begins {
             let (life, counted) = Life::of(&shape.folds, events, causality);
             state.life = Some(Box::new(life));
@@ -149,7 +149,7 @@ impl RowState {
             let shape = Shape { folds, deletes: true, begins: true };
             return RowState::refold(&shape, events, causality).map(Outcome::Merged);
         }
-        let mut state = self.clone();
+        let (mut state, events) = (self.clone(), placed(events));
         let mut refold = None;
         let mut order: Vec<&FoldEvent> = events.iter().collect();
         order.sort_by_key(|event| event.mark);
@@ -163,7 +163,7 @@ impl RowState {
     /// Returns true if merging these events may make a key [contested](super::is_contested) that was not. It is only
     /// meaningful if they merge without a refold, and leave a row.
     pub fn is_contested_by(&self, events: &[FoldEvent], causality: &impl Causality) -> bool {
-        let mut writes = Vec::with_capacity(events.len());
+        let (mut writes, events) = (Vec::with_capacity(events.len()), &*placed(events));
         for event in events {
             let columns = match &event.effect {
                 Effect::Fold(columns) => columns,
@@ -171,7 +171,7 @@ impl RowState {
                     LifeAction::Write { columns, .. } => columns,
                     _ => return true,
                 },
-                Effect::Delete => return true,
+                Effect::Delete | Effect::Carried(_) => return true,
             };
             if !self.deletes.are_seen_by(&event.mark, causality) {
                 return true;
@@ -227,6 +227,7 @@ impl RowState {
     fn take(&mut self, event: &FoldEvent, causality: &impl Causality) -> Result<Option<RefoldReason>, FoldError> {
         match &event.effect {
             Effect::Delete => Ok(self.delete(&event.mark, causality)),
+            Effect::Carried(earlier) => self.take(earlier, causality),
             Effect::Fold(columns) => self.apply(event, columns, causality),
             Effect::Life(effect) => {
                 let folds = self.columns.iter().map(|column| column.fold);

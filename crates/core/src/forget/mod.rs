@@ -55,7 +55,8 @@ pub use outline::{has_outline, is_blank, outline};
 pub use recall::{RECALLED, Recall, Unanswered};
 pub use record::{Decision, Obstacle, Progress, Receipt, Record, Request, requests};
 pub use request::{
-    EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restored_id,
+    EVENTS_MAX, ForgetError, Forgotten, Orders, Target, decide, forget, requests_of, restore, restore_under,
+    restored_id,
 };
 pub use upkeep::{UpkeepInput, run_due};
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::{object, text};
 use super::{EVENTS_MAX, Log, Target, has_seen, is_order};
-use crate::tracked::{BECAME, DELETED, INSERTED, WAS};
+use crate::tracked::{BECAME, Carried, DELETED, INSERTED, WAS};
 use crate::{Clock, Epoch, Event, StreamId};
 
 /// The events that a row has under another key.
@@ -65,8 +65,8 @@ pub(super) fn other_keys<L: Log>(log: &L, mut events: Vec<Event>, follow: Follow
 
 /// Returns the events of a key, in total order.
 fn events_of<L: Log>(log: &L, stream: StreamId, key: &str) -> Result<Vec<Event>, L::Error> {
-    let mut events = log.events_of_key(stream, key, EVENTS_MAX + 1)?;
-    events.retain(|event| !is_order(event));
+    let events = log.events_of_key(stream, key, EVENTS_MAX + 1)?.into_iter();
+    let mut events = Vec::from_iter(events.filter(|event| !is_order(event)).map(Carried::as_insert));
     events.sort_by(Event::cmp_total);
     Ok(events)
 }

@@ -68,7 +68,7 @@ pub struct Record {
     pub(crate) receipt: Option<Receipt>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub(super) is_settled: bool,
-    pub(super) is_destroyed: bool,
+    pub(crate) is_destroyed: bool,
 }
 
 /// The result of a request at one site.

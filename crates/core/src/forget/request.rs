@@ -12,7 +12,7 @@ use super::{
 use crate::fold::{REVERTED, revert_id, reverts_of};
 use crate::limits::KEY_BYTES_MAX;
 use crate::sync::filter::system_stream;
-use crate::tracked::LATE;
+use crate::tracked::{CARRIED, Carried, Cut, LATE};
 use crate::{Event, Json, StreamId};
 
 /// Maximum events of one request. They are held in memory.
@@ -38,6 +38,8 @@ pub struct Forgotten {
     pub unused: Vec<String>,
     /// Former keys of the row, under which it is forgotten too.
     former_keys: Vec<String>,
+    /// Former keys whose events this site has dropped.
+    dropped_keys: BTreeSet<String>,
 }
 
 /// Reason why an owner's action is refused. Nothing was done.
@@ -87,8 +89,15 @@ impl Forgotten {
         let unused = self.unused.iter().map(|path| {
             (format!("none of the events has \"{path}\""), "The path applies only to events that are yet to arrive.")
         });
+        let dropped = self.dropped_keys.iter().map(|key| {
+            let message = format!("this site no longer has the events of the row's former key \"{key}\"");
+            (message, "If another site keeps more history, forget that key there, unless another row has it now.")
+        });
         let hint = "Check the key. The order stands for events that other sites have written.";
-        unused.chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint))).collect()
+        unused
+            .chain(dropped)
+            .chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint)))
+            .collect()
     }
 }
 
@@ -181,16 +190,26 @@ impl Orders {
         let (order, events) = self.order(log, target, keep, id)?;
         let unused = if events.is_empty() { Vec::new() } else { keep.unused(order.events.values()) };
         refuse_misspelt(&unused, &order.keep, &events)?;
+        let mut dropped_keys = BTreeSet::from_iter(events.iter().filter_map(|event| Carried::of(event)?.was));
         let mut orders = vec![(id, order)];
         for (number, other) in former.iter().enumerate() {
             let id = Uuid::new_v5(&id, &(number as u64).to_be_bytes());
-            orders.push((id, self.order(log, &other.target, keep, id)?.0));
+            let (order, events) = self.order(log, &other.target, keep, id)?;
+            dropped_keys.extend(events.iter().filter_map(|event| Carried::of(event)?.was));
+            orders.push((id, order));
         }
+        dropped_keys.retain(|key| matches!(target, Target::Key(_)) && former.iter().all(|other| other.key != *key));
         let events = orders.iter().map(|(_, order)| order.events.len() as u64).sum();
         for (id, order) in orders {
             give(log, self.stream, order, id, self.now_ms)?;
         }
-        Ok(Forgotten { id, events, unused, former_keys: former.into_iter().map(|other| other.key).collect() })
+        Ok(Forgotten {
+            id,
+            events,
+            unused,
+            dropped_keys,
+            former_keys: former.into_iter().map(|other| other.key).collect(),
+        })
     }
 
     /// Returns the order for a target, and the events that it names.
@@ -357,12 +376,24 @@ pub fn restored_id(id: &Uuid) -> Uuid {
 /// Events are left alone if they are reverted, or if another request that is in force here names them. If such a
 /// request leaves nothing to restore, that is an error.
 pub fn restore<L: LogMut<Error: From<ForgetError>>>(log: &mut L, request: &Request) -> Result<Vec<NewEvent>, L::Error> {
+    restore_under(log, request, None)
+}
+
+/// Like [`restore`], for the events that count under a cut.
+pub fn restore_under<L: LogMut<Error: From<ForgetError>>>(
+    log: &mut L,
+    request: &Request,
+    cut: Option<&Cut>,
+) -> Result<Vec<NewEvent>, L::Error> {
     let stream = request.first.dot.stream;
     let mut originals: Vec<Event> = originals_of(log, &named_by(log, &request.records)?)?.into_values().collect();
     if originals.is_empty() {
         return Err(ForgetError::Gone(request.first.request).into());
     }
     originals.sort_by(Event::cmp_total);
+    if let Some(cut) = cut {
+        originals = cut.counting(originals);
+    }
     let mut in_force = BTreeMap::new();
     for other in requests(log.records()?).iter().filter(|other| other.first.request != request.first.request) {
         let records = other.records.iter().filter(|one| other.suspect(one).is_none() && one.hindrance().is_none());
@@ -375,7 +406,7 @@ pub fn restore<L: LogMut<Error: From<ForgetError>>>(log: &mut L, request: &Reque
     let (mut anew, mut reverts, mut done, mut obstacle) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
     for Event { id, kind, key, data, meta, .. } in originals {
         let (held, new_id) = (reverts_of(&id, is_held)?, restored_id(&id));
-        if kind == REVERTED || !done.insert(id) || held.len() % 2 == 1 || is_held(&new_id)? {
+        if kind == REVERTED || kind == CARRIED || !done.insert(id) || held.len() % 2 == 1 || is_held(&new_id)? {
             continue;
         }
         if let Some(other) = forgotten_by.get(&id) {

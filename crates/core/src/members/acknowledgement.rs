@@ -49,6 +49,29 @@ pub struct Statement {
     /// The site's word as a keeper, by the names of the streams.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) pledges: BTreeMap<String, Pledge>,
+    /// The site's word on the tables whose history is closed, by the names of their streams.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) consents: BTreeMap<String, Consent>,
+}
+
+/// A member's word that it reads the cuts of a table, and reverts nothing in its closed history.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Consent {
+    /// Id of the definition that the member follows.
+    pub closing: Uuid,
+    /// False if it has no event of the table.
+    pub has_events: bool,
+    /// Its own events, which the context may not cover.
+    #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
+    pub own: Clock,
+}
+
+/// The parts of an acknowledgement on which retention relies.
+#[derive(Debug, Clone, Default)]
+pub struct Promises {
+    pub(crate) pledges: BTreeMap<String, Pledge>,
+    pub(crate) consents: BTreeMap<String, Consent>,
 }
 
 /// A keeper's word that it answers for the events of a stream which the context of its acknowledgement covers.
@@ -102,12 +125,12 @@ impl Statement {
 
     /// Returns the part whose change is a reason to acknowledge.
     fn news(&self) -> Statement {
-        Statement { holds: Clock::new(), receipts: BTreeMap::new(), pledges: BTreeMap::new(), ..self.clone() }
+        Statement { holds: Clock::new(), receipts: BTreeMap::new(), ..self.clone() }.with_promises(Promises::default())
     }
 
-    /// Adds the [pledges](crate::retention::pledges) of a keeper.
-    pub fn with_pledges(self, pledges: BTreeMap<String, Pledge>) -> Statement {
-        Statement { pledges, ..self }
+    /// Adds the [promises](crate::retention::promises) of a site.
+    pub fn with_promises(self, Promises { pledges, consents }: Promises) -> Statement {
+        Statement { pledges, consents, ..self }
     }
 
     /// Returns a site's acknowledgement, with a new id.

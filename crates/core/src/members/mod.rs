@@ -32,7 +32,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::forget::{Log, has_seen};
 use crate::{Clock, Dot, SiteId};
 
-pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Pledge, Statement};
+pub(crate) use acknowledgement::Consent;
+pub use acknowledgement::{ACKNOWLEDGED, Acknowledgement, Due, Pledge, Promises, Statement};
 pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
@@ -107,6 +108,11 @@ impl Members {
     /// Returns the last acknowledgement of a site, unless a restore has undone it.
     pub(crate) fn last_acknowledgement(&self, site: SiteId) -> Option<&Acknowledgement> {
         self.sites.get(&site)?.first().filter(|_| site != self.own || !self.was_restored)
+    }
+
+    /// Returns the last two acknowledgements of a site, the last one first, if both count.
+    pub(crate) fn last_two(&self, site: SiteId) -> Option<(&Acknowledgement, &Acknowledgement)> {
+        self.last_acknowledgement(site).zip(self.sites.get(&site)?.get(1))
     }
 
     /// Returns the time of this site's last acknowledgement, or 0.

@@ -12,9 +12,13 @@
 //! | `setting` | the retention of each site, as events of the system stream |
 //! | `window` | the holes that a site takes from its peers |
 //! | `witness` | the acknowledgements on which a site relies, and those that it owes |
+//! | `closing` | the closed history of a table, and the moment up to which it may be cut |
+//! | `cuts` | the cuts of a table, and those that a site follows |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
+mod closing;
+mod cuts;
 mod hole;
 mod plan;
 mod setting;
@@ -25,14 +29,19 @@ mod witness;
 use std::collections::BTreeSet;
 
 use crate::forget::Log;
-use crate::{Clock, Dot, Event, Hlc, StreamId};
+use crate::tracked::Cut;
+use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
+pub use closing::{ClosedHistory, Final, has_late_events, refuse_final};
+pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, uncovered};
 pub use hole::{Cause, Hole, chain_before, next_hole, obsolete};
 pub use plan::{Plan, Removal, changes_views};
-pub use setting::{KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked};
-pub use status::{Blocker, finding, gaps};
+pub use setting::{
+    Closing, HISTORY_CLOSED, KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked,
+};
+pub use status::{Blocker, blockers, finding, gaps};
 pub use window::{HoleLimits, Window};
-pub use witness::{acknowledgement_due, pledges};
+pub use witness::{acknowledgement_due, promises};
 
 /// A log whose lanes may have holes.
 pub trait RetainedLog: Log {
@@ -42,6 +51,10 @@ pub trait RetainedLog: Log {
     fn holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>, Self::Error>;
     /// Returns the stamp from which views show the events of a stream; None if they show all.
     fn since(&self, stream: &str) -> Result<Option<Hlc>, Self::Error>;
+    /// Returns the cut at that stamp, if the stream is a table's history.
+    fn cut(&self, stream: &str) -> Result<Option<Cut>, Self::Error>;
+    /// Returns true if the definitions of another site count here.
+    fn is_definer(&self, site: &SiteId) -> Result<bool, Self::Error>;
     /// Returns the consumers of a stream, each with the events that it will not read again.
     fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>, Self::Error>;
     /// Returns the peers that are to get a stream, and are no members yet because they have never answered.

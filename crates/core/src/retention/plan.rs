@@ -6,11 +6,12 @@ use uuid::Uuid;
 
 use super::setting::window_at;
 use super::witness::Testimony;
-use super::{Blocker, Cause, Hole, RetainedLog, Setting, Settings, next_hole};
+use super::{Blocker, Cause, Cuts, Hole, RetainedLog, Setting, Settings, is_tracked, next_hole, uncovered};
 use crate::fold::REVERTED;
 use crate::forget::{Content, Log};
 use crate::members::{Acknowledgement, Members};
 use crate::page::transaction_end;
+use crate::tracked::Cut;
 use crate::view::reverted_by;
 use crate::{Clock, Dot, Event, Hlc, Json, Seq, StreamId};
 
@@ -22,12 +23,15 @@ const IDS_AT_ONCE: usize = 100;
 pub struct Plan {
     /// The stamp from which views are to show events. Store it, and rebuild them, before anything is removed.
     pub since: Option<Hlc>,
+    /// The cut at `since`, if the stream is a table's history.
+    pub cut: Option<Cut>,
+    is_table: bool,
     /// The stamp before which events are old. It is earlier than `since` after `keep` was raised.
     old_before: Option<Hlc>,
     /// Events before this stamp stay, since the keeper may lack them.
     pub kept_before: Option<Hlc>,
     pub(super) setting: Setting,
-    /// The heads of the stream's lanes.
+    /// The heads of the stream's lanes, as far as the cut of a table covers them.
     pub(super) held: Clock,
     /// Consumers, witnesses and problems, each with the events that it lets go.
     pub(super) limits: Vec<(Blocker, Clock)>,
@@ -70,6 +74,8 @@ impl Plan {
         let limits = log.consumers(stream)?.into_iter().map(|(name, done)| (Blocker::Consumer(name), done)).collect();
         let mut plan = Plan {
             since: None,
+            cut: None,
+            is_table: is_tracked(log, stream)?,
             old_before: None,
             kept_before: None,
             setting,
@@ -91,9 +97,41 @@ impl Plan {
             };
         }
         plan.old_before = plan.since;
+        if plan.is_table {
+            return plan.with_cut(log);
+        }
         let anchors = plan.holes.iter().filter(|hole| hole.cause == Cause::Retention).map(|hole| hole.hlc);
         plan.since = plan.since.max(anchors.max().and_then(|newest| Hlc::tick(newest, 0)));
         Ok(plan)
+    }
+
+    /// Lets the window begin at the last cut that is old enough, or else at the first that covers the holes.
+    fn with_cut<L: RetainedLog>(mut self, log: &L) -> Result<Plan, L::Error> {
+        let usable = Vec::from_iter(Cuts::read(log, &self.setting.stream)?.usable(&self.held, &self.holes));
+        // A cut does not carry a forgotten row, whose events are needed as long as it can be restored.
+        let restorable =
+            Vec::from_iter(log.records()?.iter().filter(|order| !order.is_destroyed).map(|order| order.dot));
+        let is_old = |cut: &&Cut| Some(cut.before) <= self.old_before;
+        let cut = match usable.iter().filter(is_old).rfind(|cut| !restorable.iter().any(|order| cut.knows(order))) {
+            None if uncovered(None, &self.holes).is_some() => {
+                usable.first().cloned().or(log.cut(&self.setting.stream)?)
+            }
+            cut => cut.cloned(),
+        };
+        self.limit_to(cut.as_ref());
+        Ok(Plan { since: cut.as_ref().map(|cut| cut.before), cut, ..self })
+    }
+
+    /// Keeps all events of a table that a reader needs which follows this cut.
+    pub fn limit_to(&mut self, cut: Option<&Cut>) {
+        if self.is_table {
+            self.held = cut.map(|cut| self.held.meet(&cut.covered)).unwrap_or_default();
+        }
+    }
+
+    /// Returns true if the stream is a table's history, and the site lacks events without having a cut for them.
+    pub fn awaits_cut(&self) -> bool {
+        self.is_table && uncovered(self.cut.as_ref(), &self.holes).is_some()
     }
 
     /// Adds the limits of the witnesses. Returns the latest time that one has told; no limit if there is none.

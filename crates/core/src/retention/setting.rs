@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::RetainedLog;
 use crate::forget::{DAY_MS, Log, NewEvent};
 use crate::members::Members;
 use crate::sync::filter::{SYSTEM_STREAM, system_stream};
@@ -15,8 +16,12 @@ use crate::{Event, Hlc, SiteId, StreamId, as_text};
 
 /// Type of the events that state a site's retention of a stream.
 pub const RETENTION_SET: &str = "RetentionSet";
+/// Type of the definitions that close the history of a table.
+pub const HISTORY_CLOSED: &str = "HistoryClosed";
 /// Key of all these events, so that an index finds them.
 const KEY: &str = "retention/";
+/// Time that an acknowledgement may take to arrive, and a site to act on it.
+pub(super) const SLACK_MS: u64 = 5_000;
 /// The periods that events can be kept for.
 pub const KEEP_MS: std::ops::RangeInclusive<u64> = 1_000..=36_600 * DAY_MS;
 
@@ -37,6 +42,30 @@ pub struct Setting {
     pub has_events: bool,
 }
 
+/// A definition that closes the history of a table. The author of the last one makes the cuts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Closing {
+    /// Name of the table's stream.
+    pub stream: String,
+    /// Age from which on events are final; None if no more become so.
+    pub after_ms: Option<u64>,
+    /// True if its author had events of the stream.
+    pub has_events: bool,
+}
+
+impl Closing {
+    /// Returns the definition.
+    pub fn event(&self, id: Uuid) -> NewEvent {
+        definition(id, HISTORY_CLOSED, self)
+    }
+}
+
+fn definition(id: Uuid, kind: &str, data: &impl Serialize) -> NewEvent {
+    let data = serde_json::to_string(data).unwrap_or_default();
+    NewEvent { id, kind: kind.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
+}
+
 /// The site that holds the events which another drops.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keeper {
@@ -53,7 +82,7 @@ pub struct Keeper {
 pub enum RetentionError {
     #[error("the stream of definitions keeps all its events")]
     Definitions,
-    #[error("the history of a tracked table keeps all its events")]
+    #[error("no site closes the history of that table")]
     Tracked,
     #[error("keep must be between one second and a hundred years")]
     Keep,
@@ -80,6 +109,7 @@ impl RetentionError {
             Self::KeeperKeepsLess(_) | Self::ReliedOn(_) => Some(
                 "A keeper must keep events at least as long as its sites do, and longer if it has a keeper itself.",
             ),
+            Self::Tracked => Some("Call gundb.close_history at one site that tracks the table."),
             Self::KeeperLacksStream(_) => Some("Let the filters at both ends pass the stream, or name another keeper."),
             Self::KeeperGone(_) | Self::EachOther(_) | Self::Itself => Some("Name another keeper."),
             _ => None,
@@ -95,8 +125,7 @@ impl Setting {
 
     /// Returns the event that states the setting.
     pub fn event(&self, id: Uuid) -> NewEvent {
-        let data = serde_json::to_string(self).unwrap_or_default();
-        NewEvent { id, kind: RETENTION_SET.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
+        definition(id, RETENTION_SET, self)
     }
 
     /// Returns the setting to state anew: once its keeper has answered, or without one, once the stream has events.
@@ -117,7 +146,7 @@ impl Setting {
 
     /// Returns the time between two acknowledgements of the sites on which the setting relies.
     pub fn pause_ms(&self) -> Option<u64> {
-        self.keep_ms.map(|keep_ms| step_ms(keep_ms).max(keep_ms.min(DAY_MS / 24)).min(DAY_MS))
+        self.keep_ms.map(pause_ms)
     }
 
     /// Returns true if views show less with this setting than with the other.
@@ -133,6 +162,11 @@ impl Setting {
     fn outlasts(&self, other: &Setting) -> bool {
         self.keep_ms.is_none() || self.keep_ms > other.keep_ms || self.keep_ms == other.keep_ms && self.keeper.is_none()
     }
+}
+
+/// Returns the time between two acknowledgements for a period.
+pub(super) fn pause_ms(period_ms: u64) -> u64 {
+    step_ms(period_ms).max(period_ms.min(DAY_MS / 24)).min(DAY_MS)
 }
 
 /// Returns the step in which a window moves.
@@ -159,24 +193,52 @@ pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
 pub struct Settings {
     pub(super) own: SiteId,
     pub(super) all: BTreeMap<(SiteId, String), (Setting, Event)>,
+    /// The closings that count, by stream and in total order.
+    pub(super) closings: BTreeMap<String, Vec<(Closing, Event)>>,
 }
 
 impl Settings {
-    /// Reads the settings. Each counts for its author alone, so it needs no trust.
-    pub fn read<L: Log>(log: &L) -> Result<Settings, L::Error> {
+    /// Reads the settings. Each counts for its author alone, so only closings need trust.
+    pub fn read<L: RetainedLog>(log: &L) -> Result<Settings, L::Error> {
         let mut events = log.events_of_key(system_stream(), KEY, usize::MAX)?;
         events.sort_by(Event::cmp_total);
+        let mut closings = BTreeMap::<_, Vec<_>>::new();
+        for event in events.iter().filter(|event| event.kind == HISTORY_CLOSED) {
+            if let Ok(closing) = serde_json::from_str::<Closing>(&event.data)
+                && closing.after_ms.is_none_or(|ms| KEEP_MS.contains(&ms))
+                && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?)
+            {
+                closings.entry(closing.stream.clone()).or_default().push((closing, event.clone()));
+            }
+        }
         let entry = |event: Event| {
             let setting: Setting = serde_json::from_str(&event.data).ok().filter(|_| event.kind == RETENTION_SET)?;
             let is_valid = setting.stream != SYSTEM_STREAM && setting.keep_ms.is_none_or(|ms| KEEP_MS.contains(&ms));
             is_valid.then(|| ((event.dot.site, setting.stream.clone()), (setting, event)))
         };
-        Ok(Settings { own: log.site(), all: events.into_iter().filter_map(entry).collect() })
+        Ok(Settings { own: log.site(), all: events.into_iter().filter_map(entry).collect(), closings })
     }
 
     /// Returns true if no site has ever set anything.
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
+        self.all.is_empty() && self.closings.is_empty()
+    }
+
+    /// Returns the streams whose history is closed, or was.
+    pub fn closed_streams(&self) -> impl Iterator<Item = &str> {
+        self.closings.keys().map(String::as_str)
+    }
+
+    /// Returns the streams whose cuts this site makes.
+    pub fn closed_here(&self) -> impl Iterator<Item = &str> {
+        let last = self.closings.values().filter_map(|all| all.last());
+        last.filter(|(one, stated)| one.after_ms.is_some() && stated.dot.site == self.own).map(|(one, _)| &*one.stream)
+    }
+
+    /// Returns the last closing of a stream, with its event, unless it has ended or its author is gone.
+    pub fn closing(&self, members: &Members, stream: &str) -> Option<&(Closing, Event)> {
+        let last = self.closings.get(stream)?.last();
+        last.filter(|(closing, stated)| closing.after_ms.is_some() && !members.is_gone(stated.dot.site))
     }
 
     /// Returns the settings of this site, also those that have ended a retention.
@@ -228,7 +290,9 @@ impl Settings {
             _ if setting.stream == SYSTEM_STREAM => RetentionError::Definitions,
             (None, None) => return Ok(None),
             (keep_ms, _) if !keep_ms.is_some_and(|ms| KEEP_MS.contains(&ms)) => RetentionError::Keep,
-            _ if is_tracked(log, &setting.stream)? => RetentionError::Tracked,
+            _ if self.closing(members, &setting.stream).is_none() && is_tracked(log, &setting.stream)? => {
+                RetentionError::Tracked
+            }
             (_, Some(Keeper { name, site: Some(site) })) => match self.all.get(&(site, setting.stream.clone())) {
                 _ if site == self.own => RetentionError::Itself,
                 _ if members.is_gone(site) => RetentionError::KeeperGone(name),

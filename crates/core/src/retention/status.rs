@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::setting::{stamp, step_ms};
-use super::{Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
+use super::setting::{SLACK_MS, stamp, step_ms};
+use super::{ClosedHistory, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
 use crate::health::{Commands, Finding, Status};
+use crate::members::Members;
 use crate::{Dot, Hlc, SiteId, StreamId, quantity};
 
-/// Time that an acknowledgement may take to arrive, and a site to act on it.
-const SLACK_MS: u64 = 5_000;
 /// Maximum number of streams that the check speaks of.
 const STREAMS_MAX: usize = 10;
 
@@ -27,6 +26,12 @@ pub enum Blocker {
     Peer(String),
     /// The site is still deleting them, or fails to.
     Deleting,
+    /// The site lacks events of a table, and the cut that stands for them.
+    AwaitedCut,
+    /// This member has not acknowledged the events that a cut is to cover, or does not follow the closing.
+    MemberOfCut(SiteId),
+    /// The closing site cannot cut, for a reason, with the remedy.
+    Cutting(String, &'static str),
 }
 
 impl Blocker {
@@ -36,9 +41,11 @@ impl Blocker {
             Blocker::Problem(problem) => problem.to_string(),
             Blocker::Consumer(name) => format!("consumer {name}"),
             Blocker::Keeper(name) => format!("keeper {name}"),
-            Blocker::Member(site) => format!("site {}", name_of(*site)),
+            Blocker::Member(site) | Blocker::MemberOfCut(site) => format!("site {}", name_of(*site)),
             Blocker::Peer(name) => format!("peer {name}"),
             Blocker::Deleting => "deleting is not finished".to_owned(),
+            Blocker::AwaitedCut => "a cut has not arrived".to_owned(),
+            Blocker::Cutting(reason, _) => reason.clone(),
         }
     }
 
@@ -48,6 +55,14 @@ impl Blocker {
             Blocker::Consumer(_) => "Let the consumer read and retry its parked events, or drop it.",
             Blocker::Keeper(_) => "Connect the keeper. It must take all events of the stream that this site has.",
             Blocker::Member(_) => "Connect that site, or retire it.",
+            Blocker::AwaitedCut => {
+                "Let this site catch up with its keeper. If that lasts, see \"Closed history\" in the manual."
+            }
+            Blocker::MemberOfCut(_) => {
+                "Connect that site, update it, or retire it. It must exchange the table in both directions, and follow \
+                 the definitions of the closing site."
+            }
+            Blocker::Cutting(_, remedy) => remedy,
             Blocker::Peer(_) => "Connect that peer, or drop it.",
             Blocker::Deleting => "If deleting does not finish, see \"Retention\" in the manual.",
         }
@@ -62,7 +77,8 @@ impl Plan {
             return Ok(Some(problem.clone()));
         }
         let overdue = stamp(now_ms.saturating_sub(keep_ms + step_ms(keep_ms) + 2 * pause_ms + SLACK_MS));
-        let mut found = None;
+        // The events of a table become free all at once, when their cut has come.
+        let (deletable, mut found) = (stamp(overdue.millis().saturating_sub(2 * pause_ms)), None);
         for head in self.held.iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..head });
             let Some(seqs) = next_hole(event_from, (self.start(log, head)?, head), overdue, &self.orders)? else {
@@ -74,11 +90,38 @@ impl Plan {
             let behind = self.limits.iter().find(|(_, limit)| !limit.covers(&anchor.dot));
             match behind.or_else(|| self.limits.iter().find(|(one, _)| waits_for_time && is_witness(one))) {
                 Some((blocker, _)) => return Ok(Some(blocker.clone())),
+                None if self.since >= Some(deletable) && self.cut.is_some() => {}
                 None => found = Some(Blocker::Deleting),
             }
         }
         Ok(found)
     }
+}
+
+/// Returns the streams with a retention, and those whose cuts this site makes or awaits, each with the reason why old
+/// events stay.
+pub fn blockers<L: RetainedLog>(
+    log: &L,
+    members: &Members,
+    settings: &Settings,
+    now_ms: u64,
+) -> Result<BTreeMap<String, Option<Blocker>>, L::Error> {
+    let mut all = BTreeMap::new();
+    for setting in settings.own() {
+        match Plan::of(log, members, settings, &setting.stream, now_ms)? {
+            plan if plan.awaits_cut() => all.insert(setting.stream.clone(), Some(Blocker::AwaitedCut)),
+            plan if setting.keep_ms.is_some() => all.insert(setting.stream.clone(), plan.blocker(log, now_ms)?),
+            _ => None,
+        };
+    }
+    for name in settings.closed_streams() {
+        if let Some(closed) = ClosedHistory::of(settings, members, name)
+            && all.get(name).map_or(closed.site() == settings.own, Option::is_none)
+        {
+            all.insert(name.to_owned(), closed.laggard(log, now_ms)?.map(Blocker::MemberOfCut));
+        }
+    }
+    Ok(all)
 }
 
 /// Returns the streams whose lanes wait for events that a peer has dropped, each with the value for
@@ -99,10 +142,11 @@ pub fn gaps<L: RetainedLog>(log: &L, settings: &Settings) -> Result<BTreeMap<Str
     Ok(missing.iter().map(|hole| (hole.anchor.stream, Hlc::tick(hole.hlc, 0).unwrap_or(Hlc::MAX))).collect())
 }
 
-/// Returns the health check, given the [`gaps`] and the streams with a retention, by their names.
+/// Returns the health check, given the [`gaps`] by the names of their streams, and the [`blockers`].
 pub fn finding(
     gaps: &[(String, Hlc)],
-    retained: &[(String, Option<Blocker>)],
+    settings: &Settings,
+    retained: &BTreeMap<String, Option<Blocker>>,
     name_of: impl Fn(SiteId) -> String,
     commands: &Commands,
 ) -> Finding {
@@ -115,17 +159,21 @@ pub fn finding(
         let command = commands.accept_gap.replace("STREAM", stream);
         (message, format!("Connect a site that still has them. To do without them, run {command}"))
     };
-    let held_up = |(stream, blocker): &(String, Option<Blocker>)| {
-        let blocker = blocker.as_ref()?;
-        Some((
-            format!("Dropping old events of stream {stream} is held up: {}.", blocker.text(&name_of)),
-            blocker.advice().to_owned(),
-        ))
+    let held_up = |(stream, blocker): (&String, &Option<Blocker>)| {
+        let (blocker, why) = blocker.as_ref().map(|blocker| (blocker, blocker.text(&name_of)))?;
+        let message = match blocker {
+            Blocker::AwaitedCut => format!("The rows of table {stream} are not complete here: {why}."),
+            Blocker::MemberOfCut(_) | Blocker::Cutting(..) => {
+                format!("Cutting the history of table {stream} is held up: {why}.")
+            }
+            _ => format!("Dropping old events of stream {stream} is held up: {why}."),
+        };
+        Some((message, blocker.advice().to_owned()))
     };
     let (messages, mut advice): (Vec<_>, Vec<_>) =
         gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).take(STREAMS_MAX).unzip();
     advice.dedup();
-    let (status, message) = match retained.len() as u64 {
+    let (status, message) = match settings.own().filter(|setting| setting.keep_ms.is_some()).count() as u64 {
         _ if !gaps.is_empty() => (Status::Critical, messages.join(" ")),
         _ if !messages.is_empty() => (Status::Warning, messages.join(" ")),
         0 => (Status::Ok, "This site drops no events.".to_owned()),

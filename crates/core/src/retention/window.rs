@@ -29,7 +29,7 @@ impl Window {
     pub fn all<L: RetainedLog>(log: &L) -> Result<Vec<Window>, L::Error> {
         let mut windows = Vec::new();
         for mut setting in Settings::read(log)?.own().cloned() {
-            if !log.consumers(&setting.stream)?.is_empty() || super::is_tracked(log, &setting.stream)? {
+            if !log.consumers(&setting.stream)?.is_empty() {
                 setting.keep_ms = None;
             }
             let matters = setting.keep_ms.is_some() || setting.keeper.is_some() || setting.gaps_before.is_some();

@@ -8,9 +8,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::setting::{stamp, window_at};
-use super::{Hole, RetainedLog, Settings};
+use super::{ClosedHistory, Hole, RetainedLog, Settings};
 use crate::forget::UpkeepInput;
-use crate::members::{Acknowledgement, Members, Pledge};
+use crate::members::{Acknowledgement, Members, Pledge, Promises};
 use crate::{Clock, Dot, Hlc, StreamId};
 
 /// The word of a witness on one stream.
@@ -42,8 +42,20 @@ fn confirmed(last: &Acknowledgement, held: &Clock) -> Clock {
     held.meet(&last.context).join(&held.of_site(site).iter().filter(|head| head.lane.run() == lane.run()).collect())
 }
 
-/// Returns the pledges for the next acknowledgement of this site.
-pub fn pledges<L: RetainedLog>(
+/// Returns the promises for the next acknowledgement of this site.
+pub fn promises<L: RetainedLog>(
+    log: &L,
+    members: &Members,
+    settings: &Settings,
+    now_ms: u64,
+) -> Result<Promises, L::Error> {
+    let consent =
+        |name: &str| Some((name.to_owned(), ClosedHistory::of(settings, members, name)?.consent(settings.own)));
+    let consents = settings.closed_streams().filter_map(consent).collect();
+    Ok(Promises { pledges: pledges(log, members, settings, now_ms)?, consents })
+}
+
+fn pledges<L: RetainedLog>(
     log: &L,
     members: &Members,
     settings: &Settings,
@@ -111,6 +123,17 @@ pub fn acknowledgement_due<L: RetainedLog>(
         };
         let is_idle = last_ms + pause_ms <= input.now_ms && !last.map_or(Ok(true), has_news)?;
         due.push(if is_idle { input.now_ms } else { last_ms } + pause_ms);
+    }
+    for name in settings.closed_streams() {
+        let Some(closed) = ClosedHistory::of(settings, members, name) else { continue };
+        let said = last.and_then(|last| last.statement.consents.get(name)).map(|consent| consent.has_events);
+        let limit =
+            closed.limit_of(log, settings.own)?.filter(|_| said == Some(closed.consent(settings.own).has_events));
+        due.push(match limit {
+            None => 0,
+            Some(limit) if closed.has_events_from(log, limit)? => last_ms + closed.pause_ms(),
+            Some(_) => input.now_ms + closed.pause_ms(),
+        });
     }
     // An acknowledgement vouches that the transactions have ended that were open at the one before.
     let not_before = if input.has_none_open_since(last_ms) { 0 } else { input.now_ms + 1_000 };

@@ -4,8 +4,9 @@
 
 use uuid::Uuid;
 
+use super::cut::Carried;
 use super::row::number;
-use super::{ADD, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, YIELDED};
+use super::{ADD, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, WAS, YIELDED};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
@@ -24,11 +25,15 @@ pub struct Change {
     pub action: Action,
     /// The clash that the event settles.
     pub clash: Option<Box<Clash>>,
+    /// Set in a carried row. It counts only once [its cut](super::Cut::apply) has given it a place.
+    pub carried: Option<Box<Carried>>,
+    /// The key that an inserted row had before.
+    pub(super) was: Option<String>,
     /// True if the event closes the conflicts that its author had seen.
     pub(super) closes: bool,
     /// Positions of later events with the same id.
     pub(super) others: Vec<EventPosition>,
-    late_since: Option<Hlc>,
+    pub(super) late_since: Option<Hlc>,
     /// Events that the author had seen beyond its epoch.
     pub(super) seen: Option<Clock>,
 }
@@ -84,7 +89,9 @@ impl Change {
         let member = |name: &str| meta?.at(&[Step::Name(name.to_owned())]);
         let clash = member(CLASH).and_then(|json| Clash::read(&json)).map(Box::new);
         let write = |action: fn(Write) -> Action| Write::read(data).map_or_else(Action::Invalid, action);
+        let carried = meta.filter(|_| kind == CARRIED).and_then(Carried::read).map(Box::new);
         let action = match kind {
+            CARRIED if carried.is_some() => write(Action::Insert),
             INSERTED => write(Action::Insert),
             UPDATED => write(Action::Update),
             YIELDED if clash.is_some() => write(Action::Yield),
@@ -96,7 +103,11 @@ impl Change {
         let seen = member(SEEN).and_then(|json| text(&json)?.parse().ok());
         let closes =
             member(CLOSES).is_some_and(|json| *json == Json::Bool(true)) && matches!(action, Action::Update(_));
-        Change { id, mark, action, clash, closes, others: Vec::new(), late_since, seen }
+        let was = match kind {
+            INSERTED => member(WAS).and_then(|json| text(&json).map(str::to_owned)),
+            _ => carried.as_ref().and_then(|carried| carried.was.clone()),
+        };
+        Change { id, mark, action, clash, carried, was, closes, others: Vec::new(), late_since, seen }
     }
 
     /// Returns the values of an insert or update.

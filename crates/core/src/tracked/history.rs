@@ -39,6 +39,7 @@ pub enum Patch<'a> {
 impl<'c, C: Causality> History<'c, C> {
     /// Orders the changes of a key. `crdts` are the columns whose values merge.
     pub fn new(mut changes: Vec<Change>, crdts: &'c [String], causality: &'c C) -> Self {
+        changes.retain(|change| change.carried.is_none() || change.mark.is_carried());
         changes.sort_unstable_by_key(|change| (change.id, change.mark));
         let mut repeated_columns = BTreeSet::new();
         changes.dedup_by(|later, first| {

@@ -10,6 +10,8 @@
 //! | `row` | the row that they give |
 //! | `conflict` | writes that lost |
 //! | `clash` | two rows with one unique value: which gives way, and how |
+//! | `cut` | cuts of the history, and the rows that they carry |
+//! | `carry` | the carried row of a key; the changes that count under a cut |
 //! | `slip` | slips in events that no table has written |
 //! | `layout` | the columns of each site, and their first values |
 //! | `stage` | the columns of a table that joins |
@@ -17,9 +19,11 @@
 //! | `key_blocks` | the share of each site in the values of a sequence |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
+mod carry;
 mod change;
 mod clash;
 mod conflict;
+mod cut;
 mod history;
 pub mod key_blocks;
 mod layout;
@@ -29,9 +33,11 @@ pub mod schema;
 mod slip;
 mod stage;
 
+pub use carry::Carry;
 pub use change::{Action, Change, Clash, Write};
 pub use clash::{Claim, Concession, Settlement, UniqueColumn, is_named_like_reference, tied_groups};
 pub use conflict::{ConflictKind, RowConflict};
+pub use cut::{Carried, Cut};
 pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
@@ -52,11 +58,15 @@ pub const DELETED: &str = "Deleted";
 /// Type of the event by which a write gives up a unique value. It counts in the place of that write. Its data is the
 /// replaced values; its meta has a [`CLASH`].
 pub const YIELDED: &str = "gundb.Yielded";
+/// Type of the event that stands for a row's events before a [`Cut`]. Its data is the row; its meta has [`CARRIES`].
+pub const CARRIED: &str = "gundb.Carried";
 /// Type of the definition by which a site says that it tracks a table, and with which columns.
 pub const TABLE_TRACKED: &str = "TableTracked";
 
 /// Member of an event's data: an object with the amounts that it adds to columns.
 pub const ADD: &str = "gundb.add";
+/// Member of the meta of a carried row: a [`Carried`].
+pub const CARRIES: &str = "gundb.carries";
 /// Member of the meta of an event that settles a [`Clash`].
 pub const CLASH: &str = "gundb.clash";
 /// Member of the meta of an update without values: its author accepts the conflicts of the row that it has seen.

@@ -68,7 +68,7 @@ pub(super) struct Fold<'a, 'c, C> {
     reverts: BTreeSet<Uuid>,
     /// An event that undoes a value (None), else the first that replaces it (Some), by write and column.
     yields: BTreeMap<(Uuid, &'a str), (Uuid, Option<&'a Json>)>,
-    amounts: BTreeMap<&'a str, Vec<(&'a Change, &'a Decimal)>>,
+    pub(super) amounts: BTreeMap<&'a str, Vec<(&'a Change, &'a Decimal)>>,
     /// The first update of each run that counts. Later ones have seen as much, which saves reading their epochs.
     informed: BTreeMap<(SiteId, Run), EventPosition>,
     first: &'a FirstValues,
@@ -104,7 +104,7 @@ impl<'a, 'c, C: Causality> Fold<'a, 'c, C> {
 
     pub(super) fn is_reverted(&self, change: &Change) -> bool {
         let holds = |id: &Uuid| Ok::<_, ()>(self.reverts.contains(id));
-        !self.reverts.is_empty() && is_reverted(&change.id, holds) == Ok(true)
+        !self.reverts.is_empty() && change.carried.is_none() && is_reverted(&change.id, holds) == Ok(true)
     }
 
     /// Returns true for an insert that lives, and for an update that has seen one.

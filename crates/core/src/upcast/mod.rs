@@ -18,10 +18,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Hlc;
-use crate::fold::REVERTED;
+use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::json::{Json, Limits};
 use crate::limits::TYPE_BYTES_MAX;
-use crate::tracked::TABLE_TRACKED;
+use crate::tracked::{CARRIED, Carried, Cut, INSERTED, TABLE_TRACKED};
 use crate::view::{Document, EventView, Path, Reading, Root, Step, View};
 use document::{RuleGroup, UpcastDocument};
 pub use mapping::UpcastError;
@@ -33,6 +33,8 @@ pub const UPCAST_DEFINED: &str = "UpcastDefined";
 pub const DEFINITION_TYPES: [&str; 2] = [UPCAST_DEFINED, TABLE_TRACKED];
 /// Start of the text by which a view records its window.
 const SINCE: &str = "since ";
+/// Start of the text by which a view records its cut.
+const CUT: &str = "cut ";
 
 /// The mapping that leads to one version of an event type.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,11 +89,13 @@ pub struct Upcasts {
     is_tracked: bool,
     /// Views read no event before this stamp. They record it with their upcasts, and are rebuilt when it moves.
     pub since: Option<Hlc>,
+    /// The cut at `since`, if the stream is a table's history.
+    pub cut: Option<Cut>,
 }
 
 impl PartialEq for Upcasts {
     fn eq(&self, other: &Upcasts) -> bool {
-        self.all == other.all && self.since == other.since
+        self.all == other.all && self.since == other.since && self.cut == other.cut
     }
 }
 
@@ -114,18 +118,24 @@ impl Upcasts {
             let groups = groups.entry(upcast.kind.clone()).or_default();
             upcast.rules.iter().for_each(|rule| RuleGroup::add(groups, rule));
         }
-        Upcasts { all, groups, is_tracked: false, since: None }
+        Upcasts { all, groups, ..Upcasts::default() }
     }
 
     /// Returns the form in which a view records the upcasts that it was built with.
     pub fn texts(&self) -> Vec<String> {
-        self.iter().map(Upcast::data).chain(self.since.map(|since| format!("{SINCE}{}", since.to_bits()))).collect()
+        let cut = self.cut.as_ref().map(|cut| format!("{CUT}{}", cut.text()));
+        self.iter()
+            .map(Upcast::data)
+            .chain(cut)
+            .chain(self.since.map(|since| format!("{SINCE}{}", since.to_bits())))
+            .collect()
     }
 
     /// Reads the result of [`Upcasts::texts`].
     pub fn from_texts(texts: &[String]) -> Upcasts {
         let since = texts.last().and_then(|text| Hlc::from_bits(text.strip_prefix(SINCE)?.parse().ok()?));
-        Upcasts { since, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
+        let cut = texts.iter().find_map(|text| Cut::parse(text.strip_prefix(CUT)?));
+        Upcasts { since, cut, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
     }
 
     /// Returns the upcasts, ordered by type and version.
@@ -179,6 +189,26 @@ impl Upcasts {
             }
             _ => view.read(event),
         }
+    }
+
+    /// Like [`Upcasts::read`], for an event that is stored. Under a cut, a carried row is read as the row's insert.
+    pub fn read_at(&self, view: &View, event: &EventView<'_>, at: &EventPosition) -> Reading {
+        let Some(cut) = &self.cut else { return self.read(view, event) };
+        if event.kind != CARRIED {
+            return if cut.covers(at) && event.kind != REVERTED { Reading::NotTaken } else { view.read(event) };
+        }
+        let carried = Carried::read(event.meta).filter(|carried| cut.owns(carried, at));
+        let Some((&mark, others)) = carried.as_ref().and_then(|it| it.inserts.split_first()) else {
+            return Reading::NotTaken;
+        };
+        let mut reading = view.read(&EventView { kind: INSERTED, site: mark.site, hlc: mark.hlc, ..*event });
+        if let Reading::Event { rows, .. } = &mut reading {
+            for row in rows {
+                let effect = std::mem::replace(&mut row.effect, Effect::Delete);
+                row.effect = Effect::Carried(Box::new(FoldEvent { mark, others: others.to_vec(), effect }));
+            }
+        }
+        reading
     }
 
     /// Returns a warning for each value that a view's query reads at its old path and at its new one. Both lead to the

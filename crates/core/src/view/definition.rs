@@ -22,7 +22,7 @@ use crate::decimal::Decimal;
 use crate::fold::{Effect, Fold, FoldError, FoldValue, Operation, REVERTED, RowState, Shape, revert_id};
 use crate::json::{Json, Limits};
 use crate::limits::VIEW_KEY_BYTES_MAX;
-use crate::tracked::YIELDED;
+use crate::tracked::{CARRIED, YIELDED};
 
 /// Definition of a view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl View {
         if event.kind == REVERTED {
             return reverted_by(&event.id, event.kind, event.meta).map_or(Reading::NotTaken, Reading::Reverts);
         }
-        if event.kind == crate::forget::FORGOTTEN {
+        if event.kind == crate::forget::FORGOTTEN || event.kind == CARRIED {
             return Reading::NotTaken;
         }
         if let Some(query) = &self.query {

@@ -8,7 +8,8 @@ use uuid::Uuid;
 
 use super::definition::View;
 use crate::fold::{
-    Causality, EventPosition, FoldError, FoldEvent, FoldValue, Outcome, RefoldReason, RowState, Shape, is_reverted,
+    Causality, Effect, EventPosition, FoldError, FoldEvent, FoldValue, Outcome, RefoldReason, RowState, Shape,
+    is_reverted,
 };
 
 /// Folds the events of a view's keys.
@@ -96,7 +97,8 @@ impl<C: Causality> Folder<'_, C> {
 
     /// Returns the rows of a key after each of these events, which must be in total order. Events that cannot be folded
     /// are skipped.
-    pub fn history(&self, events: Vec<PastEvent>) -> impl Iterator<Item = (PastEvent, Option<Vec<FoldValue>>)> {
+    pub fn history(&self, mut events: Vec<PastEvent>) -> impl Iterator<Item = (PastEvent, Option<Vec<FoldValue>>)> {
+        events.sort_by_key(|past| !matches!(past.event, Some(FoldEvent { effect: Effect::Carried(_), .. })));
         let (mut state, mut reverts) = (RowState::empty(self.shape), BTreeSet::new());
         let mut taken: Vec<(Uuid, FoldEvent)> = Vec::with_capacity(events.len());
         events.into_iter().filter_map(move |past| {

@@ -1,15 +1,20 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
+use gundb_core::forget::DAY_MS;
 use gundb_core::health::{Commands, Facts, Finding, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::{Stability, with_moved_values};
+use gundb_core::page::transaction_end;
+use gundb_core::report::Disk;
 use gundb_core::restamp::ahead_ms;
-use gundb_core::self_check;
+use gundb_core::retention::RetainedLog;
+use gundb_core::{Clock, Dot, self_check};
 use gundb_trust::Tool;
 
 use crate::error::Result;
 use crate::site::{Figures, PeerStatus, Site, retention};
 use crate::store::Edge;
+use crate::store::reader::Reader;
 
 /// Runs all checks.
 pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
@@ -37,6 +42,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         .into_iter()
         .chain(judged)
         .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?, retention::finding(edge)?])
+        .chain(disk(edge, now_ms)?)
         .chain(outdated_view(edge).or(shared_views(edge)?))
         .collect())
 }
@@ -48,6 +54,34 @@ pub fn of_store(edge: &Edge) -> Result<[Finding; 2]> {
 
 fn clock_facts(edge: &Edge) -> Result<Facts> {
     Ok(Facts::Clock { ahead_ms: ahead_ms(edge.shown().hlc, edge.now_ms()?), ahead_max_ms: CLOCK_LEAD_MAX_MS })
+}
+
+/// Says when the disk is full at the rate of the last day. Counts on no dropping, which stops when a site is cut off.
+fn disk(edge: &Edge, now_ms: u64) -> Result<Option<Finding>> {
+    let Some(Disk { free, .. }) = edge.disk() else { return Ok(None) };
+    let (log, clock, mut yesterday) = (edge.log()?, edge.clock(), Clock::new());
+    for head in clock.iter() {
+        let is_old = |seq| {
+            log.event_from(&Dot { seq, ..head }).map(|one| one.is_some_and(|one| one.hlc.millis() + DAY_MS < now_ms))
+        };
+        yesterday.advance(&Dot { seq: if is_old(head.seq)? { head.seq } else { transaction_end(0, is_old)? }, ..head });
+    }
+    let count = |after: &Clock| edge.snapshot()?.event_counts(after, &clock).map(|counts| counts.values().sum::<u64>());
+    let (bytes, today, all) = (edge.file_bytes() as f64, count(&yesterday)?, count(&Clock::new())?);
+    Ok(Some(forecast(bytes, bytes * today as f64 / all.max(1) as f64, free as f64)))
+}
+
+fn forecast(bytes: f64, growth: f64, free: f64) -> Finding {
+    let (days, mut message) =
+        (free / growth, format!("The store takes {:.1} MB and grows by {:.1} MB a day.", bytes / 1e6, growth / 1e6));
+    message
+        .extend((days < 1_000.0).then(|| format!(" Unless events are dropped, the disk is full in {days:.1} days.")));
+    match days < 3.0 {
+        true => {
+            Finding::new("disk", Status::Warning, message, "Make room, or drop old events with gundb stream retain.")
+        }
+        false => Finding::new("disk", Status::Ok, message, ""),
+    }
 }
 
 fn pending_facts(edge: &Edge) -> Result<Facts> {
@@ -98,4 +132,16 @@ fn daemon(peers: &[PeerStatus]) -> Finding {
         _ => (Status::Warning, "No daemon is running, so no events are exchanged."),
     };
     Finding::new("worker", status, message.to_owned(), "Start it: gundb run")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disk_that_is_full_within_three_days_is_a_warning() {
+        let [soon, later, never] = [4e6, 1e6, 0.0].map(|growth| forecast(8e6, growth, 1e7));
+        assert_eq!([soon.status, later.status, never.status], [Status::Warning, Status::Ok, Status::Ok]);
+        assert!(soon.message.ends_with("full in 2.5 days.") && never.message.ends_with("0.0 MB a day."));
+    }
 }

@@ -74,13 +74,19 @@ impl Edge {
         self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))
     }
 
+    /// Measures the disk of the store.
+    pub(super) fn disk(&self) -> Option<Disk> {
+        let found = rustix::fs::statvfs(self.directory()?).ok()?;
+        Some(Disk {
+            free: found.f_bavail.saturating_mul(found.f_frsize),
+            total: found.f_blocks.saturating_mul(found.f_frsize),
+        })
+    }
+
     /// Returns this site's report without alerts and checks.
     fn report(&self, peers: Vec<Link>) -> Report {
         let (shown, software) = (self.shown(), format!("gundb {}", env!("CARGO_PKG_VERSION")));
-        let disk = self.directory().and_then(|directory| rustix::fs::statvfs(directory).ok()).map(|found| Disk {
-            free: found.f_bavail.saturating_mul(found.f_frsize),
-            total: found.f_blocks.saturating_mul(found.f_frsize),
-        });
+        let disk = self.disk();
         let name = shown.definitions.site_name(shown.site);
         Report {
             site: shown.site,

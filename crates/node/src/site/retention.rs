@@ -1,7 +1,7 @@
 //! Retention, at either kind of site.
 
 use gundb_core::health::{Commands, Finding};
-use gundb_core::retention::{self, Blocker, Plan, RetainedLog, Settings};
+use gundb_core::retention::{self, Blocker, RetainedLog, Settings};
 use std::collections::BTreeMap;
 
 use crate::error::{Error, Result};
@@ -65,19 +65,21 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
     let settings = Settings::read(&log)?;
     let named = |(id, before)| (definitions.name(id).map_or_else(|| id.0.to_string(), str::to_owned), before);
     let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
-    Ok(retention::finding(&gaps, &blockers(&log, &settings)?, |site| definitions.site_name(site), &Commands::SHELL))
+    Ok(retention::finding(
+        &gaps,
+        &settings,
+        &blockers(&log, &settings)?,
+        |site| definitions.site_name(site),
+        &Commands::SHELL,
+    ))
 }
 
-/// Returns the streams with a retention, each with the reason why old events stay.
-fn blockers(log: &ReadLog, settings: &Settings) -> Result<Vec<(String, Option<Blocker>)>> {
-    let retained = || settings.own().filter(|setting| setting.keep_ms.is_some()).map(|setting| &setting.stream);
-    if retained().next().is_none() {
-        return Ok(Vec::new());
+fn blockers(log: &ReadLog, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
+    if settings.is_empty() {
+        Ok(BTreeMap::new())
+    } else {
+        retention::blockers(log, &log.members()?, settings, now_ms())
     }
-    let (members, now_ms) = (log.members()?, now_ms());
-    let blocker =
-        |name: &String| Ok((name.clone(), Plan::of(log, &members, settings, name, now_ms)?.blocker(log, now_ms)?));
-    retained().map(blocker).collect()
 }
 
 impl Retention for Connection {

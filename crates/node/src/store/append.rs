@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
 use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::retention::Hole;
+use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
 use serde_json::Value;
 use uuid::Uuid;
@@ -125,6 +126,9 @@ impl Ready {
         if new.kind == FORGOTTEN {
             let message = format!("cannot append an event of type \"{FORGOTTEN}\"");
             return Err(Error::new(Kind::Invalid, message).hint("Use gundb forget."));
+        }
+        if new.kind == CARRIED {
+            return invalid(format!("cannot append an event of type \"{CARRIED}\""));
         }
         if let Some(key) = new.key.as_ref().filter(|key| key.len() > KEY_BYTES_MAX) {
             return invalid(format!("an event's key can have at most {KEY_BYTES_MAX} bytes, not {}", key.len()));

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
 
 use gundb_core::fold::REVERTED;
-use gundb_core::retention::RETENTION_SET;
+use gundb_core::retention::{HISTORY_CLOSED, RETENTION_SET};
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
@@ -45,7 +45,7 @@ pub struct Definitions {
     pub trust_events: u64,
     /// True if any site has revoked another.
     pub has_revocations: bool,
-    /// True if any site has ever set a retention.
+    /// True if any site has ever set a retention, or closed a history.
     pub has_retention: bool,
 }
 
@@ -107,7 +107,7 @@ impl Definitions {
             definitions.take(event, *counts, own);
             definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
             definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
-            definitions.has_retention |= event.kind == RETENTION_SET;
+            definitions.has_retention |= [RETENTION_SET, HISTORY_CLOSED].contains(&event.kind.as_str());
             definitions.trust_events += u64::from(event.kind == RETENTION_SET && event.dot.site == own);
         }
         let views = |of_anybody: bool| {
@@ -121,7 +121,7 @@ impl Definitions {
         for (name, stream) in &mut definitions.streams {
             let of_stream = events.iter().filter(|(_, event)| event.key.as_ref() == Some(name));
             stream.upcasts = Upcasts::of(of_stream.map(|(_, event)| (event.kind.as_str(), event.data.as_str())));
-            stream.upcasts.since = reader.window(stream.id)?;
+            (stream.upcasts.since, stream.upcasts.cut) = (reader.window(stream.id)?, reader.cut(stream.id)?);
         }
         Ok(definitions)
     }

@@ -12,6 +12,7 @@ use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
 use gundb_core::forget::{Log, NewEvent, Record};
+use gundb_core::retention::refuse_final;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{
@@ -232,6 +233,7 @@ pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>
         Change::Name(name) => declare::name_site(writing, &name),
         Change::Revert(stream, reverts) => {
             let stream = writing.state.definitions.name(stream).unwrap_or_default().to_owned();
+            refuse_final(writing, &stream, &gundb_trust::late::named_by_hand(&reverts), now_ms())?;
             let new = |NewEvent { id, kind, key, data, meta }| New {
                 stream: stream.clone(),
                 kind,

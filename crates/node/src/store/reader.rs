@@ -8,10 +8,10 @@ use std::ops::RangeInclusive;
 use gundb_core::apply::LaneHead;
 use gundb_core::forget::{Record, for_sending};
 use gundb_core::record::decode_event;
-use gundb_core::retention::Hole;
+use gundb_core::retention::{Cuts, HISTORY_CUT, Hole};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::sync::message::Accept;
-use gundb_core::tracked::TABLE_TRACKED;
+use gundb_core::tracked::{Cut, TABLE_TRACKED};
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, TransactionId,
 };
@@ -190,9 +190,16 @@ pub trait Reader {
 
     /// Returns the stamp from which views show the events of a stream; None if they show all.
     fn window(&self, stream: StreamId) -> Result<Option<Hlc>> {
-        let stamp = |bytes: Vec<u8>| Hlc::from_bits(u64::from_be_bytes(bytes.try_into().ok()?));
+        let stamp = |bytes: Vec<u8>| Hlc::from_bits(u64::from_be_bytes(*bytes.first_chunk()?));
         let stored = self.meta(&meta_keys::since(stream))?;
         stored.map(|bytes| stamp(bytes).ok_or_else(|| Error::damaged("the window of a stream"))).transpose()
+    }
+
+    /// Returns the cut at that stamp, if the stream is the history of a table.
+    fn cut(&self, stream: StreamId) -> Result<Option<Cut>> {
+        let stored = self.meta(&meta_keys::since(stream))?.unwrap_or_default();
+        let cut = |text| Cut::parse(&String::from_utf8_lossy(text)).ok_or_else(|| Error::damaged("the cut of a table"));
+        stored.get(size_of::<u64>()..).filter(|text| !text.is_empty()).map(cut).transpose()
     }
 
     /// Counts for each stream the events that are held between two clocks.
@@ -580,16 +587,24 @@ impl Snapshot for ReadSnapshot {
         Ok(self.lane_holes(lane)?)
     }
 
-    fn orders_unless_tracked(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
-        let Some(system) = self.stream.get(system_stream().0.as_bytes()).map_err(Error::from)? else { return Ok(None) };
-        let mut is_tracked = false;
-        self.each_keyed(system.value().0, Some(hash(stream.as_bytes())), &mut |_, place| {
-            is_tracked =
-                self.event(place)?.is_some_and(|one| one.kind == TABLE_TRACKED && one.key.as_deref() == Some(stream));
-            Ok(!is_tracked)
-        })?;
+    fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
         let orders = records(self, &format!("{}{}", meta_keys::ORDERS, StreamId::of_name(stream)))?;
-        Ok((!is_tracked).then(|| orders.iter().map(|order| order.dot).collect()))
+        Ok(Some(orders.iter().map(|order| order.dot).collect()))
+    }
+
+    fn cuts(&self, stream: &str) -> Result<Option<Cuts>, StoreError> {
+        let Some(system) = self.stream.get(system_stream().0.as_bytes()).map_err(Error::from)? else { return Ok(None) };
+        let definitions = |key: &str, kind: &str| {
+            let mut found = Vec::new();
+            self.each_keyed(system.value().0, Some(hash(key.as_bytes())), &mut |_, place| {
+                found.extend(self.event(place)?.filter(|one| one.kind == kind && one.key.as_deref() == Some(key)));
+                Ok(true)
+            })?;
+            Ok::<_, Error>(found)
+        };
+        let (id, definers) = (StreamId::of_name(stream), self.definers()?);
+        let cuts = definitions(&Cuts::key(id), HISTORY_CUT)?.into_iter().filter(|cut| definers.contains(&cut.dot.site));
+        Ok((!definitions(stream, TABLE_TRACKED)?.is_empty()).then(|| Cuts::of(id, cuts.map(|cut| cut.data))))
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {

@@ -294,10 +294,12 @@ impl Thread {
             }
         };
         let (dropping, review_in_ms) = self.call(|writing| writing.review_retention()).unwrap_or_default();
+        let mut pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));
         for stream in dropping.clone() {
-            self.call(move |writing| writing.move_window(&stream));
+            if self.call(move |writing| writing.move_window(&stream)) == Some(true) {
+                pause = pause.min(Duration::from_secs(1));
+            }
         }
-        let pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));
         // An earlier release may have stored their definitions, or their author may have become trusted since.
         self.call(crate::view::follow_shared);
         self.call(crate::view::contested::review);

@@ -196,10 +196,11 @@ impl Edge {
 /// Fails for a past moment at which the stream had no event that the view still reads.
 fn refuse_before_window(snapshot: &ReadSnapshot, view: &View, clock: &Clock) -> Result<()> {
     let Some(since) = snapshot.window(view.stream)? else { return Ok(()) };
-    let mut is_present = true;
+    // Carried rows are written long after the moment for which they stand.
+    let (mut is_present, has_rows) = (true, view.upcasts.cut.as_ref().is_none_or(|cut| cut.is_within(clock)));
     for (number, head) in snapshot.lanes(Some(view.stream))? {
         let seq = clock.get(head.lane.site, view.stream, head.lane.lane);
-        if snapshot.event_up_to(number, seq)?.is_some_and(|event| event.hlc >= since) {
+        if has_rows && snapshot.event_up_to(number, seq)?.is_some_and(|event| event.hlc >= since) {
             return Ok(());
         }
         is_present &= seq == head.last.seq;

@@ -1,7 +1,8 @@
 //! Stored events as a view reads them.
 
 use gundb_core::fold::{EventPosition, REVERTED};
-use gundb_core::view::{EventView, ReadEvent, reverted_by};
+use gundb_core::tracked::CARRIED;
+use gundb_core::view::{EventView, ReadEvent, Reading, reverted_by};
 use gundb_core::{Event, Json, Limits};
 use uuid::Uuid;
 
@@ -15,7 +16,11 @@ pub fn mark(event: &Event) -> EventPosition {
 }
 
 pub fn read(view: &View, event: &Event) -> Result<ReadEvent> {
-    let reading = with_view_of(event, |seen| view.upcasts.read(&view.parsed, seen))?;
+    let reading = match event.kind.as_str() {
+        // A reducer is given stored events, in their order.
+        CARRIED if view.is_reduced() => Reading::NotTaken,
+        _ => with_view_of(event, |seen| view.upcasts.read_at(&view.parsed, seen, &mark(event)))?,
+    };
     Ok(ReadEvent { id: event.id, mark: mark(event), reading })
 }
 

@@ -1,11 +1,13 @@
 //! Reverts: events that remove other events from all folds, here and at every site that they reach.
 
 use gundb_core::fold::{REVERTED, revert_id, reverts_of};
+use gundb_core::retention::refuse_final;
 use serde_json::json;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::reader::Reader;
+use crate::store::transaction::now_ms;
 use crate::store::{Appended, Edge, New, append};
 
 impl Edge {
@@ -52,6 +54,7 @@ impl Edge {
                     expected_version: None,
                 });
             }
+            refuse_final(writing, &stream, &ids, now_ms())?;
             // An event and its last revert, if both are given, lead to the same new event.
             new.sort_by_key(|new| new.id);
             new.dedup_by_key(|new| new.id);

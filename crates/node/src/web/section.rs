@@ -25,7 +25,7 @@ impl Section {
             "consumers" => Section::Consumers,
             "forgotten" => Section::Forgetting,
             "keys" => Section::Devices,
-            "retention" => Section::Streams,
+            "retention" | "disk" => Section::Streams,
             "pending" => Section::Pending,
             _ => Section::Sites,
         }

@@ -51,6 +51,7 @@ impl Export {
             receiver: (SiteId(Uuid::nil()), own.run),
             receiver_accepts: Some(Accept::Any),
             reads_shortened: true,
+            reads_cuts: true,
             blocked: BTreeMap::new(),
             hold_back: None,
             runs_with_base: None,

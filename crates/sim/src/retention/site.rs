@@ -6,9 +6,10 @@ use gundb_core::forget::{Log, NewEvent, Record, UpkeepInput};
 use gundb_core::members::{KnownSites, Members, Statement};
 use gundb_core::retention::{
     Hole, Keeper, Plan, RetainedLog, RetentionError, Setting, Settings, Window, acknowledgement_due, gaps, obsolete,
-    pledges,
+    promises,
 };
 use gundb_core::sync::filter::system_stream;
+use gundb_core::tracked::Cut;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, Limits, Seq, SiteId, StreamId, canonical_text};
 use gundb_replication::Snapshot;
 use gundb_replication::scope::Query;
@@ -86,8 +87,8 @@ impl Site {
                 .expect("memory")
                 .is_some_and(|ms| ms <= input.now_ms)
         {
-            let pledges = pledges(self, &members, &settings, input.now_ms).expect("memory");
-            self.define(Statement::default().with_pledges(pledges).event(self.id, Uuid::nil()));
+            let promises = promises(self, &members, &settings, input.now_ms).expect("memory");
+            self.define(Statement::default().with_promises(promises).event(self.id, Uuid::nil()));
         }
     }
 
@@ -214,11 +215,19 @@ impl RetainedLog for Site {
         Ok(self.retention.since)
     }
 
+    fn cut(&self, _: &str) -> Result<Option<Cut>> {
+        Ok(None)
+    }
+
+    fn is_definer(&self, _: &SiteId) -> Result<bool> {
+        Ok(true)
+    }
+
     fn consumers(&self, _: &str) -> Result<Vec<(String, Clock)>> {
         Ok(self.retention.consumer.iter().map(|done| ("reader".to_owned(), done.clone())).collect())
     }
 
     fn orders(&self, _: StreamId) -> Result<BTreeSet<Dot>> {
-        Ok(self.store.contents().orders_unless_tracked(STREAM).expect("memory").unwrap_or_default())
+        Ok(self.store.contents().orders(STREAM).expect("memory").unwrap_or_default())
     }
 }

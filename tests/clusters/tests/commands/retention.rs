@@ -2,6 +2,7 @@
 
 use super::Store;
 use super::console::log_in_at;
+use crate::scripted::until;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use std::time::{Duration, Instant};
@@ -44,4 +45,33 @@ async fn postgres_site_keeps_events_for_sites_of_both_kinds() {
         let (_web, browser, cookie) = log_in_at(store);
         assert!(browser.page("/streams", &cookie).contains("730 days"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_joins_a_table_at_its_cut_and_shows_all_rows() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let hub = cluster.database("shop").await;
+    hub.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device'), gundb.set_site_name('hub')").await;
+    hub.run(
+        "CREATE TABLE readings (id int PRIMARY KEY, place text, n int); INSERT INTO readings VALUES (1, 'roof', 0)",
+    )
+    .await;
+    hub.run("SELECT gundb.track_table('readings')").await;
+    hub.run("DO $$ BEGIN FOR i IN 1 .. 77 LOOP UPDATE readings SET n = i; COMMIT; END LOOP; END $$").await;
+    until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.readings").await;
+    hub.run("SELECT gundb.close_history('readings', '1 s')").await;
+    until(&hub, "SELECT coalesce(last_cut < now() - interval '1.2 s', false) FROM gundb.retention").await;
+    let till = Store { at: directory.path().join("till").display().to_string() };
+    let code = hub.value(&format!("SELECT gundb.invite('till', '{}')", url(cluster.home(), "device", "shop"))).await;
+    till.says(&["join", &code, "--keep", "readings=1s"]);
+    assert!(holds(&till, 2));
+    let columns = r#"{"place": {"fold": "lww", "value": "place"}, "n": {"fold": "lww", "value": "n"}}"#;
+    till.says(&["view", "create", "copy", "readings", columns, "--begin", "Inserted", "--delete", "Deleted"]);
+    let last = hub.value("SELECT id FROM tracked.readings WHERE data->>'n' = '77' AND type = 'Updated'").await;
+    assert_eq!(till.fails(&["revert", "readings", &last]).0, 5);
+    till.says(&["append", "readings", "Updated", "--key", "1", "--data", r#"{"place": "cellar"}"#]);
+    let row: serde_json::Value = serde_json::from_str(&till.says(&["--json", "view", "show", "copy"])).expect("JSON");
+    assert_eq!((row["place"].as_str(), row["n"].to_string().trim_matches('"')), (Some("cellar"), "77"));
+    till.says(&["sync", "--once"]);
+    until(&hub, "SELECT (place, n) = ('cellar', 77) FROM readings").await;
 }

@@ -7,6 +7,7 @@ use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Reque
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
 use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, SiteId, StreamId};
 use gundb_trust::{Expected, Key};
 use uuid::Uuid;
@@ -126,6 +127,14 @@ macro_rules! log {
 
             fn since(&self, stream: &str) -> Result<Option<Hlc>> {
                 self.parts().0.window(StreamId::of_name(stream))
+            }
+
+            fn cut(&self, stream: &str) -> Result<Option<Cut>> {
+                self.parts().0.cut(StreamId::of_name(stream))
+            }
+
+            fn is_definer(&self, site: &SiteId) -> Result<bool> {
+                self.parts().0.is_definer(&site.0)
             }
 
             fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {

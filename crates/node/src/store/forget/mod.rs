@@ -16,6 +16,7 @@ use std::time::Duration;
 use gundb_core::SiteId;
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, LogMut, Request, Target};
 use gundb_core::members::Members;
+use gundb_core::retention::cut_to_restore;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::TABLE_TRACKED;
 use gundb_trust::Key;
@@ -55,7 +56,13 @@ impl Edge {
     /// Appends the content of an order anew. Returns the number of new events.
     pub fn restore_forgotten(&self, id: Uuid) -> Result<u64> {
         self.writer.call(true, move |writing| {
-            steered(writing, id)?.iter().map(|request| Ok(forget::restore(writing, request)?.len() as u64)).sum()
+            let mut count = 0;
+            for request in &steered(writing, id)? {
+                let stream = writing.state.definitions.name(request.first.dot.stream).unwrap_or_default();
+                let cut = cut_to_restore(writing, stream, request)?;
+                count += forget::restore_under(writing, request, cut.as_ref())?.len() as u64;
+            }
+            Ok(count)
         })
     }
 

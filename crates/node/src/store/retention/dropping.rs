@@ -30,6 +30,8 @@ impl StoreTransaction<'_, '_> {
         let views = Vec::from_iter(self.state.views.of_stream(StreamId::of_name(stream)).cloned());
         let mut plan = self.retention_plan(stream)?;
         plan.since = views.iter().map(|view| view.upcasts.since).fold(plan.since.min(self.since(stream)?), Option::min);
+        plan.limit_to(self.cut(stream)?.as_ref());
+        views.iter().for_each(|view| plan.limit_to(view.upcasts.cut.as_ref()));
         let (removals, mut are_views_changed) = (plan.removals(self, EVENTS_AT_ONCE)?, false);
         if self.state.run.take_if(|run| removals.iter().any(|removal| removal.is_of_run(run.number()))).is_some() {
             self.run()?;

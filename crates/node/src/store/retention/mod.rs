@@ -13,7 +13,7 @@ mod upkeep;
 use std::time::Duration;
 
 use gundb_core::forget::LogMut;
-use gundb_core::retention::{self, RetentionError, Setting, Settings};
+use gundb_core::retention::{self, Final, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Hlc, StreamId, StreamName};
 use gundb_trust::signatures::new_hellos;
@@ -41,15 +41,21 @@ pub struct NewRetention {
 
 impl From<RetentionError> for Error {
     fn from(error: RetentionError) -> Error {
-        use RetentionError::{Definitions, Itself, Keep, Tracked, Views};
+        use RetentionError::{Definitions, Itself, Keep, Views};
         let (kind, hint) = match error {
-            Definitions | Tracked | Keep | Itself => (Kind::Invalid, error.hint()),
+            Definitions | Keep | Itself => (Kind::Invalid, error.hint()),
             Views(_) => {
                 (Kind::Conflict, Some("If that is what you want, run gundb stream retain with --shrink-views."))
             }
             _ => (Kind::Conflict, error.hint()),
         };
         hint.into_iter().fold(Error::new(kind, format!("cannot set the retention: {error}")), Error::hint)
+    }
+}
+
+impl From<Final> for Error {
+    fn from(error: Final) -> Error {
+        Error::new(Kind::Conflict, error.to_string()).hint(Final::HINT)
     }
 }
 

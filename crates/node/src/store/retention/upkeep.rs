@@ -6,6 +6,7 @@ use gundb_core::StreamId;
 use gundb_core::forget::{LogMut, UpkeepInput};
 use gundb_core::retention::{self, Plan, RetainedLog, Setting, Settings};
 use gundb_core::sync::filter::system_stream;
+use gundb_core::tracked::Cut;
 
 use crate::error::Result;
 use crate::store::forget::{members, requests};
@@ -37,8 +38,8 @@ impl StoreTransaction<'_, '_> {
         let due_ms = retention::acknowledgement_due(self, &members, &settings, &input)?;
         let due_in_ms = due_ms.map(|due_ms| due_ms.saturating_sub(input.now_ms));
         if due_in_ms == Some(0) {
-            let pledges = retention::pledges(self, &members, &settings, input.now_ms)?;
-            let statement = members.statement(&requests(self, &members)?).with_pledges(pledges);
+            let promises = retention::promises(self, &members, &settings, input.now_ms)?;
+            let statement = members.statement(&requests(self, &members)?).with_promises(promises);
             self.append(system_stream(), vec![statement.event(self.state.site, uuid_v7(now_ms())?)])?;
         }
         let held = settings.own().filter(|setting| self.group_of(setting.stream_id()).is_some());
@@ -46,17 +47,18 @@ impl StoreTransaction<'_, '_> {
         Ok((held.map(|setting| setting.stream.clone()).collect(), pause_ms))
     }
 
-    /// Moves the window of a stream if that is due, and rebuilds its views.
-    pub(in crate::store) fn move_window(&mut self, stream: &str) -> Result<()> {
-        let (since, key) = (self.retention_plan(stream)?.since, meta_keys::since(StreamId::of_name(stream)));
-        if since != self.since(stream)? {
-            match since {
-                Some(since) => self.put_meta(&key, &since.to_bits().to_be_bytes())?,
+    /// Moves the window of a stream if that is due, and rebuilds its views. Returns true if they wait for a cut.
+    pub(in crate::store) fn move_window(&mut self, stream: &str) -> Result<bool> {
+        let (plan, key) = (self.retention_plan(stream)?, meta_keys::since(StreamId::of_name(stream)));
+        if plan.since != self.since(stream)? || plan.cut != self.cut(stream)? {
+            let cut = plan.cut.as_ref().map(Cut::text).unwrap_or_default();
+            match plan.since {
+                Some(since) => self.put_meta(&key, &[&since.to_bits().to_be_bytes(), cut.as_bytes()].concat())?,
                 None => self.remove_meta(&key)?,
             }
             self.learn()?;
         }
-        rebuild_outdated(self)
+        rebuild_outdated(self).map(|()| plan.awaits_cut())
     }
 
     pub(super) fn retention_plan(&self, stream: &str) -> Result<Plan> {

@@ -66,6 +66,7 @@ impl<'a> Context<'a> {
         match event.kind.as_str() {
             REVERTED => html! { span.system { "Revert" } },
             FORGOTTEN => html! { span.system { "Order to forget" } },
+            "gundb.Carried" => html! { span.system { "Carried over a cut" } },
             "gundb.Yielded" => html! { span.system { "Cleared after a clash" } },
             kind => short_name(kind),
         }

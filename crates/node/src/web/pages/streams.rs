@@ -80,7 +80,10 @@ fn retention(streams: &[&RetainedStream]) -> Markup {
     let row = |one: &&RetainedStream| {
         vec![
             stream_link(&one.stream),
-            one.keep_ms.map_or_else(|| faint("drops no more"), |keep_ms| html! { (interval(keep_ms)) }),
+            one.keep_ms.map_or_else(
+                || faint(if one.since_ms.is_some() { "drops no more" } else { "all" }),
+                |keep_ms| html! { (interval(keep_ms)) },
+            ),
             one.kept_by.as_deref().map_or_else(|| faint("none"), name),
             html! { (one.since_ms.map(moment).unwrap_or_default()) },
             one.held_up_by.as_deref().map(name).unwrap_or_default(),

@@ -82,6 +82,8 @@ impl Problem {
             "consumers" => ("A consumer needs attention", true),
             "forgotten" => ("An order to forget needs attention", false),
             "retention" if finding.status == Status::Critical => ("Events are missing that a peer has dropped", false),
+            "disk" if finding.status == Status::Warning => ("The disk is filling up", false),
+            "retention" if finding.message.contains("not complete here") => ("A table has not fully arrived", false),
             "retention" => ("Old events are not being dropped", false),
             "keys" => ("A key or a revocation needs attention", false),
             _ => return Problem { link, ..problem },

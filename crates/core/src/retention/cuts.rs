@@ -1,0 +1,84 @@
+//! The cuts of a table, and those that a site follows.
+//!
+//! Invariant: a site follows a cut only if it holds the carried rows, and the cut covers all of its holes.
+
+use uuid::Uuid;
+
+use super::{Hole, RetainedLog};
+use crate::forget::{ForgetError, NewEvent, Request};
+use crate::sync::filter::system_stream;
+use crate::tracked::Cut;
+use crate::{Clock, StreamId};
+
+/// Type of the definitions of cuts.
+pub const HISTORY_CUT: &str = "HistoryCut";
+
+/// Cuts of one table, the oldest first.
+#[derive(Debug, Clone, Default)]
+pub struct Cuts(pub Vec<Cut>);
+
+impl Cuts {
+    /// Returns the key of the definitions of a stream's cuts.
+    pub fn key(stream: StreamId) -> String {
+        format!("cut/{stream}")
+    }
+
+    /// Returns the definition of a cut whose rows are written. `held` are the events of its stream.
+    pub fn event(draft: &Cut, held: &Clock, id: Uuid) -> NewEvent {
+        let data = Cut { further: held.difference(&draft.covered), ..draft.clone() }.text();
+        NewEvent { id, kind: HISTORY_CUT.to_owned(), key: Some(Cuts::key(draft.stream)), data, meta: "{}".to_owned() }
+    }
+
+    /// Reads the data of a stream's definitions that count.
+    pub fn of(stream: StreamId, texts: impl IntoIterator<Item = String>) -> Cuts {
+        let cuts = texts.into_iter().filter_map(|text| Cut::parse(&text));
+        let mut cuts = Vec::from_iter(cuts.filter(|cut| cut.stream == stream));
+        cuts.sort_by_key(Cut::rank);
+        Cuts(cuts)
+    }
+
+    /// Reads the cuts of the sites whose definitions count, and the one that views follow.
+    pub fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<Cuts, L::Error> {
+        let (id, mut texts) = (StreamId::of_name(stream), Vec::new());
+        for event in log.events_of_key(system_stream(), &Cuts::key(id), usize::MAX)? {
+            if event.kind == HISTORY_CUT && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
+                texts.push(event.data);
+            }
+        }
+        Ok(Cuts::of(id, texts.into_iter().chain(log.cut(stream)?.as_ref().map(Cut::text))))
+    }
+
+    /// Returns the cuts that a site with these events and holes can follow.
+    pub fn usable(self, held: &Clock, holes: &[Hole]) -> impl DoubleEndedIterator<Item = Cut> {
+        self.0.into_iter().filter(|cut| cut.is_within(held) && uncovered(Some(cut), holes).is_none())
+    }
+
+    /// Returns the cut that a table is to follow in place of its present one.
+    pub fn next(self, present: Option<&Cut>, held: &Clock, holes: &[Hole]) -> Option<Cut> {
+        let is_better = |cut: &Cut| Some(cut.rank()) > present.map(Cut::rank) || uncovered(present, holes).is_some();
+        self.usable(held, holes).next_back().filter(is_better)
+    }
+}
+
+/// Returns a hole for whose events no carried row of a cut stands. While there is one, the table's rows are not known.
+pub fn uncovered<'a>(cut: Option<&Cut>, holes: &'a [Hole]) -> Option<&'a Hole> {
+    holes.iter().find(|hole| hole.is_taken() && cut.is_none_or(|cut| !cut.covered.covers(&hole.last())))
+}
+
+/// Returns the cut under which the events of a request gave their row. Later cuts do not carry that row.
+pub fn cut_to_restore<L: RetainedLog<Error: From<ForgetError>>>(
+    log: &L,
+    stream: &str,
+    request: &Request,
+) -> Result<Option<Cut>, L::Error> {
+    let cuts = Cuts::read(log, stream)?;
+    if cuts.0.is_empty() {
+        return Ok(None);
+    }
+    let (order, held) = (&request.first, log.clock()?);
+    let holes = log.holes(Some(order.dot.stream))?;
+    match cuts.usable(&held, &holes).rfind(|cut| !cut.knows(&order.dot)) {
+        None if uncovered(None, &holes).is_some() => Err(ForgetError::Gone(order.request).into()),
+        cut => Ok(cut),
+    }
+}

@@ -1,0 +1,78 @@
+//! The cuts of tracked tables that this site follows.
+//!
+//! Unsafe: a lookup without a statement.
+
+use super::retention::{holes, retains, write};
+use crate::catalog::{StreamTable, lookup, streams, tracked_at};
+use crate::error::{Result, internal};
+use crate::pg::datum::bytes_of;
+use crate::pg::spi::arg;
+use gundb_core::retention::{Hole, uncovered};
+use gundb_core::tracked::Cut;
+use gundb_core::{SiteId, StreamId};
+
+/// The use that this site has for a cut.
+#[derive(Clone, Copy)]
+pub enum CutFor {
+    /// The table follows it.
+    Rows,
+    /// Views and looking back begin at it, and the events that it covers may be gone.
+    Window,
+    /// This site is writing its carried rows.
+    Draft,
+}
+
+impl CutFor {
+    fn name(self) -> &'static str {
+        match self {
+            CutFor::Rows => "rows",
+            CutFor::Window => "window",
+            CutFor::Draft => "draft",
+        }
+    }
+}
+
+/// Returns a stream's cut for a purpose, in the active snapshot.
+pub fn cut(stream: StreamId, purpose: CutFor) -> Result<Option<Cut>> {
+    let (stream, mut found) = (SiteId(stream.0), None);
+    // SAFETY: values of type text.
+    let text = |value: Option<_>| String::from_utf8_lossy(value.map_or(&[], |value| unsafe { bytes_of(value) }));
+    let note = |[_, name, cut]: [_; 3]| {
+        if text(name) == purpose.name() {
+            found = Some(Cut::parse(&text(cut)).ok_or_else(|| internal("a row of gundb.stream_cut is damaged"))?);
+        }
+        Ok(())
+    };
+    if retains()? {
+        // SAFETY: the first column of the table and its index.
+        unsafe { lookup::each(("stream_cut", "stream_cut_pkey"), vec![lookup::is_site(0, &stream)], note)? };
+    }
+    Ok(found)
+}
+
+pub fn set_cut(stream: StreamId, purpose: CutFor, cut: Option<&Cut>) -> Result<()> {
+    let (stream, purpose) = (arg::uuid(stream.0.as_bytes()), arg::text(purpose.name()));
+    let upsert =
+        "INSERT INTO gundb.stream_cut VALUES ($1, $2, $3) ON CONFLICT (stream, purpose) DO UPDATE SET cut = $3";
+    match cut {
+        Some(cut) => write(upsert, &[stream, purpose, arg::text(&cut.text())]),
+        None => write("DELETE FROM gundb.stream_cut WHERE (stream, purpose) = ($1, $2)", &[stream, purpose]),
+    }
+}
+
+/// Returns a hole in a table's history for which no cut stands yet, in the active snapshot.
+pub fn awaited_cut(stream: StreamId) -> Result<Option<Hole>> {
+    let holes = holes(Some(stream))?;
+    Ok(if holes.is_empty() { None } else { uncovered(cut(stream, CutFor::Rows)?.as_ref(), &holes).copied() })
+}
+
+/// Returns the histories of tables that have such a hole.
+pub fn awaiting_cuts() -> Result<Vec<(StreamTable, Hole)>> {
+    let (holes, mut found) = (holes(None)?, Vec::new());
+    for table in if holes.is_empty() { Vec::new() } else { streams()? } {
+        if holes.iter().any(|hole| hole.anchor.stream == table.stream) && tracked_at(&table.name)?.is_some() {
+            found.extend(awaited_cut(table.stream)?.map(|hole| (table, hole)));
+        }
+    }
+    Ok(found)
+}

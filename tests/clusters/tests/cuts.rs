@@ -1,0 +1,209 @@
+//! Cuts of a tracked table whose history is closed after one second. `docs/proof.md` lists the cases.
+
+use crate::retention::{SETTINGS, dial, is_held_up, site};
+use crate::scripted::until;
+use gundb_clusters::{Cluster, Postgres, Session, Stop};
+
+const TABLE: &str = "CREATE TABLE stock (id int PRIMARY KEY, name text, qty int NOT NULL DEFAULT 0)";
+const TRACK: &str = "SELECT gundb.track_table_with('stock', sum => '{qty}')";
+const CLOSE: &str = "SELECT gundb.close_history('stock', '1 s')";
+const KEEP: &str = "SELECT gundb.set_retention('stock', '1 s', 'hub', shrink_views => true)";
+const ROWS: &str = "SELECT string_agg(concat_ws(':', id, name, qty), ' ' ORDER BY id) FROM stock";
+const IS_CUT: &str = "SELECT coalesce(bool_and(last_cut > (SELECT max(hlc::timestamptz) FROM tracked.stock WHERE type = 'Updated')), false)
+                        FROM gundb.retention";
+const HAS_DROPPED: &str = "SELECT count(*) = 0 FROM tracked.stock WHERE type = 'Inserted'";
+
+/// Returns a site with the rows 1 to 3.
+async fn hub(server: &Cluster) -> Session {
+    let hub = site(server, "hub").await;
+    hub.run(&format!("{TABLE}; INSERT INTO stock SELECT i, 'a' FROM generate_series(1, 3) i; {TRACK}")).await;
+    hub
+}
+
+async fn shop(server: &Cluster, name: &str, with: &str) -> Session {
+    let shop = site(server, name).await;
+    shop.run(&format!("{TABLE}; {}; {with}", dial(server, "hub"))).await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    shop.run(TRACK).await;
+    shop
+}
+
+/// Adds 10 to each row, in as many events.
+async fn sell(site: &Session) {
+    site.run("DO $$ BEGIN FOR i IN 1 .. 10 LOOP UPDATE stock SET qty = qty + 1; COMMIT; END LOOP; END $$").await;
+}
+
+async fn all_show(sites: &[&Session], rows: &str) {
+    for site in sites {
+        until(site, &format!("SELECT ({ROWS}) IS NOT DISTINCT FROM '{rows}'")).await;
+        assert_eq!(site.number("SELECT sum(differing) FROM gundb.self_check()").await, 0);
+        assert_eq!(site.number("SELECT count(*) FROM gundb.verify()").await, 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn table_and_its_read_copy_keep_their_rows_where_history_is_dropped_or_never_comes() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let north = shop(&server, "north", "").await;
+    let columns = r#"{"name": {"fold": "lww", "value": "name"}, "qty": {"fold": "sum", "value": "\"gundb.add\".qty"}}"#;
+    for site in [&hub, &north] {
+        site.run(&format!("SELECT gundb.create_view('copy', 'stock', '{columns}', delete => '{{Deleted}}')")).await;
+        site.run("SELECT gundb.set_view_begin('copy', '{Inserted}')").await;
+    }
+    let before = hub.value("SELECT gundb.site_clock()").await;
+    hub.run("DELETE FROM stock WHERE id = 3").await;
+    sell(&hub).await;
+    sell(&north).await;
+    all_show(&[&hub, &north], "1:a:20 2:a:20").await;
+    assert_eq!(north.refusal(KEEP).await, "55000");
+    hub.run(CLOSE).await;
+    until(&north, "SELECT count(*) > 0 FROM gundb.retention WHERE closed_by = 'hub' AND last_cut IS NOT NULL").await;
+    north.run(KEEP).await;
+    until(&north, HAS_DROPPED).await;
+    let revert =
+        "SELECT gundb.revert('stock', ARRAY(SELECT id FROM tracked.stock WHERE type = 'TYPE' ORDER BY hlc LIMIT 1))";
+    for (site, kind) in [(&hub, "Deleted"), (&north, "Updated"), (&north, "gundb.Carried")] {
+        assert_eq!(site.refusal(&revert.replace("TYPE", kind)).await, "55000");
+    }
+    let then = format!("SELECT count(*) FROM gundb.view_at(NULL::stock, '{before}'::gundb.clock)");
+    assert_eq!((hub.value(&then).await, north.refusal(&then).await), ("3".to_owned(), "GD007".to_owned()));
+
+    // A stale copy gives the row whose delete is closed.
+    let south = shop(&server, "south", &format!("{KEEP}; INSERT INTO stock VALUES (3, 'a')")).await;
+    assert_eq!(south.value("SELECT count(*) FROM tracked.stock WHERE type IN ('Inserted', 'Deleted')").await, "1");
+    south.run("UPDATE stock SET name = 'b', qty = qty + 1 WHERE id = 1; DELETE FROM stock WHERE id = 2").await;
+    all_show(&[&hub, &north, &south], "1:b:21 3:a:0").await;
+    for site in [&hub, &north] {
+        until(site, "SELECT string_agg(concat_ws(':', key, name, qty), ' ' ORDER BY key) = '1:b:21 3:a:0' FROM copy")
+            .await;
+        assert_eq!(site.rows("SELECT * FROM gundb.check_view('stock')").await, [[""; 2]; 0]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retired_site_returns_with_old_writes_and_all_tables_agree() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let ship = shop(&server, "ship", "").await;
+    ship.run("SELECT gundb.pause_peer('hub')").await;
+    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    ship.run("UPDATE stock SET name = 'ship', qty = 5 WHERE id <> 2").await;
+    ship.run("SELECT gundb.revert('stock', ARRAY(SELECT id FROM tracked.stock WHERE key = '2'))").await;
+    hub.run("DELETE FROM stock WHERE id = 3; UPDATE stock SET name = 'hub'").await;
+    sell(&hub).await;
+    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('stock', '1 s')")).await;
+    is_held_up(&hub, "site ship").await;
+    hub.run("SELECT gundb.retire_site('ship')").await;
+    until(&hub, IS_CUT).await;
+    until(&hub, HAS_DROPPED).await;
+    ship.run("SELECT gundb.resume_peer('hub')").await;
+    until(&ship, "SELECT status = 'CRITICAL' FROM gundb.check_health('retention')").await;
+    ship.run("SELECT gundb.accept_gap('stock')").await;
+    all_show(&[&hub, &ship], "1:ship:15 2:hub:10").await;
+    assert!(hub.value("SELECT problem FROM gundb.check_view('stock')").await.ends_with("is in closed history"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_goes_on_after_a_crash_within_a_cut_and_within_dropping() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let mut hub = hub(&server).await;
+    hub.run("INSERT INTO stock SELECT i, 'a' FROM generate_series(4, 300) i").await;
+    sell(&hub).await;
+    until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.stock").await;
+    // The table is empty after a crash, so the worker hangs until then.
+    hub.run(
+        "CREATE UNLOGGED TABLE trap ();
+         CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+             PERFORM pg_sleep(600) FROM public.trap WHERE coalesce(NEW.key, OLD.key) = '99'; RETURN NULL;
+         END $$;
+         CREATE TRIGGER hang AFTER INSERT OR DELETE ON tracked.stock FOR EACH ROW EXECUTE FUNCTION hang()",
+    )
+    .await;
+    let (rows, carried) = (hub.value(ROWS).await, "SELECT count(*) FROM tracked.stock WHERE type = 'gundb.Carried'");
+    for (begin, is_done) in [(CLOSE, IS_CUT), ("SELECT gundb.set_retention('stock', '1 s')", HAS_DROPPED)] {
+        hub.run(&format!("INSERT INTO trap DEFAULT VALUES; {begin}")).await;
+        until(&hub, "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'").await;
+        assert!(hub.number(carried).await > 0);
+        all_show(&[&hub], &rows).await;
+        server.stop(Stop::Immediate);
+        server.launch();
+        hub = server.connect("hub").await;
+        until(&hub, is_done).await;
+        assert_eq!(hub.number(carried).await, 300);
+        all_show(&[&hub], &rows).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn carried_row_is_forgotten_by_an_order_that_did_not_know_it_and_can_be_restored() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    hub.run("UPDATE stock SET name = 'Ada' WHERE id = 1").await;
+    sell(&hub).await;
+    let ship = shop(&server, "ship", "").await;
+    ship.run("SELECT gundb.pause_peer('hub')").await;
+    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    ship.run("SELECT gundb.forget('stock', '1')").await;
+    until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.stock").await;
+    hub.run(&format!("SELECT gundb.retire_site('ship'); {CLOSE}")).await;
+    until(&hub, IS_CUT).await;
+    ship.run("SELECT gundb.resume_peer('hub')").await;
+    for site in [&hub, &ship] {
+        until(site, IS_CUT).await;
+        until(site, "SELECT count(*) = 0 FROM tracked.stock e WHERE e::text LIKE '%Ada%'").await;
+    }
+    all_show(&[&hub, &ship], "2:a:10 3:a:10").await;
+    hub.run("SELECT gundb.set_retention('stock', '1 s')").await;
+    until(&hub, HAS_DROPPED).await;
+    hub.run("UPDATE stock SET qty = qty + 1").await;
+    let order = hub.value("SELECT gundb.forget('stock', '2')").await;
+    sell(&hub).await;
+    until(&hub, "SELECT last_cut > (SELECT max(hlc::timestamptz) FROM tracked.stock WHERE type = 'gundb.Forgotten') FROM gundb.retention").await;
+    all_show(&[&hub], "3:a:21").await;
+    hub.run(&format!("SELECT gundb.restore_forgotten('{order}')")).await;
+    all_show(&[&hub, &ship], "2:a:11 3:a:21").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_that_lacks_a_column_of_crdt_values_makes_no_cut_and_another_takes_over() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let north = shop(&server, "north", "").await;
+    north.run("ALTER TABLE stock ADD tags gundb.or_set").await;
+    sell(&north).await;
+    all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
+    hub.run(CLOSE).await;
+    is_held_up(&hub, "column \"tags\" has CRDT values at only some sites").await;
+    until(&north, "SELECT count(*) = 1 FROM gundb.retention").await;
+    north.run(CLOSE).await;
+    until(&hub, "SELECT closed_by = 'north' AND last_cut IS NOT NULL AND held_up_by IS NULL FROM gundb.retention")
+        .await;
+    all_show(&[&hub, &north], "1:a:10 2:a:10 3:a:10").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn table_with_holes_is_pending_and_keeps_its_rows_until_the_carried_rows_have_come() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    hub.run(CLOSE).await;
+    let ship = shop(&server, "ship", "").await;
+    ship.run(KEEP).await;
+    ship.run(
+        "ALTER TABLE tracked.stock ADD CONSTRAINT slow CHECK (type <> 'gundb.Carried'); SELECT gundb.pause_peer('hub')",
+    )
+    .await;
+    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    hub.run("DELETE FROM stock WHERE id = 3").await;
+    sell(&hub).await;
+    hub.run("SELECT gundb.retire_site('ship')").await;
+    until(&hub, "SELECT coalesce(last_cut < now() - interval '1.2 s', false) FROM gundb.retention").await;
+    ship.run("SELECT gundb.resume_peer('hub')").await;
+    until(&ship, "SELECT count(*) = 1 FROM gundb.pending WHERE kind = 'history' AND view = 'stock'::regclass").await;
+    assert_eq!(ship.refusal(TRACK).await, "55000");
+    ship.run("INSERT INTO stock VALUES (4, 'new')").await;
+    all_show(&[&ship], "1:a:0 2:a:0 3:a:0 4:new:0").await;
+    ship.run("ALTER TABLE tracked.stock DROP CONSTRAINT slow").await;
+    all_show(&[&hub, &ship], "1:a:10 2:a:10 4:new:0").await;
+    until(&ship, "SELECT count(*) = 0 FROM gundb.pending").await;
+}
