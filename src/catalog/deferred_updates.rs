@@ -60,13 +60,17 @@ pub fn late_keys(view: i32) -> Result<BTreeSet<Vec<u8>>> {
 }
 
 /// Returns those [`late_keys`] that are due for a retry. The pauses between failed tries grow to 45 s.
-pub fn late_keys_due(view: i32) -> Result<BTreeSet<Vec<u8>>> {
+///
+/// Keys that were never tried come first, then the others by the time of their last try. The worker may have time for
+/// only one refused key, and that key may be due again when the worker returns.
+pub fn late_keys_due(view: i32) -> Result<Vec<Vec<u8>>> {
     as_owner(|| {
         spi::connect(|spi| {
             let args = [arg::of(pg_sys::INT4OID, Some(view.into())), arg::int8(RETRY_PAUSE_MAX.as_secs() as i64)];
             let rows = spi.run(
                 "SELECT key FROM gundb.view_late WHERE view = $1 GROUP BY key
-                 HAVING min(tries) = 0 OR max(tried) < pg_catalog.now() - least(max(tries), $2) * interval '1 s'",
+                 HAVING min(tries) = 0 OR max(tried) < pg_catalog.now() - least(max(tries), $2) * interval '1 s'
+                  ORDER BY max(tried) FILTER (WHERE tries > 0) NULLS FIRST, key",
                 &args,
                 Mode::Read,
                 0,

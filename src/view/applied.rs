@@ -171,9 +171,10 @@ unsafe fn apply_deferred_to(
     origin: Origin,
 ) -> Result<usize> {
     let late = || spi::with_latest_snapshot(|| catalog::late_keys(view.number));
+    // Callers that wait for keys must lock them in ascending order. The worker skips busy keys, so any order is safe.
     let (due, patience) = match origin {
         Origin::Applied => (spi::with_latest_snapshot(|| catalog::late_keys_due(view.number))?, LockTimeout::Short),
-        Origin::Own | Origin::Retried => (late()?, LockTimeout::Session),
+        Origin::Own | Origin::Retried => (Vec::from_iter(late()?), LockTimeout::Session),
     };
     if due.is_empty() {
         return Ok(0);
