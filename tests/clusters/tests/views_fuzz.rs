@@ -299,6 +299,19 @@ async fn assert_sound(session: &Session, when: &str) {
     assert_eq!(session.number(lost).await, 0, "states of no view {when}");
 }
 
+/// Describes the pending events and the server's processes, for the message of a failure.
+async fn pending_and_activity(session: &Session) -> String {
+    let pending = "SELECT kind, view, key, sqlstate, reason, tries, count(*), now() - min(since) AS age
+                     FROM gundb.pending GROUP BY 1, 2, 3, 4, 5, 6 ORDER BY 1, 2, 3";
+    let activity = "SELECT pid, datname, backend_type, state, wait_event, pg_blocking_pids(pid),
+                           now() - xact_start AS age, left(query, 200) AS query FROM pg_stat_activity";
+    let mut lines = Vec::new();
+    for query in [pending, activity] {
+        lines.extend(session.rows(&format!("SELECT row_to_json(r) FROM ({query}) r")).await.concat());
+    }
+    lines.join("\n")
+}
+
 async fn round(cluster: &Arc<Cluster>, number: usize, random: &mut fastrand::Rng) {
     let (here, there) = (format!("here_{number}"), format!("there_{number}"));
     let functions: String =
@@ -337,7 +350,7 @@ async fn round(cluster: &Arc<Cluster>, number: usize, random: &mut fastrand::Rng
     let busy = "SELECT count(*) FROM gundb.pending WHERE kind = 'key' AND sqlstate = '55P03'";
     let until = Instant::now() + PATIENCE;
     while session.number(busy).await > 0 {
-        assert!(Instant::now() < until, "keys stay busy");
+        assert!(Instant::now() < until, "keys stay busy\n{}", pending_and_activity(&session).await);
         sleep(Duration::from_millis(50)).await;
     }
     assert_sound(&session, "at the end").await;
