@@ -128,6 +128,15 @@ def test_create_all_tracks_declared_classes(site: Engine) -> None:
         assert [row.price for row in gundb.view_at(session, Product, clock=before)] == [40]
 
 
+def test_tracked_class_gets_a_retention_once_its_history_is_closed(site: Engine) -> None:
+    Base.metadata.create_all(site)
+    with Session(site) as session:
+        gundb.close_history(session, Product, timedelta(days=90))
+        gundb.set_retention(session, Product, timedelta(days=200))
+        session.commit()
+    assert sql(site, "SELECT closed_after, keep FROM gundb.retention") == [(timedelta(days=90), timedelta(days=200))]
+
+
 def test_create_all_leaves_tracked_tables_alone(site: Engine) -> None:
     Base.metadata.create_all(site)
     sql(site, "INSERT INTO product VALUES (1, 'Lamp', 40, 10)")

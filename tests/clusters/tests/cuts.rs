@@ -66,7 +66,7 @@ async fn table_and_its_read_copy_keep_their_rows_where_history_is_dropped_or_nev
     for (site, kind) in [(&hub, "Deleted"), (&north, "Updated"), (&north, "gundb.Carried")] {
         assert_eq!(site.refusal(&revert.replace("TYPE", kind)).await, "55000");
     }
-    let then = format!("SELECT count(*) FROM gundb.view_at(NULL::stock, '{before}'::gundb.clock)");
+    let then = format!("SELECT count(*) FROM gundb.view_at(NULL::stock, clock => '{before}')");
     assert_eq!((hub.value(&then).await, north.refusal(&then).await), ("3".to_owned(), "GD007".to_owned()));
 
     // A stale copy gives the row whose delete is closed.
@@ -87,7 +87,7 @@ async fn retired_site_returns_with_old_writes_and_all_tables_agree() {
     let hub = hub(&server).await;
     let ship = shop(&server, "ship", "").await;
     ship.run("SELECT gundb.pause_peer('hub')").await;
-    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
     ship.run("UPDATE stock SET name = 'ship', qty = 5 WHERE id <> 2").await;
     ship.run("SELECT gundb.revert('stock', ARRAY(SELECT id FROM tracked.stock WHERE key = '2'))").await;
     hub.run("DELETE FROM stock WHERE id = 3; UPDATE stock SET name = 'hub'").await;
@@ -143,7 +143,7 @@ async fn carried_row_is_forgotten_by_an_order_that_did_not_know_it_and_can_be_re
     sell(&hub).await;
     let ship = shop(&server, "ship", "").await;
     ship.run("SELECT gundb.pause_peer('hub')").await;
-    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
     ship.run("SELECT gundb.forget('stock', '1')").await;
     until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.stock").await;
     hub.run(&format!("SELECT gundb.retire_site('ship'); {CLOSE}")).await;
@@ -170,7 +170,7 @@ async fn site_that_lacks_a_column_of_crdt_values_makes_no_cut_and_another_takes_
     let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
     let hub = hub(&server).await;
     let north = shop(&server, "north", "").await;
-    north.run("ALTER TABLE stock ADD tags gundb.or_set").await;
+    north.run("ALTER TABLE stock ADD tags gundb.set").await;
     sell(&north).await;
     all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
     hub.run(CLOSE).await;
@@ -193,7 +193,7 @@ async fn table_with_holes_is_pending_and_keeps_its_rows_until_the_carried_rows_h
         "ALTER TABLE tracked.stock ADD CONSTRAINT slow CHECK (type <> 'gundb.Carried'); SELECT gundb.pause_peer('hub')",
     )
     .await;
-    until(&ship, "SELECT state = 'paused' FROM gundb.peer_status").await;
+    until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
     hub.run("DELETE FROM stock WHERE id = 3").await;
     sell(&hub).await;
     hub.run("SELECT gundb.retire_site('ship')").await;

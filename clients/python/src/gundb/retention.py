@@ -1,4 +1,4 @@
-"""Retention: lets a site drop the old events of a stream."""
+"""Retention: lets a site drop the old events of a stream, or of a tracked class."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, overload
 
 from sqlalchemy import text
 
-from gundb.base import run
+from gundb.base import qualified, run
 from gundb.stream import EventStream
 
 if TYPE_CHECKING:
@@ -16,12 +16,23 @@ if TYPE_CHECKING:
 
 SET_RETENTION = text("SELECT gundb.set_retention(:name, CAST(:keep AS interval), CAST(:kept_by AS text), :shrink)")
 ACCEPT_GAP = text("SELECT gundb.accept_gap(:name)")
+CLOSE_HISTORY = text("SELECT gundb.close_history(CAST(:table AS regclass), CAST(:after AS interval))")
+STREAM_OF_TABLE = text('SELECT stream FROM gundb.tracked_table WHERE "table" = CAST(:table AS regclass)')
+
+
+def _name(session: Any, stream: type[Any]) -> str:
+    if issubclass(stream, EventStream):
+        return stream.__streamname__
+    name: str | None = session.execute(STREAM_OF_TABLE, {"table": qualified(stream)}).scalar()
+    if name is None:
+        raise ValueError(f"the table of {stream.__name__} is not tracked")
+    return name
 
 
 @overload
 def set_retention(
     session: SyncSession,
-    stream: type[EventStream],
+    stream: type[Any],
     keep: timedelta | None,
     *,
     kept_by: str | None = None,
@@ -30,7 +41,7 @@ def set_retention(
 @overload
 def set_retention(
     session: AnyAsyncSession,
-    stream: type[EventStream],
+    stream: type[Any],
     keep: timedelta | None,
     *,
     kept_by: str | None = None,
@@ -38,7 +49,7 @@ def set_retention(
 ) -> Awaitable[None]: ...
 def set_retention(
     session: Any,
-    stream: type[EventStream],
+    stream: type[Any],
     keep: timedelta | None,
     *,
     kept_by: str | None = None,
@@ -49,21 +60,37 @@ def set_retention(
     Without ``kept_by``, all sites that hold the stream must have acknowledged the events, which may then be gone for
     good. Views show only the events that are kept, so a stream with views needs ``shrink_views``.
     """
-    parameters = {"name": stream.__streamname__, "keep": keep, "kept_by": kept_by, "shrink": shrink_views}
+    parameters = {"keep": keep, "kept_by": kept_by, "shrink": shrink_views}
 
     def work(session: Any) -> None:
-        session.execute(SET_RETENTION, parameters)
+        session.execute(SET_RETENTION, {"name": _name(session, stream), **parameters})
 
     return run(session, work)
 
 
 @overload
-def accept_gap(session: SyncSession, stream: type[EventStream]) -> datetime: ...
+def accept_gap(session: SyncSession, stream: type[Any]) -> datetime: ...
 @overload
-def accept_gap(session: AnyAsyncSession, stream: type[EventStream]) -> Awaitable[datetime]: ...
-def accept_gap(session: Any, stream: type[EventStream]) -> Any:
+def accept_gap(session: AnyAsyncSession, stream: type[Any]) -> Awaitable[datetime]: ...
+def accept_gap(session: Any, stream: type[Any]) -> Any:
     """Gives up the events that this site lacks and a peer has dropped, so that later ones can come.
 
     Returns the time before which events may be missing.
     """
-    return run(session, lambda session: session.execute(ACCEPT_GAP, {"name": stream.__streamname__}).scalar_one())
+    return run(session, lambda session: session.execute(ACCEPT_GAP, {"name": _name(session, stream)}).scalar_one())
+
+
+@overload
+def close_history(session: SyncSession, tracked: type[Any], after: timedelta | None) -> None: ...
+@overload
+def close_history(session: AnyAsyncSession, tracked: type[Any], after: timedelta | None) -> Awaitable[None]: ...
+def close_history(session: Any, tracked: type[Any], after: timedelta | None) -> Any:
+    """Makes the changes of a tracked class final once they are older than ``after``, so that sites can drop them.
+
+    Call it at one site. None closes no further changes.
+    """
+
+    def work(session: Any) -> None:
+        session.execute(CLOSE_HISTORY, {"table": qualified(tracked), "after": after})
+
+    return run(session, work)
