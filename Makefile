@@ -290,7 +290,7 @@ extensions: extension-15
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config dev
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, self-check, console, growth, epochs, fleet
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -341,6 +341,11 @@ bench-queries: setup ## A view in SQL over tickets of five lines, beside a hand-
 bench-forget: setup ## Forgetting 1,000 events among ten million, beside reverting them (BENCH_EVENTS=… for fewer)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/forget.sh
+
+.PHONY: bench-retention
+bench-retention: setup binary ## Sizes over a simulated year, joining at a cut, appends beside dropping (BENCH_SCALE=0.1 for less; ROWS=… for some)
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@benches/retention.sh $(ROWS)
 
 bench-self-check: setup ## The self-check of a million rows: at once, by the worker, and idle (BENCH_ROWS=… for fewer)
 	@tests/extension.sh install target/pg/15/bin/pg_config release

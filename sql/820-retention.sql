@@ -35,7 +35,7 @@ CREATE TABLE gundb.stream_cut (
 );
 COMMENT ON TABLE gundb.stream_cut IS
     'Cuts of a table''s history. purpose: rows for the one that the table follows, window for the one at which views '
-    'begin, draft for the one that this site is writing.';
+    'begin, draft for the one that this site is writing, oversized for one with a row that no event can hold.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.stream_cut', '');
 
 CREATE FUNCTION gundb.set_retention(stream text, keep interval, kept_by text DEFAULT NULL,

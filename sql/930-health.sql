@@ -108,7 +108,7 @@ BEGIN
                     WHEN days < 3 THEN 'Make room, or drop old events with gundb.set_retention.' END
           INTO status, message, what_to_do
           FROM (SELECT min(one.problem) AS problem, coalesce(sum(one.bytes), 0) AS bytes,
-                       coalesce(sum(one.bytes_a_day), 0) AS growth
+                       coalesce(sum(least(one.bytes_a_day, one.bytes)), 0) AS growth
                   FROM gundb.stream one) s,
                round(gundb.disk_free() / nullif(s.growth, 0), 1) AS days;
 

@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use super::retention::{holes, retains, write};
+use super::retention::{holes, read, retains, write};
 use crate::catalog::{StreamTable, lookup, streams, tracked_at};
 use crate::error::{Result, internal};
 use crate::pg::datum::bytes_of;
@@ -10,6 +10,7 @@ use crate::pg::spi::arg;
 use gundb_core::retention::{Hole, uncovered};
 use gundb_core::tracked::Cut;
 use gundb_core::{SiteId, StreamId};
+use std::collections::BTreeSet;
 
 /// The use that this site has for a cut.
 #[derive(Clone, Copy)]
@@ -20,6 +21,8 @@ pub enum CutFor {
     Window,
     /// This site is writing its carried rows.
     Draft,
+    /// This site has given it up, since one of its rows is too large for an event.
+    Oversized,
 }
 
 impl CutFor {
@@ -28,6 +31,7 @@ impl CutFor {
             CutFor::Rows => "rows",
             CutFor::Window => "window",
             CutFor::Draft => "draft",
+            CutFor::Oversized => "oversized",
         }
     }
 }
@@ -48,6 +52,11 @@ pub fn cut(stream: StreamId, purpose: CutFor) -> Result<Option<Cut>> {
         unsafe { lookup::each(("stream_cut", "stream_cut_pkey"), vec![lookup::is_site(0, &stream)], note)? };
     }
     Ok(found)
+}
+
+pub fn streams_with_cuts() -> Result<BTreeSet<StreamId>> {
+    let streams = read("SELECT stream FROM gundb.stream_cut", &[], |row| row.uuid(1))?;
+    Ok(streams.into_iter().map(|id| StreamId(uuid::Uuid::from_bytes(id))).collect())
 }
 
 pub fn set_cut(stream: StreamId, purpose: CutFor, cut: Option<&Cut>) -> Result<()> {

@@ -185,7 +185,7 @@ fn hole(row: Row) -> Option<Hole> {
     Some(Hole { anchor, first: number(5)?, hlc: row.hlc(6)?, chain: Chain(row.uuid(7)?), cause })
 }
 
-fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
+pub(super) fn read<T>(statement: &str, args: &[Arg], of_row: impl Fn(Row) -> Option<T>) -> Result<Vec<T>> {
     if !retains()? {
         return Ok(Vec::new());
     }

@@ -5,7 +5,7 @@ use crate::catalog::{clock_arg, epoch_clock, system_table, table_label};
 use crate::error::Result;
 use crate::pg::spi::{Arg, Row, arg, as_owner};
 use gundb_core::tracked::schema::SCHEMA_TRACKED;
-use gundb_core::tracked::{ADD, TABLE_TRACKED};
+use gundb_core::tracked::{ADD, CARRIED, TABLE_TRACKED};
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
@@ -77,10 +77,10 @@ pub fn seen_when_dropped(stream: &str, property: &str) -> Result<Option<Clock>> 
 pub fn has_written(stream_table: Oid, site: &SiteId, property: &str, held: &Clock, seen: &Clock) -> Result<bool> {
     let statement = format!(
         "SELECT true FROM gundb.clock_entries($1) h LEFT JOIN gundb.clock_entries($2) s USING (site, stream, lane),
-                LATERAL (SELECT e.data FROM ONLY {} e
+                LATERAL (SELECT e.type, e.data FROM ONLY {} e
                           WHERE e.site = h.site AND e.lane = h.lane AND e.seq > coalesce(s.seq, 0)
                           ORDER BY e.seq DESC LIMIT 1000) e
-          WHERE h.site = $3 AND (e.data->>$4 IS NOT NULL OR e.data->'{ADD}' ? $4) LIMIT 1",
+          WHERE h.site = $3 AND e.type <> '{CARRIED}' AND (e.data->>$4 IS NOT NULL OR e.data->'{ADD}' ? $4) LIMIT 1",
         table_label(stream_table)?
     );
     let args = [clock_arg(held)?, clock_arg(seen)?, arg::uuid(site.0.as_bytes()), arg::text(property)];

@@ -6,7 +6,6 @@ use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use crate::state::shared;
 use gundb_core::StreamId;
-use gundb_core::retention::{Cuts, HISTORY_CUT};
 use gundb_core::upcast::{DEFINITION_TYPES, UPCAST_DEFINED, Upcast, Upcasts};
 use pgrx::pg_sys::Oid;
 
@@ -17,12 +16,6 @@ pub fn upcasts(stream: &str) -> Result<Upcasts> {
     let window = || Ok((super::window(stream)?, super::cut(StreamId::of_name(stream), super::CutFor::Window)?));
     (upcasts.since, upcasts.cut) = spi::with_latest_snapshot(window)?;
     Ok(upcasts)
-}
-
-/// Returns the cuts of the sites whose definitions count, as of now.
-pub fn cuts(stream: StreamId) -> Result<Cuts> {
-    let definitions = trusted_definitions(Some(&Cuts::key(stream)), &[HISTORY_CUT])?;
-    Ok(Cuts::of(stream, definitions.into_iter().map(|event| event.data)))
 }
 
 /// An event of the system stream.

@@ -69,6 +69,7 @@ sql_function! {
             let (id, paths) = (if number == 0 { first } else { new_id()? }, keep.get(&stream.name));
             let forgotten = giver.give(target, paths.map_or(&[], Vec::as_slice), id)?;
             events += forgotten.events;
+            forgotten.dropped_key_warnings().try_for_each(|(message, hint)| warning_with_hint(message, hint))?;
             let paths = unused.entry(&stream.name).or_insert_with(|| forgotten.unused.clone());
             paths.retain(|path| forgotten.unused.contains(path));
         }

@@ -189,6 +189,14 @@ impl RetainedLog for Database {
         self.reading(|| catalog::is_definer(site))
     }
 
+    fn standing(&self, events: Vec<Event>) -> Result<Vec<Event>> {
+        if events.is_empty() {
+            Ok(events)
+        } else {
+            keyring::read(|keys| gundb_trust::revocation::standing(keys, events))
+        }
+    }
+
     fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {
         let (id, mut consumers) = (StreamId::of_name(stream), Vec::new());
         let awaiting = if self.table(id).is_none() { catalog::consumers_awaiting(stream)? } else { Vec::new() };

@@ -5,7 +5,7 @@
 //! run begins after everything that the streams hold.
 
 use crate::apply::{self, Delivery};
-use crate::catalog::{self, Ahead};
+use crate::catalog::{self, Ahead, CutFor};
 use crate::error::{Error, Result, internal, state};
 use crate::log::{heads, run};
 use crate::pg::advisory;
@@ -79,6 +79,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     heads::each(None, Visibility::Latest, |_, _, _, head| last = last.max(head.hlc))?;
     let kept = heads::clock(None, Visibility::Latest)?;
     catalog::note_removal(&held.difference(&kept))?;
+    ahead.iter().try_for_each(|ahead| spi::with_latest_snapshot(|| leave_cuts(&ahead.table, own, &kept)))?;
 
     let (mine, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|transaction| transaction.id.site == own);
     let new = Run::new(run::random_run()?).ok_or_else(|| internal("a run without a number"))?;
@@ -113,6 +114,25 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     catalog::delete_due(&dots)?;
     crate::tracking::merge::mark_late(&ahead.table.name, &events)?;
     Ok(events)
+}
+
+/// Lets a table leave the cuts that rest on events which were taken out. This site's own carried rows count wherever they
+/// are, and the worker states their cut anew.
+fn leave_cuts(history: &catalog::StreamTable, own: SiteId, kept: &Clock) -> Result<()> {
+    catalog::set_cut(history.stream, CutFor::Draft, None)?;
+    for purpose in [CutFor::Rows, CutFor::Window] {
+        match catalog::cut(history.stream, purpose)?.filter(|cut| !cut.is_within(kept)) {
+            Some(cut) if cut.site == own && cut.covered <= *kept => {}
+            Some(cut) if cut.site == own && !catalog::holes(Some(history.stream))?.is_empty() => {
+                let message = format!("cannot restamp events in the closed history of \"{}\"", history.name);
+                let hint = "Untrack the table and drop its stream. Then restamp, and track it again.";
+                return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
+            }
+            Some(_) => catalog::set_cut(history.stream, purpose, None)?,
+            None => {}
+        }
+    }
+    Ok(())
 }
 
 /// Ends the current run, records the run of the restamped events, and sets the clock back to now, but after the stamp

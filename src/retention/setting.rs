@@ -102,14 +102,12 @@ fn set(log: &Database, name: &str, keep_ms: Option<u64>, kept_by: Option<&str>, 
 }
 
 fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {
-    let settings = Settings::read(log)?;
-    match settings.closing(&members::read(log)?, stream) {
-        Some((_, stated)) if stated.dot.site != log.site() => {
-            let site = catalog::name_of_site(&stated.dot.site)?;
-            boundary::notice(format!("site \"{site}\" no longer cuts the history of \"{stream}\""))?;
-        }
-        Some((present, _)) if present.after_ms == after_ms => return Ok(()),
-        _ => {}
+    let former = Settings::read(log)?.closing(&members::read(log)?, stream).map(|(_, stated)| stated.dot.site);
+    if let Some(former) = former.filter(|former| *former != log.site()) {
+        let message =
+            format!("this replaces the closing of \"{stream}\" by site \"{}\"", catalog::name_of_site(&former)?);
+        let hint = "Cuts stop unless this site's definitions count at all others. To go back, call it there again.";
+        boundary::warning_with_hint(message, hint)?;
     }
     let has_events = log.clock()?.origins().any(|(_, id)| id == StreamId::of_name(stream));
     catalog::append_definition(&Closing { stream: stream.to_owned(), after_ms, has_events }.event(Uuid::nil()))

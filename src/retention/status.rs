@@ -34,7 +34,7 @@ sql_function! {
                     blocker.map(|blocker| ret::text(&blocker.text(|_| member))),
                     closing.and_then(|(closing, _)| closing.after_ms).map(|after_ms| ret::int8(after_ms as i64)),
                     closing.map(|(_, stated)| catalog::name_of_site(&stated.dot.site)).transpose()?.as_deref().map(ret::text),
-                    catalog::cut(StreamId::of_name(&name), CutFor::Rows)?.map(|cut| ret::hlc(cut.before)),
+                    catalog::cut(StreamId::of_name(&name), CutFor::Rows)?.filter(|cut| !cut.id.is_nil()).map(|cut| ret::hlc(cut.before)),
                 ]);
             }
         }
@@ -78,9 +78,12 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
         {
             let draft =
                 catalog::cut(history.stream, CutFor::Draft)?.filter(|cut| cut.before < closed.overdue_before(now_ms));
-            let remedy = "If that lasts, see the server's log: a whole row must fit into gundb.max_event_size.";
-            *blocker = cutting::obstacle(history)?
-                .or(draft.map(|_| Blocker::Cutting("the cut is not finished".to_owned(), remedy)));
+            let unfinished = draft.map(|_| ("the cut is not finished", "If that lasts, see the server's log."));
+            let remedy = "Raise gundb.max_event_size at all sites, or delete the row. The next cut tries again.";
+            let oversized = catalog::cut(history.stream, CutFor::Oversized)?
+                .map(|_| ("a whole row is too large for an event", remedy));
+            let own = unfinished.or(oversized).map(|(reason, remedy)| Blocker::Cutting(reason.to_owned(), remedy));
+            *blocker = cutting::obstacle(history)?.or(own);
         }
     }
     Ok(all)

@@ -7,6 +7,7 @@ use crate::catalog::{self, CutFor, RowEvent, StreamTable};
 use crate::error::{Result, internal};
 use crate::pg::scan::{EventScan, Stored, Visibility};
 use crate::pg::{advisory, spi};
+use crate::replication::keyring;
 use crate::tracking::column::is_crdt;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, change, incomplete, with_histories};
@@ -15,9 +16,9 @@ use crate::tracking::{blank, merge};
 use crate::view::build::clock_of;
 use crate::view::check_cursor::KeyCursor;
 use crate::view::online_build::with_stream;
-use gundb_core::retention::{Blocker, Cuts};
+use gundb_core::retention::{Blocker, Cuts, late_rows, uncovered};
 use gundb_core::tracked::{CARRIED, Carry, Change, Cut};
-use gundb_core::{Clock, Dot, Hlc, Json};
+use gundb_core::{Clock, Dot, Hlc, Json, SiteId, StreamId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -26,6 +27,8 @@ use std::rc::Rc;
 #[derive(Clone)]
 pub struct Walk {
     pub cut: Cut,
+    /// The cut that the table followed when it began.
+    present: Option<Cut>,
     cursor: KeyCursor,
     /// The events that were there before it began.
     begun: Clock,
@@ -42,6 +45,7 @@ pub struct Walk {
 impl Walk {
     pub fn new(history: Oid, cut: Cut) -> Result<Walk> {
         Ok(Walk {
+            present: present(cut.stream)?,
             cut,
             cursor: KeyCursor::default(),
             begun: held(history)?,
@@ -81,9 +85,18 @@ impl Walk {
     /// Takes a step towards following the cut. Returns true once the table does, or no longer should.
     pub fn follow(&mut self, history: &StreamTable) -> Result<bool> {
         let tracked = lock(history)?;
-        let is_incomplete = spi::with_latest_snapshot(|| catalog::awaited_cut(history.stream))?.is_some();
+        let holes = spi::with_latest_snapshot(|| catalog::holes(Some(history.stream)))?;
+        let is_incomplete = uncovered(self.present.as_ref(), &holes).is_some();
+        let is_last_step = is_incomplete || self.is_done() || tracked.is_none();
+        let is_usable = || {
+            Result::Ok(
+                self.cut.is_within(&held(history.table)?)
+                    && uncovered(Some(&self.cut), &holes).is_none()
+                    && !has_forgotten_row(&self.cut)?,
+            )
+        };
         match tracked {
-            _ if best(history, Cuts(vec![self.cut.clone()]))?.is_none() => {}
+            _ if present(history.stream)? != self.present || is_last_step && !is_usable()? => {}
             None => adopt(&self.cut)?,
             Some(tracked) if is_incomplete => adopt(&self.cut).and_then(|()| merge::rewrite_all(&tracked, None))?,
             Some(tracked) if !self.is_done() => {
@@ -148,7 +161,9 @@ fn is_changed(histories: &Histories, cut: &Cut, changes: Vec<Change>) -> bool {
 }
 
 fn adopt(cut: &Cut) -> Result<()> {
-    catalog::set_cut(cut.stream, CutFor::Draft, None)?;
+    [CutFor::Draft, CutFor::Oversized]
+        .into_iter()
+        .try_for_each(|purpose| catalog::set_cut(cut.stream, purpose, None))?;
     catalog::set_cut(cut.stream, CutFor::Rows, Some(cut))
 }
 
@@ -169,20 +184,35 @@ fn lock(history: &StreamTable) -> Result<Option<Rc<Tracked>>> {
 
 /// Returns the cut that a table is to follow in place of its present one, as of now.
 pub fn next(history: &StreamTable) -> Result<Option<Cut>> {
-    best(history, catalog::cuts(history.stream)?)
+    let (present, held) = (present(history.stream)?, held(history.table)?);
+    let next = keyring::read(|keys| {
+        Ok(Cuts::read(keys.log()?, &history.name)?.next(
+            present.as_ref(),
+            &held,
+            &catalog::holes(Some(history.stream))?,
+        ))
+    })?;
+    Ok(if next.as_ref().map_or(Ok(false), has_forgotten_row)? { None } else { next })
 }
 
-fn best(history: &StreamTable, cuts: Cuts) -> Result<Option<Cut>> {
-    spi::with_latest_snapshot(|| {
-        let (present, holes) = (catalog::cut(history.stream, CutFor::Rows)?, catalog::holes(Some(history.stream))?);
-        Ok(cuts.next(present.as_ref(), &held(history.table)?, &holes))
-    })
+/// Returns the cut that a table follows, as of now.
+pub fn present(stream: StreamId) -> Result<Option<Cut>> {
+    spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))
 }
 
-/// Lets a history that no table follows yet take its last cut. Fails if it has to wait for one.
-pub fn follow_before_joining(history: Oid) -> Result<()> {
+fn has_forgotten_row(cut: &Cut) -> Result<bool> {
+    Ok(keyring::read(|keys| late_rows(keys.log()?, cut.stream))?.iter().any(|dot| cut.knows(dot)))
+}
+
+/// Lets a history follow its last cut at once. Fails if it has to wait for one.
+pub fn follow_now(history: Oid) -> Result<()> {
     let history = with_stream(history, |_, stream| Ok(stream.table()))?;
-    next(&history)?.as_ref().map_or(Ok(()), adopt)?;
+    if catalog::retains()?
+        && let Some(cut) = next(&history)?
+    {
+        let mut walk = Walk::new(history.table, cut)?;
+        while !walk.follow(&history)? {}
+    }
     let awaited = spi::with_latest_snapshot(|| catalog::awaited_cut(history.stream))?;
     awaited.map_or(Ok(()), |_| Err(incomplete(&history.name).into()))
 }
@@ -196,16 +226,23 @@ pub fn append(tracked: &Tracked, carried: Vec<RowEvent>) -> Result<()> {
 }
 
 /// Returns the reason why the rows that this site would carry may not be those of the other sites.
-pub fn obstacle(tracked: &Tracked) -> Option<Blocker> {
+pub fn obstacle(tracked: &Tracked, is_gone: impl Fn(SiteId) -> Result<bool>) -> Result<Option<Blocker>> {
     let declarations = &tracked.declarations;
     if declarations.origin.is_none() || declarations.origins().any(|origin| Some(origin) != declarations.origin) {
         let reason = "the sites do not all share one table yet".to_owned();
-        return Some(Blocker::Cutting(reason, "See the check tables."));
+        return Ok(Some(Blocker::Cutting(reason, "See the check tables.")));
     }
     let excluded = declarations.choices().exclude;
-    let mut types = declarations.shared_layouts().current().into_values().flat_map(|layout| &layout.types);
-    let (property, _) = types
-        .find(|(property, kind)| is_crdt(kind) != tracked.crdts.contains(property) && !excluded.contains(property))?;
-    let reason = format!("column \"{property}\" has CRDT values at only some sites");
-    Some(Blocker::Cutting(reason, "Run the migration of that column where it is missing."))
+    let differs = |(property, kind): &(&String, &String)| {
+        is_crdt(kind) != tracked.crdts.contains(property) && !excluded.contains(property)
+    };
+    for (site, layout) in declarations.shared_layouts().current() {
+        if let Some((property, _)) = layout.types.iter().find(differs)
+            && !is_gone(site)?
+        {
+            let reason = format!("column \"{property}\" has CRDT values at only some sites");
+            return Ok(Some(Blocker::Cutting(reason, "Run the migration of that column where it is missing.")));
+        }
+    }
+    Ok(None)
 }

@@ -154,7 +154,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
-    cuts::follow_before_joining(stream_table)?;
+    cuts::follow_now(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;
@@ -208,6 +208,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let label = catalog::quoted_table(table)?;
     lock::briefly(&[lock::writers(table), lock::appenders(stream_table)], || Ok(()))?;
     index(stream_table)?;
+    cuts::follow_now(stream_table)?;
     let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     if before.is_blank() && catalog::shares_tables()? && !blank::has_own_events(&before)? {
         blank::make_own(&before)?;

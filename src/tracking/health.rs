@@ -50,6 +50,10 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         return blank_problem(tracked, &catalog::name_of_site(&site)?, report);
     }
     column_problems(tracked, report)?;
+    if tracked.declarations.last_choices(tracked.declarations.origin, true) != tracked.declarations.choices() {
+        let message = format!("A site whose definitions do not count here sums or excludes other columns of {label}.");
+        report("WARNING", message, "Call gundb.track_table_with() with the same choice at both sites.".to_owned());
+    }
     if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
         let (other, origin) = (catalog::name_of_site(&head.site)?, tracked.declarations.origin);
         let is_first = origin.is_some() && tracked.declarations.origins().next() == origin;

@@ -128,7 +128,8 @@ impl Histories<'_> {
         self.ordered(self.cut.as_ref(), changes)
     }
 
-    fn ordered(&self, cut: Option<&Cut>, changes: Vec<Change>) -> History<'_> {
+    /// Returns the history of changes of any sites, under a cut.
+    pub fn ordered(&self, cut: Option<&Cut>, changes: Vec<Change>) -> History<'_> {
         let changes = if let Some(cut) = cut { cut.apply(changes) } else { changes };
         History::new(changes, &self.tracked.crdts, &self.contexts).with_first_values(&self.tracked.first_values)
     }

@@ -16,8 +16,9 @@ use crate::tracking::sync::{appending_for_each_key, write_unspoken};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::{ExpectedRow, own_text, told};
 use gundb_core::fold::{REVERTED, revert_id};
+use gundb_core::json::Object;
 use gundb_core::retention::Hole;
-use gundb_core::tracked::{INSERTED, row_id};
+use gundb_core::tracked::{Action, Change, DELETED, INSERTED, Row, UPDATED, row_id};
 use gundb_core::{Json, SiteId, StreamId, quantity};
 use uuid::Uuid;
 
@@ -30,12 +31,14 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
     // Closed history still tells that a row was deleted, as far as this site has it.
     let has_events =
         |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_events(key, 1)?.is_empty()));
+    let mut examples = Vec::new();
     let given = appending_for_each_key(tracked, |content, key, row, history| {
         let Some(row) = row else { return Ok(None) };
         // SAFETY: a row of the table.
         unsafe {
             if history.changes().is_empty() && (cut.is_none() || !has_events(key)?) {
                 let data = content.data(Before::Nothing, row)?.unwrap_or_default();
+                examples.extend((examples.len() < Differences::EXAMPLES_MAX).then(|| key.to_owned()));
                 // A row whose delete is closed must not get the id of its first life again.
                 let id = Some(cut.iter().fold(row_id(stream, &data), |id, cut| Uuid::new_v5(&cut.id, id.as_bytes())));
                 return Ok(Some(RowEvent { id, ..RowEvent::new(INSERTED, key.to_owned(), data) }));
@@ -52,10 +55,11 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
     if let Some(cut) = cut.filter(|_| given > 0)
         && spi::with_latest_snapshot(|| catalog::holes(Some(stream)))?.iter().any(Hole::is_taken)
     {
-        let (rows, time) = (quantity(given, "row"), cut.before.time_text());
-        let message =
-            format!("this site gives {rows} to the others, and cannot tell which they have deleted before {time}");
-        boundary::warning_with_hint(message, "If the table is an old copy, delete these rows.")?;
+        let (label, rows, time) =
+            (catalog::quoted_table(tracked.table)?, quantity(given, "row"), cut.before.time_text());
+        let warning = Error::new(b"01000", format!("table {label} gives {rows} to the other sites"))
+            .detail(format!("They may have deleted these before {time}. The first keys: {}.", examples.join(", ")));
+        boundary::warn_client(warning.hint("If the table is an old copy, delete these rows."))?;
     }
     write_unspoken(tracked, only_here, "null").map(drop)
 }
@@ -83,7 +87,21 @@ pub fn give_way(tracked: &Tracked, origin: SiteId, theirs: bool) -> Result<()> {
                     .hint("Call gundb.track_table_with(..., theirs => true) at the other site.")
                     .into());
             }
-            for change in own.standing().into_iter().filter(|change| !others.holds(&change.id)) {
+            // A row that both tables had from the start has one id, so its revert would also hit the closed insert.
+            let is_twin = |change: &&Change| {
+                histories.cut.is_some()
+                    && matches!(change.action, Action::Insert(_))
+                    && change.id.get_version_num() == 5
+            };
+            let (twins, surplus): (Vec<_>, Vec<_>) =
+                own.standing().into_iter().filter(|change| !others.holds(&change.id)).partition(is_twin);
+            if !twins.is_empty() {
+                let both = histories.ordered(None, others.changes().iter().chain(twins).cloned().collect());
+                let (kind, data) =
+                    others.row().map_or((DELETED, Object::default()), |row| (UPDATED, differing(&row, both.row())));
+                appender.push(RowEvent::new(kind, key.to_owned(), Json::Object(data).to_string()))?;
+            }
+            for change in surplus {
                 let of = own.to_revert(change);
                 let event =
                     RowEvent { id: Some(revert_id(&of)), ..RowEvent::new(REVERTED, key.to_owned(), "{}".into()) };
@@ -95,6 +113,14 @@ pub fn give_way(tracked: &Tracked, origin: SiteId, theirs: bool) -> Result<()> {
     };
     spi::as_table_owner(tracked.table, || with_histories(tracked, Visibility::Latest, revert))?;
     if theirs { Ok(()) } else { differences.refuse() }
+}
+
+/// Returns the values of a row that another lacks.
+fn differing(wanted: &Row, shown: Option<Row>) -> Object {
+    let shown = shown.unwrap_or_default().cells;
+    let cells =
+        wanted.cells.iter().filter(|(column, cell)| shown.get(*column).is_none_or(|it| it.value() != cell.value()));
+    Object::of(cells.map(|(column, cell)| ((*column).to_owned(), cell.value().into_owned())).collect())
 }
 
 /// Keys under which this site and the others have different rows.

@@ -116,7 +116,10 @@ fn find_work() -> Result<Option<(Work, Duration)>> {
         catalog::delete_holes(&retention::obsolete(&holes, &log.clock()?), true)?;
     }
     let settings = Settings::read(&log)?;
-    if settings.is_empty() {
+    // A table must also leave the cut of a closing that has stopped counting.
+    let mut closed = catalog::streams_with_cuts()?;
+    closed.extend(settings.closed_streams().map(StreamId::of_name));
+    if settings.is_empty() && closed.is_empty() {
         return Ok(Some((Work::default(), PAUSE_MAX)));
     }
     // A copy or a restored dump must not speak for the site, and may have been made to look at old events.
@@ -132,7 +135,7 @@ fn find_work() -> Result<Option<(Work, Duration)>> {
         catalog::append_definition(&closing.event(Uuid::nil()))?;
     }
     let pauses = settings.own().filter_map(Setting::pause_ms).chain(acknowledge(&log, &members, &settings)?);
-    let closed = settings.closed_streams().filter_map(|name| log.table(StreamId::of_name(name))).cloned().collect();
+    let closed = closed.into_iter().filter_map(|stream| log.table(stream)).cloned().collect();
     let retained = settings.own().filter_map(|setting| log.table(setting.stream_id())).cloned().collect();
     Ok(Some((
         Work { closed, retained },

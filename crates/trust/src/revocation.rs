@@ -109,6 +109,15 @@ pub fn distrust<K: Keyring>(keyring: &K, records: &mut [Record]) -> Result<(), K
     Ok(())
 }
 
+/// Leaves out the late events of revoked sites.
+pub fn standing<K: Keyring>(keyring: &K, mut events: Vec<Event>) -> Result<Vec<Event>, K::Error> {
+    if !events.is_empty() && keyring.definitions()?.iter().any(is_revocation) {
+        let register = Register::read(keyring)?;
+        events.retain(|event| register.stands(&event.dot));
+    }
+    Ok(events)
+}
+
 /// Refuses a bundle in clear that a revoked site has made. Bytes that are no bundle are left to the import.
 pub fn check_bundle<K: Keyring>(keyring: &K, bundle: &[u8], limits: &WireLimits) -> Result<(), K::Error> {
     let register = Register::read(keyring)?;

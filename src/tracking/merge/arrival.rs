@@ -6,6 +6,7 @@ use crate::catalog::{self, Lateness};
 use crate::error::Result;
 use crate::pg::attempt::AttemptError;
 use crate::pg::scan::{self, EventScan, Scan, Stored, Visibility};
+use crate::pg::spi;
 use crate::state::stream::Stream;
 use crate::tracking::histories::with_histories;
 use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
@@ -51,7 +52,9 @@ pub unsafe fn bring_in(
     };
     let obstacle = match stream.by_key {
         None => Some(AttemptError::new(b"55000", format!("run CREATE INDEX ON {} (key, hlc);", stream.label))),
-        Some(_) => (!batch::try_lock(table)?).then(|| batch::locked("table")),
+        Some(_) if !batch::try_lock(table)? => Some(batch::locked("table")),
+        Some(_) => spi::with_latest_snapshot(|| catalog::awaited_cut(stream.id))?
+            .map(|_| AttemptError::new(b"GD007", "a cut of the table's history has not arrived".to_owned())),
     };
     if let Some(why) = obstacle {
         let mut rows = Vec::new();
@@ -73,10 +76,6 @@ pub unsafe fn bring_in(
     };
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
     with_histories(&tracked, Visibility::Latest, |histories| {
-        // All rows are written when the cut has come.
-        if histories.is_incomplete()? {
-            return Ok(());
-        }
         let arrived =
             Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
         let mut batch = Batch::new(histories);

@@ -2,6 +2,7 @@
 
 use crate::retention::{SETTINGS, dial, is_held_up, site};
 use crate::scripted::until;
+use gundb_clusters::machine::Machine;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 
 const TABLE: &str = "CREATE TABLE stock (id int PRIMARY KEY, name text, qty int NOT NULL DEFAULT 0)";
@@ -145,9 +146,8 @@ async fn carried_row_is_forgotten_by_an_order_that_did_not_know_it_and_can_be_re
     ship.run("SELECT gundb.pause_peer('hub')").await;
     until(&ship, "SELECT bool_or(state = 'paused') FROM gundb.peer_status").await;
     ship.run("SELECT gundb.forget('stock', '1')").await;
-    until(&hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.stock").await;
-    hub.run(&format!("SELECT gundb.retire_site('ship'); {CLOSE}")).await;
-    until(&hub, IS_CUT).await;
+    hub.run("SELECT gundb.retire_site('ship')").await;
+    cut(&hub).await;
     ship.run("SELECT gundb.resume_peer('hub')").await;
     for site in [&hub, &ship] {
         until(site, IS_CUT).await;
@@ -157,7 +157,7 @@ async fn carried_row_is_forgotten_by_an_order_that_did_not_know_it_and_can_be_re
     hub.run("SELECT gundb.set_retention('stock', '1 s')").await;
     until(&hub, HAS_DROPPED).await;
     hub.run("UPDATE stock SET qty = qty + 1").await;
-    let order = hub.value("SELECT gundb.forget('stock', '2')").await;
+    let order = hub.value("SELECT id FROM gundb.forget('stock', '2')").await;
     sell(&hub).await;
     until(&hub, "SELECT last_cut > (SELECT max(hlc::timestamptz) FROM tracked.stock WHERE type = 'gundb.Forgotten') FROM gundb.retention").await;
     all_show(&[&hub], "3:a:21").await;
@@ -206,4 +206,80 @@ async fn table_with_holes_is_pending_and_keeps_its_rows_until_the_carried_rows_h
     ship.run("ALTER TABLE tracked.stock DROP CONSTRAINT slow").await;
     all_show(&[&hub, &ship], "1:a:10 2:a:10 4:new:0").await;
     until(&ship, "SELECT count(*) = 0 FROM gundb.pending").await;
+}
+
+/// Closes the history once all of it is old, and waits for the cut.
+async fn cut(hub: &Session) {
+    until(hub, "SELECT max(hlc::timestamptz) < now() - interval '1.1 s' FROM tracked.stock").await;
+    hub.run(CLOSE).await;
+    until(hub, IS_CUT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_that_began_apart_with_the_same_rows_gives_way_to_a_closed_history() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, twin) = (site(&server, "hub").await, site(&server, "twin").await);
+    for site in [&hub, &twin] {
+        site.run(&format!("{TABLE}; INSERT INTO stock VALUES (1, 'a', 5), (2, 'a', 5); {TRACK}")).await;
+    }
+    hub.run("DELETE FROM stock WHERE id = 2; UPDATE stock SET name = 'b'").await;
+    sell(&hub).await;
+    cut(&hub).await;
+    twin.run(&dial(&server, "hub")).await;
+    until(&twin, "SELECT gundb.sync_now('hub')").await;
+    twin.run("SELECT gundb.track_table_with('stock', theirs => true); INSERT INTO stock VALUES (3, 'c')").await;
+    all_show(&[&hub, &twin], "1:b:15 3:c:0").await;
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.view_history('stock', '1') WHERE row IS NULL").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_for_a_reused_key_reaches_the_old_events_that_only_the_keeper_has() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    hub.run("UPDATE stock SET name = 'Ada' WHERE id = 1").await;
+    sell(&hub).await;
+    let north = shop(&server, "north", "").await;
+    cut(&hub).await;
+    until(&north, IS_CUT).await;
+    north.run(KEEP).await;
+    until(&north, HAS_DROPPED).await;
+    for statement in [
+        "UPDATE stock SET id = 7 WHERE id = 1",
+        "INSERT INTO stock VALUES (1, 'new')",
+        "SELECT gundb.forget('stock', '7')",
+    ] {
+        north.run(statement).await;
+    }
+    all_show(&[&hub, &north], "1:new:0 2:a:10 3:a:10").await;
+    until(&hub, "SELECT count(*) = 0 FROM tracked.stock e WHERE e::text LIKE '%Ada%'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cut_of_a_revoked_site_stops_counting() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let owner = shop(&server, "owner", "").await;
+    let north = shop(&server, "north", "").await;
+    owner.run("SELECT gundb.revoke_site('hub')").await;
+    sell(&hub).await;
+    hub.run("SELECT gundb.retire_site('owner')").await;
+    cut(&hub).await;
+    until(&north, IS_CUT).await;
+    north.run(&dial(&server, "owner")).await;
+    all_show(&[&north, &owner], "1:a:0 2:a:0 3:a:0").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_that_were_carried_while_the_clock_was_ahead_survive_restamping() {
+    let machine = std::sync::Arc::new(Machine::new());
+    let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    sell(&hub).await;
+    machine.set_clock(400 * 86_400);
+    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('stock', '1 s')")).await;
+    until(&hub, HAS_DROPPED).await;
+    machine.set_clock(0);
+    hub.run("SELECT gundb.restamp()").await;
+    until(&hub, "SELECT last_cut < now() AND NOT EXISTS (SELECT FROM gundb.pending) FROM gundb.retention").await;
+    all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
 }

@@ -6,9 +6,9 @@ use std::collections::btree_map::Entry;
 use uuid::Uuid;
 
 use super::content::{object, text};
-use super::request::events_about;
-use super::{Keep, Log, Record, Request, has_seen, is_shortened};
-use crate::tracked::LATE;
+use super::request::{events_about, named_by};
+use super::{EVENTS_MAX, Keep, Log, Record, Request, by_dot, has_seen, is_order, is_shortened, originals_of};
+use crate::tracked::{CARRIED, Carried, INSERTED, LATE};
 use crate::{Dot, Event, Hlc};
 
 /// Returns the dots of the late events of each request.
@@ -27,7 +27,7 @@ pub(crate) fn late_dots<L: Log>(log: &L, requests: &[Request]) -> Result<Vec<Vec
 /// Returns the events about a request's key whose authors had not seen the request, and which it does not name yet.
 pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request]) -> Result<Vec<Event>, L::Error> {
     let Request { first, records, .. } = request;
-    let Some(key) = &first.key else { return Ok(Vec::new()) };
+    let Some(key) = &first.key else { return across_cuts(log, request) };
     let others = of_key.iter().copied().filter(|other| other.first.request != first.request);
     let (mut late, mut contexts) = (Vec::new(), BTreeMap::new());
     for event in events_about(log, first.dot.stream, key, others)? {
@@ -50,6 +50,30 @@ pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request
         }
     }
     if late.is_empty() { Ok(late) } else { not_taken(log, request, late) }
+}
+
+/// Returns the events that a request by ids has missed because of a cut: further carried rows of the rows that it names,
+/// and the events for which its carried rows stand.
+fn across_cuts<L: Log>(log: &L, request: &Request) -> Result<Vec<Event>, L::Error> {
+    let Request { first, records, .. } = request;
+    // A row of a table is forgotten by ids only together with another.
+    if first.with.is_none() || first.is_by_key || first.is_destroyed || request.suspect(first).is_some() {
+        return Ok(Vec::new());
+    }
+    let (mut beginnings, mut missed) = (named_by(log, records)?, Vec::new());
+    beginnings.retain(|event| [INSERTED, CARRIED].contains(&event.kind.as_str()));
+    let inserts_of = |row: &Carried| Vec::from_iter(row.inserts.iter().map(|insert| insert.dot(first.dot.stream)));
+    for named in originals_of(log, &beginnings)?.values() {
+        let (Some(key), carried) = (&named.key, Carried::of(named)) else { continue };
+        let inserts = carried.as_ref().map_or(vec![named.dot], inserts_of);
+        let life = carried.and_then(|row| Some(row.inserts.first()?.hlc..=row.last));
+        let is_of_row = |event: &Event| match Carried::of(event) {
+            Some(other) => inserts_of(&other).iter().any(|insert| inserts.contains(insert)),
+            None => !is_order(event) && life.as_ref().is_some_and(|life| life.contains(&event.hlc)),
+        };
+        missed.extend(log.events_of_key(first.dot.stream, key, EVENTS_MAX)?.into_iter().filter(is_of_row));
+    }
+    if missed.is_empty() { Ok(missed) } else { not_taken(log, request, by_dot(missed).into_values().collect()) }
 }
 
 /// Returns the events that a request does not name, or only in another site's later order that leaves too much.

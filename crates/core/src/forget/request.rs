@@ -84,18 +84,22 @@ impl Forgotten {
         self.former_keys.iter().map(|key| format!("the row is also forgotten under its former key \"{key}\""))
     }
 
+    /// Returns the messages and hints for former keys that are not forgotten.
+    pub fn dropped_key_warnings(&self) -> impl Iterator<Item = (String, &'static str)> {
+        self.dropped_keys.iter().map(|key| {
+            let message = format!("this site no longer has the events of the row's former key \"{key}\"");
+            (message, "If another site keeps more history, forget that key there, unless another row has it now.")
+        })
+    }
+
     /// Returns the messages and hints for a result that may surprise.
     pub fn warnings(&self) -> Vec<(String, &'static str)> {
         let unused = self.unused.iter().map(|path| {
             (format!("none of the events has \"{path}\""), "The path applies only to events that are yet to arrive.")
         });
-        let dropped = self.dropped_keys.iter().map(|key| {
-            let message = format!("this site no longer has the events of the row's former key \"{key}\"");
-            (message, "If another site keeps more history, forget that key there, unless another row has it now.")
-        });
         let hint = "Check the key. The order stands for events that other sites have written.";
         unused
-            .chain(dropped)
+            .chain(self.dropped_key_warnings())
             .chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint)))
             .collect()
     }

@@ -101,7 +101,7 @@ impl Members {
     }
 
     /// Returns true if a site is retired or revoked.
-    pub(crate) fn is_gone(&self, site: SiteId) -> bool {
+    pub fn is_gone(&self, site: SiteId) -> bool {
         self.roll.retired.contains(&site) || self.roll.revoked.contains(&site)
     }
 

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::setting::{SLACK_MS, pause_ms, stamp, step_ms};
 use super::{Closing, Cuts, RetainedLog, Settings};
 use crate::fold::REVERTED;
-use crate::forget::{Content, Log, late_dots, requests};
+use crate::forget::Content;
 use crate::members::{Consent, Members};
 use crate::page::transaction_end;
 use crate::sync::filter::system_stream;
@@ -171,14 +171,6 @@ impl<'a> ClosedHistory<'a> {
         }
         Ok(None)
     }
-}
-
-/// Returns true if an order to forget has yet to name some events of a stream. A row that is carried meanwhile would
-/// look as if it were written after the order, and stay.
-pub fn has_late_events<L: Log>(log: &L, stream: StreamId) -> Result<bool, L::Error> {
-    let mut requests = requests(log.records()?);
-    requests.retain(|request| request.first.dot.stream == stream);
-    Ok(late_dots(log, &requests)?.iter().any(|dots| !dots.is_empty()))
 }
 
 /// An event that cannot be reverted.

@@ -5,10 +5,10 @@
 use uuid::Uuid;
 
 use super::{Hole, RetainedLog};
-use crate::forget::{ForgetError, NewEvent, Request};
+use crate::forget::{ForgetError, Log, NewEvent, Request, late_dots, requests};
 use crate::sync::filter::system_stream;
-use crate::tracked::Cut;
-use crate::{Clock, StreamId};
+use crate::tracked::{CARRIED, Cut};
+use crate::{Clock, Dot, StreamId};
 
 /// Type of the definitions of cuts.
 pub const HISTORY_CUT: &str = "HistoryCut";
@@ -37,15 +37,17 @@ impl Cuts {
         Cuts(cuts)
     }
 
-    /// Reads the cuts of the sites whose definitions count, and the one that views follow.
+    /// Reads the cuts of the sites whose definitions count.
     pub fn read<L: RetainedLog>(log: &L, stream: &str) -> Result<Cuts, L::Error> {
-        let (id, mut texts) = (StreamId::of_name(stream), Vec::new());
-        for event in log.events_of_key(system_stream(), &Cuts::key(id), usize::MAX)? {
+        let (id, mut cuts) = (StreamId::of_name(stream), Vec::new());
+        for event in log.standing(log.events_of_key(system_stream(), &Cuts::key(id), usize::MAX)?)? {
             if event.kind == HISTORY_CUT && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?) {
-                texts.push(event.data);
+                // A cut in the future would outrank all later ones.
+                cuts.extend(Cut::parse(&event.data).filter(|cut| cut.stream == id && cut.before <= event.hlc));
             }
         }
-        Ok(Cuts::of(id, texts.into_iter().chain(log.cut(stream)?.as_ref().map(Cut::text))))
+        cuts.sort_by_key(Cut::rank);
+        Ok(Cuts(cuts))
     }
 
     /// Returns the cuts that a site with these events and holes can follow.
@@ -53,16 +55,30 @@ impl Cuts {
         self.0.into_iter().filter(|cut| cut.is_within(held) && uncovered(Some(cut), holes).is_none())
     }
 
-    /// Returns the cut that a table is to follow in place of its present one.
-    pub fn next(self, present: Option<&Cut>, held: &Clock, holes: &[Hole]) -> Option<Cut> {
-        let is_better = |cut: &Cut| Some(cut.rank()) > present.map(Cut::rank) || uncovered(present, holes).is_some();
-        self.usable(held, holes).next_back().filter(is_better)
+    /// Returns the cut that a table is to follow in place of its present one, which may count no longer.
+    pub fn next(mut self, present: Option<&Cut>, held: &Clock, holes: &[Hole]) -> Option<Cut> {
+        self.0.splice(..0, present.map(Cut::emptied));
+        self.usable(held, holes).next_back().filter(|best| Some(best) != present)
     }
 }
 
 /// Returns a hole for whose events no carried row of a cut stands. While there is one, the table's rows are not known.
 pub fn uncovered<'a>(cut: Option<&Cut>, holes: &'a [Hole]) -> Option<&'a Hole> {
     holes.iter().find(|hole| hole.is_taken() && cut.is_none_or(|cut| !cut.covered.covers(&hole.last())))
+}
+
+/// Returns the events of a stream that orders to forget have yet to name. A row that is carried meanwhile would look as
+/// if it were written after the order, and stay.
+pub fn late_events<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
+    let mut requests = requests(log.records()?);
+    requests.retain(|request| request.first.dot.stream == stream);
+    Ok(late_dots(log, &requests)?.concat())
+}
+
+/// Returns the carried rows among the [`late_events`]. A cut that knows one would bring a forgotten row back.
+pub fn late_rows<L: Log>(log: &L, stream: StreamId) -> Result<Vec<Dot>, L::Error> {
+    let events = late_events(log, stream)?.iter().map(|dot| log.event(dot)).collect::<Result<Vec<_>, _>>()?;
+    Ok(events.iter().flatten().filter(|event| event.kind == CARRIED).map(|event| event.dot).collect())
 }
 
 /// Returns the cut under which the events of a request gave their row. Later cuts do not carry that row.
@@ -76,8 +92,8 @@ pub fn cut_to_restore<L: RetainedLog<Error: From<ForgetError>>>(
         return Ok(None);
     }
     let (order, held) = (&request.first, log.clock()?);
-    let holes = log.holes(Some(order.dot.stream))?;
-    match cuts.usable(&held, &holes).rfind(|cut| !cut.knows(&order.dot)) {
+    let (holes, late) = (log.holes(Some(order.dot.stream))?, late_rows(log, order.dot.stream)?);
+    match cuts.usable(&held, &holes).rfind(|cut| !late.iter().chain([&order.dot]).any(|dot| cut.knows(dot))) {
         None if uncovered(None, &holes).is_some() => Err(ForgetError::Gone(order.request).into()),
         cut => Ok(cut),
     }

@@ -32,8 +32,8 @@ use crate::forget::Log;
 use crate::tracked::Cut;
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
-pub use closing::{ClosedHistory, Final, has_late_events, refuse_final};
-pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, uncovered};
+pub use closing::{ClosedHistory, Final, refuse_final};
+pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use hole::{Cause, Hole, chain_before, next_hole, obsolete};
 pub use plan::{Plan, Removal, changes_views};
 pub use setting::{
@@ -55,6 +55,10 @@ pub trait RetainedLog: Log {
     fn cut(&self, stream: &str) -> Result<Option<Cut>, Self::Error>;
     /// Returns true if the definitions of another site count here.
     fn is_definer(&self, site: &SiteId) -> Result<bool, Self::Error>;
+    /// Leaves out the events of revoked sites that their revocations do not name.
+    fn standing(&self, events: Vec<Event>) -> Result<Vec<Event>, Self::Error> {
+        Ok(events)
+    }
     /// Returns the consumers of a stream, each with the events that it will not read again.
     fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>, Self::Error>;
     /// Returns the peers that are to get a stream, and are no members yet because they have never answered.

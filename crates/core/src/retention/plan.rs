@@ -6,9 +6,9 @@ use uuid::Uuid;
 
 use super::setting::window_at;
 use super::witness::Testimony;
-use super::{Blocker, Cause, Cuts, Hole, RetainedLog, Setting, Settings, is_tracked, next_hole, uncovered};
+use super::{Blocker, Cause, Cuts, Hole, RetainedLog, Setting, Settings, is_tracked, late_rows, next_hole, uncovered};
 use crate::fold::REVERTED;
-use crate::forget::{Content, Log};
+use crate::forget::{Content, Log, Record};
 use crate::members::{Acknowledgement, Members};
 use crate::page::transaction_end;
 use crate::tracked::Cut;
@@ -26,6 +26,8 @@ pub struct Plan {
     /// The cut at `since`, if the stream is a table's history.
     pub cut: Option<Cut>,
     is_table: bool,
+    /// True if a later cut is old enough, and an order to forget before it waits for a person.
+    pub(super) awaits_order: bool,
     /// The stamp before which events are old. It is earlier than `since` after `keep` was raised.
     old_before: Option<Hlc>,
     /// Events before this stamp stay, since the keeper may lack them.
@@ -75,6 +77,7 @@ impl Plan {
         let mut plan = Plan {
             since: None,
             cut: None,
+            awaits_order: false,
             is_table: is_tracked(log, stream)?,
             old_before: None,
             kept_before: None,
@@ -109,10 +112,14 @@ impl Plan {
     fn with_cut<L: RetainedLog>(mut self, log: &L) -> Result<Plan, L::Error> {
         let usable = Vec::from_iter(Cuts::read(log, &self.setting.stream)?.usable(&self.held, &self.holes));
         // A cut does not carry a forgotten row, whose events are needed as long as it can be restored.
-        let restorable =
-            Vec::from_iter(log.records()?.iter().filter(|order| !order.is_destroyed).map(|order| order.dot));
+        let restorable = Vec::from_iter(log.records()?.into_iter().filter(|order| !order.is_destroyed));
         let is_old = |cut: &&Cut| Some(cut.before) <= self.old_before;
-        let cut = match usable.iter().filter(is_old).rfind(|cut| !restorable.iter().any(|order| cut.knows(order))) {
+        let pins =
+            |order: &Record| order.is_hindered() && usable.iter().filter(is_old).any(|cut| cut.knows(&order.dot));
+        self.awaits_order = restorable.iter().any(pins);
+        let mut unsettled = late_rows(log, self.setting.stream_id())?;
+        unsettled.extend(restorable.iter().map(|order| order.dot));
+        let cut = match usable.iter().filter(is_old).rfind(|cut| !unsettled.iter().any(|dot| cut.knows(dot))) {
             None if uncovered(None, &self.holes).is_some() => {
                 usable.first().cloned().or(log.cut(&self.setting.stream)?)
             }

@@ -203,12 +203,12 @@ impl Settings {
         let mut events = log.events_of_key(system_stream(), KEY, usize::MAX)?;
         events.sort_by(Event::cmp_total);
         let mut closings = BTreeMap::<_, Vec<_>>::new();
-        for event in events.iter().filter(|event| event.kind == HISTORY_CLOSED) {
+        for event in log.standing(events.extract_if(.., |event| event.kind == HISTORY_CLOSED).collect())? {
             if let Ok(closing) = serde_json::from_str::<Closing>(&event.data)
                 && closing.after_ms.is_none_or(|ms| KEEP_MS.contains(&ms))
                 && (event.dot.site == log.site() || log.is_definer(&event.dot.site)?)
             {
-                closings.entry(closing.stream.clone()).or_default().push((closing, event.clone()));
+                closings.entry(closing.stream.clone()).or_default().push((closing, event));
             }
         }
         let entry = |event: Event| {

@@ -26,6 +26,8 @@ pub enum Blocker {
     Peer(String),
     /// The site is still deleting them, or fails to.
     Deleting,
+    /// An order to forget a row is stopped, or needs approval.
+    Order,
     /// The site lacks events of a table, and the cut that stands for them.
     AwaitedCut,
     /// This member has not acknowledged the events that a cut is to cover, or does not follow the closing.
@@ -44,6 +46,7 @@ impl Blocker {
             Blocker::Member(site) | Blocker::MemberOfCut(site) => format!("site {}", name_of(*site)),
             Blocker::Peer(name) => format!("peer {name}"),
             Blocker::Deleting => "deleting is not finished".to_owned(),
+            Blocker::Order => "an order to forget waits for a decision".to_owned(),
             Blocker::AwaitedCut => "a cut has not arrived".to_owned(),
             Blocker::Cutting(reason, _) => reason.clone(),
         }
@@ -56,12 +59,13 @@ impl Blocker {
             Blocker::Keeper(_) => "Connect the keeper. It must take all events of the stream that this site has.",
             Blocker::Member(_) => "Connect that site, or retire it.",
             Blocker::AwaitedCut => {
-                "Let this site catch up with its keeper. If that lasts, see \"Closed history\" in the manual."
+                "Let this site catch up with its peers. Events of a third site come only from a peer with accept = any."
             }
             Blocker::MemberOfCut(_) => {
-                "Connect that site, update it, or retire it. It must exchange the table in both directions, and follow \
-                 the definitions of the closing site."
+                "That site must be connected and updated, exchange the table in both directions, have no long writing \
+                 transaction, and show the same closed_by in gundb.retention. If it is gone, retire it."
             }
+            Blocker::Order => "Approve that order, or restore its content.",
             Blocker::Cutting(_, remedy) => remedy,
             Blocker::Peer(_) => "Connect that peer, or drop it.",
             Blocker::Deleting => "If deleting does not finish, see \"Retention\" in the manual.",
@@ -94,7 +98,7 @@ impl Plan {
                 None => found = Some(Blocker::Deleting),
             }
         }
-        Ok(found)
+        Ok(found.or(self.awaits_order.then_some(Blocker::Order)))
     }
 }
 

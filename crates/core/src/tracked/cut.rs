@@ -58,6 +58,11 @@ impl Cut {
         serde_json::from_str(text).ok()
     }
 
+    /// Returns a cut that covers nothing, for a table that must leave this one and has no other.
+    pub fn emptied(&self) -> Cut {
+        Cut { id: Uuid::nil(), before: Hlc::MIN, covered: Clock::new(), further: Clock::new(), ..*self }
+    }
+
     /// Returns the cut as JSON.
     pub fn text(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
@@ -93,7 +98,7 @@ impl Cut {
 
     /// Returns true if the carried row at a position is one of this cut's. No other site can add one.
     pub fn owns(&self, carried: &Carried, mark: &EventPosition) -> bool {
-        carried.cut == self.id && mark.site == self.site && self.further.covers(&mark.dot(self.stream))
+        carried.cut == self.id && mark.site == self.site
     }
 
     /// Returns those of a key's events that count: its carried row as an insert, then the others in their order.

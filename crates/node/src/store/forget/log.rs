@@ -137,6 +137,10 @@ macro_rules! log {
                 self.parts().0.is_definer(&site.0)
             }
 
+            fn standing(&self, events: Vec<Event>) -> Result<Vec<Event>> {
+                gundb_trust::revocation::standing(&Keys::of(self), events)
+            }
+
             fn consumers(&self, stream: &str) -> Result<Vec<(String, Clock)>> {
                 all(self.parts().0.consumers()?, |(name, kept)| {
                     let (read, position) = consume::read(&kept)?;

@@ -1,0 +1,242 @@
+"""The measurements of benches/retention.sh, which starts the server."""
+
+import contextlib
+import json
+import os
+import select
+import socket
+import statistics
+import struct
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import psycopg
+
+HOME, PROGRAM = Path(sys.argv[1]), sys.argv[2]
+PORT = int(os.environ["PGPORT"])
+SCALE = float(os.environ.get("BENCH_SCALE", "1"))
+PATIENCE_S = 3600
+TABLE = "CREATE TABLE stock (id int PRIMARY KEY, name text, price int, qty int)"
+ROWS = "SELECT md5(string_agg(s::text, '' ORDER BY id)) FROM stock s"
+SELL = "UPDATE stock SET qty = (random() * 1e9)::int"
+OLD = "SELECT count(*) FROM {0} WHERE hlc < (SELECT since FROM gundb.retention_rows() WHERE stream = '{1}')"
+READINGS = """INSERT INTO readings (type, key, data)
+              SELECT 'Read', 'sensor-' || n % 100, jsonb_build_object('value', random())
+                FROM generate_series(1, {}) n"""
+
+
+class Site:
+    def __init__(self, name: str) -> None:
+        subprocess.run(["createdb", name], check=True)
+        self.name, self.session = name, psycopg.connect(dbname=name, autocommit=True)
+        self.ask("CREATE EXTENSION gundb; SET synchronous_commit = off")
+        self.ask(f"SELECT gundb.set_site_name('{name}'), gundb.grant_peer('postgres', accept => 'any')")
+
+    def ask(self, statement: str) -> Any:
+        cursor = self.session.execute(statement)
+        row = cursor.fetchone() if cursor.description else None
+        return row and row[0]
+
+    def until(self, condition: str) -> None:
+        deadline = time.monotonic() + PATIENCE_S
+        while not self.ask(condition):
+            if time.monotonic() > deadline:
+                sys.exit(f"retention: at {self.name}, this does not come true: {condition}")
+            time.sleep(0.1)
+
+    def url(self, port: int = PORT) -> str:
+        return f"postgres://postgres@127.0.0.1:{port}/{self.name}"
+
+    def size(self, history: str) -> int:
+        """Returns the bytes of a stream, and of all of gundb's own tables."""
+        statement = f"""SELECT sum(pg_total_relation_size(oid)) FROM pg_class
+                         WHERE relkind = 'r'
+                           AND (relnamespace = 'gundb'::regnamespace OR oid = '{history}'::regclass)"""
+        return int(self.ask(statement))
+
+    def track_stock(self, rows: int) -> None:
+        self.ask(f"{TABLE}; INSERT INTO stock SELECT n, md5(n::text), n % 500, 0 FROM generate_series(1, {rows}) n")
+        self.ask("SELECT gundb.track_table('stock')")
+
+    def drop(self) -> None:
+        self.session.close()
+        subprocess.run(["dropdb", "--force", self.name], check=True)
+
+
+class Line:
+    """A proxy that counts bytes, and breaks at the given counts."""
+
+    def __init__(self, breaks: list[int]) -> None:
+        self.breaks, self.bytes = breaks, 0
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self) -> None:
+        while True:
+            threading.Thread(target=self.forward, args=self.listener.accept()[:1], daemon=True).start()
+
+    def forward(self, near: socket.socket) -> None:
+        with near, socket.create_connection(("127.0.0.1", PORT)) as far, contextlib.suppress(OSError):
+            for end in (near, far):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := (source := select.select([near, far], [], [])[0][0]).recv(1 << 16):
+                self.bytes += len(data)
+                if self.breaks and self.bytes > self.breaks[0]:
+                    del self.breaks[0]
+                    return
+                (far if source is near else near).sendall(data)
+
+
+def pass_days(days: int) -> None:
+    with open(os.environ["GUNDB_MACHINE"], "r+b") as clock:
+        (seconds,) = struct.unpack("q", clock.read(8))
+        clock.seek(0)
+        clock.write(struct.pack("q", seconds + days * 86_400))
+
+
+def device(*arguments: str, lines: str = "") -> None:
+    environment = {**os.environ, "LD_PRELOAD": str(HOME / "machine.so"), "GUNDB_STORE": str(HOME / "device")}
+    subprocess.run([PROGRAM, *arguments], input=lines.encode(), env=environment, stdout=subprocess.DEVNULL, check=True)
+
+
+def report(title: str, value: float, rival: float, unit: str, bar: float) -> None:
+    verdict = "met" if value / rival <= bar else "NOT MET"
+    print(f"{title:62} {value:8.2f} {rival:8.2f} {unit:2} {value / rival:6.3f}  ≤ {bar}  {verdict}", flush=True)
+
+
+def year() -> None:
+    """A gateway and a device keep 30 days of readings, and a shop 30 days of a table. The hub is their keeper."""
+    events, rows = int(30_000 * SCALE), int(10_000 * SCALE)
+    hub, gateway, shop = Site("hub"), Site("gateway"), Site("shop")
+    hub.ask("SELECT gundb.create_stream('readings')")
+    hub.track_stock(rows)
+    hub.ask("SELECT gundb.close_history('stock', '30 days')")
+    for site, stream in ((gateway, "readings"), (shop, "stock")):
+        site.ask(f"SELECT gundb.add_peer('hub', '{hub.url()}', pull => '{{{stream}}}')")
+        site.until("SELECT gundb.sync_now('hub')")
+        site.ask(f"SELECT gundb.set_retention('{stream}', '30 days', 'hub')")
+    gateway.ask("SELECT gundb.create_stream('readings') WHERE to_regclass('readings') IS NULL")
+    shop.ask(f"{TABLE}; SELECT gundb.track_table('stock')")
+    code = hub.ask(f"SELECT gundb.invite('device', '{hub.url()}', pull => '{{readings}}')")
+    device("join", code, "--keep", "readings=30d")
+    own = ({"type": "Read", "key": f"probe-{n % 100}", "data": {"value": n / 7}} for n in range(events // 2))
+    lines, sizes = "".join(json.dumps(event) + "\n" for event in own), {}
+    for day in range(1, 366):
+        pass_days(1)
+        # The workers' timers do not know that a day has passed. Any definition wakes them.
+        hub.ask("SELECT gundb.acknowledge()")
+        for part in range(10):
+            gateway.ask(READINGS.format(events // 20))
+            (hub if part % 2 else shop).ask(f"{SELL} WHERE id % 3 = {(day + part) % 3}")
+        device("append", "readings", "--lines", "-", lines=lines)
+        device("sync", "--once")
+        for site, history, stream, days in (
+            (gateway, "readings", "readings", 35),
+            (shop, "tracked.stock", "stock", 40),
+        ):
+            site.until("SELECT gundb.sync_now('hub')")
+            if day > days:
+                recent = f"since > now() - interval '{days} days'"
+                site.until(f"SELECT {recent} FROM gundb.retention WHERE stream = '{stream}'")
+                site.until(f"SELECT ({OLD.format(history, stream)}) < 100")
+            site.ask(f"VACUUM {history if day % 5 else ''}")
+        store = sum(file.stat().st_size for file in (HOME / "device").iterdir())
+        sizes[day] = [size / 1e6 for size in (gateway.size("readings"), store, shop.size("tracked.stock"))]
+        if day % 30 == 0:
+            print(f"day {day}: {sizes[day]} MB", file=sys.stderr)
+    if hub.ask("SELECT count(*) FROM readings") != 365 * events or hub.ask(ROWS) != shop.ask(ROWS):
+        sys.exit("retention: the hub lacks events, or the tables differ")
+    report(f"{events} events a day, PostgreSQL: day 365; day 60", sizes[365][0], sizes[60][0], "MB", 1.25)
+    report("the same, edge node", sizes[365][1], sizes[60][1], "MB", 1.25)
+    report(f"{rows} rows, {rows * 100} updates a month: month 12; month 4", sizes[360][2], sizes[120][2], "MB", 1.25)
+    for site in (gateway, shop, hub):
+        site.drop()
+
+
+def joined(hub: Site, name: str, keeps_all: bool, breaks: list[int]) -> tuple[float, int]:
+    """Returns the seconds and bytes until a new site has the table."""
+    new, line = Site(name), Line(breaks)
+    keep = "" if keeps_all else f"SELECT gundb.set_retention('stock', '90 days', '{hub.name}')"
+    begun = time.monotonic()
+    new.ask(f"{TABLE}; SELECT gundb.add_peer('{hub.name}', '{hub.url(line.listener.getsockname()[1])}'); {keep}")
+    new.until(f"SELECT gundb.sync_now('{hub.name}')")
+    new.ask("SELECT gundb.track_table('stock')")
+    result = time.monotonic() - begun, line.bytes
+    if new.ask(ROWS) != hub.ask(ROWS) or line.breaks:
+        sys.exit(f"retention: the table of {name} differs, or its line did not break")
+    new.drop()
+    hub.ask(f"SELECT gundb.retire_site('{name}')")
+    return result
+
+
+def join() -> None:
+    hub, rows = Site("head"), int(100_000 * SCALE)
+    hub.track_stock(rows)
+    for turn in range(99):
+        pass_days(100 if turn == 98 else 0)
+        for first in range(0, rows, 100):
+            hub.ask(f"{SELL} WHERE id BETWEEN {first + 1} AND {first + 100}")
+        hub.ask("VACUUM stock")
+    replay = joined(hub, "replay", True, [])
+    hub.ask("SELECT gundb.close_history('stock', '90 days')")
+    hub.until("SELECT count(*) > 0 FROM gundb.stream_cut WHERE purpose = 'rows'")
+    pass_days(12)
+    quick = joined(hub, "quick", False, [])
+    broken = joined(hub, "broken", False, [quick[1] * part // 11 for part in range(1, 11)])
+    for title, (seconds, count) in ((f"joining {rows} rows, {rows * 100} events", quick), ("with ten breaks", broken)):
+        report(f"{title}: time; a replay", seconds, replay[0], "s", 0.05)
+        report(f"{title}: bytes; a replay", count / 1e6, replay[1] / 1e6, "MB", 0.05)
+    hub.drop()
+
+
+def latencies(site: Site, script: str, start: str = "SELECT 1", is_done: str = "SELECT true") -> list[float]:
+    """Returns the sorted milliseconds of four clients, from a statement on until a condition holds."""
+    (HOME / "script").write_text(script)
+    options = ["-n", "-M", "prepared", "-c", "4", "-T", "3", "--log", "--log-prefix=latency", "-f", "script"]
+    found: list[float] = []
+    while not found or not site.ask(is_done):
+        with subprocess.Popen(["pgbench", *options, site.name], cwd=HOME, stdout=subprocess.DEVNULL):
+            site.ask(start)
+        (log,) = HOME.glob("latency.*")
+        found += (int(line.split()[2]) / 1000 for line in log.read_text().splitlines())
+        log.unlink()
+    return sorted(found)
+
+
+def appends() -> None:
+    rounds: dict[str, list[tuple[float, float, float]]] = {"dropping": [], "a cut": []}
+    for _ in range(5):
+        site = Site("alone")
+        site.ask(f"SELECT gundb.create_stream('readings'); {READINGS.format(200_000)}")
+        site.track_stock(5_000)
+        for _ in range(8):
+            site.ask(SELL)
+        pass_days(40)
+        append = "INSERT INTO readings (type, key) VALUES ('Read', 'new');"
+        update = f"\\set id random(1, 5000)\n{SELL} WHERE id = :id;"
+        for name, script, start, result in (
+            ("dropping", append, "set_retention('readings', {})", "gundb.hole"),
+            ("a cut", update, "close_history('stock', {})", "gundb.stream_cut WHERE purpose = 'rows'"),
+        ):
+            site.ask("CHECKPOINT")
+            without = latencies(site, script)
+            beside = latencies(
+                site, script, "SELECT gundb." + start.format("'30 days'"), f"SELECT count(*) FROM {result}"
+            )
+            site.ask("SELECT gundb." + start.format("NULL"))
+            rounds[name].append((beside[len(beside) * 99 // 100], without[len(without) * 99 // 100], beside[-1]))
+        site.drop()
+    for name, figures in rounds.items():
+        p99, rival, longest = zip(*figures, strict=True)
+        report(f"p99 of writes beside {name}; without", statistics.median(p99), statistics.median(rival), "ms", 1.2)
+        report("the longest of them; the limit", max(longest), 300, "ms", 1)
+
+
+if __name__ == "__main__":
+    parts = {"year": year, "join": join, "appends": appends}
+    for chosen in sys.argv[3:] or parts:
+        parts[chosen]()
