@@ -295,3 +295,28 @@ async fn old_edge_nodes_never_read_forgotten_events_from_files() {
     assert!(!sync.status.success() && said(sync).contains("update gundb there"));
     previously(&old, &["sync", "--once"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the last release: make test-mixed"]
+async fn old_server_holds_up_cuts_and_gets_no_carried_row() {
+    let (_cluster, hub, hub_url) = hub(&Postgres::fifteen()).await;
+    hub.run("CREATE TABLE stock (id int PRIMARY KEY, qty int); INSERT INTO stock VALUES (1, 0)").await;
+    hub.run("SELECT gundb.track_table('stock')").await;
+    hub.run("DO $$ BEGIN FOR i IN 1 .. 9 LOOP UPDATE stock SET qty = i; COMMIT; END LOOP; END $$").await;
+    let server = Cluster::start(&Postgres::previous(), &[]);
+    let old = server.database("old").await;
+    old.run(&format!("SELECT gundb.set_site_name('old'), gundb.add_peer('hub', '{hub_url}')")).await;
+    until(&old, "SELECT count(*) = 9 FROM gundb.event WHERE type = 'Updated'").await;
+    hub.run("SELECT gundb.close_history('stock', '1 s')").await;
+    until(&hub, "SELECT count(*) = 1 FROM gundb.retention WHERE held_up_by = 'site old' AND last_cut IS NULL").await;
+    hub.run("SELECT gundb.retire_site('old')").await;
+    until(&hub, "SELECT last_cut IS NOT NULL FROM gundb.retention").await;
+    hub.run("INSERT INTO moves (type) VALUES ('Later')").await;
+    until(&old, "SELECT count(*) = 1 FROM moves WHERE type = 'Later'").await;
+    assert_eq!(old.number("SELECT count(*) FROM gundb.event WHERE type = 'gundb.Carried'").await, 0);
+    // A site that dials is told in the next hello.
+    hub.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'device'").await;
+    for site in [&hub, &old] {
+        until(site, "SELECT count(*) > 0 FROM gundb.peer_status p WHERE p::text LIKE '%update gundb%'").await;
+    }
+}

@@ -171,11 +171,13 @@ impl ServerSession {
 
     /// Encodes this site's hello for the session that has just begun, with a notice if events are [withheld].
     pub fn answer_hello<S: Store + ?Sized>(&self, store: &S, mut mine: Hello) -> Result<Vec<u8>, S::Error> {
-        if let Some(session) = self.session.as_ref().filter(|session| !session.theirs.reads_shortened()) {
+        if let Some(session) = self.session.as_ref().filter(|session| withheld::notice(&session.theirs).is_some()) {
             let sender = session.server.sender();
             let query =
                 Query::Next { after: sender.receiver_has(), scope: sender.scope().clone(), bytes_max: BUNDLE_BYTES };
-            if let Page::Transactions { withheld: Some(_), .. } = store.read(&query)? {
+            if let Page::Transactions { withheld, holes, .. } = store.read(&query)?
+                && (withheld.is_some() || holes.iter().any(|hole| !hole.is_taken()))
+            {
                 mine = withheld::with_notice(mine, withheld::notice(&session.theirs));
             }
         }
