@@ -124,10 +124,10 @@ test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@cargo test --doc $(GUNDB_PACKAGES)
 	@fuzz/replay.sh
 
-sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), tables, forget, signatures or retention (SEEDS=1000 for fewer)
+sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), tables, forget, signatures, retention or cuts (SEEDS=1000 for fewer)
 
 sim-%:
-	@echo "unknown KIND=$*; choose protocol, tables, forget, signatures or retention" >&2; exit 2
+	@echo "unknown KIND=$*; choose protocol, tables, forget, signatures, retention or cuts" >&2; exit 2
 
 .PHONY: sim-protocol
 sim-protocol: ## Seeds of the simulator on all cores, and which faults struck in which states (SEEDS=20000: some ten minutes on two)
@@ -146,6 +146,10 @@ sim-signatures: ## Seeds of the simulator for signed events and relays that lie,
 .PHONY: sim-retention
 sim-retention: ## Seeds of the simulator for sites that drop old events, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --retention --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
+
+.PHONY: sim-cuts
+sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
+	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
 storm: ## Random lives on real servers: KIND=tables, fleet, or by default both (LIVES=100 for fewer, or SEEDS=7,20-29)
 	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet))

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use gundb_sim::{
-    Counts, Cut, Failed, Filters, Mutation, TraceLevel, forget, retention, run, run_quietly, shrink, signatures, tables,
+    Counts, Cut, Failed, Filters, Mutation, TraceLevel, cuts, forget, retention, run, run_quietly, shrink, signatures,
+    tables,
 };
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
@@ -73,6 +74,13 @@ struct Arguments {
     /// Plant a fault in retention, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "retention")]
     plant_in_retention: Option<retention::Mutation>,
+    /// Simulate cuts of a tracked table's history instead
+    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix"])]
+    #[arg(conflicts_with_all = ["tables", "forget", "signatures", "retention"])]
+    cuts: bool,
+    /// Plant a fault in cuts, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "cuts")]
+    plant_in_cuts: Option<cuts::Mutation>,
 }
 
 /// Results of all seeds.
@@ -123,6 +131,9 @@ impl Arguments {
         if self.retention {
             return retention::run(seed, self.plant_in_retention, self.trace).map_err(failed);
         }
+        if self.cuts {
+            return cuts::run(seed, self.plant_in_cuts, self.trace).map_err(failed);
+        }
         if self.forget {
             return forget::run(seed, self.plant_in_forgetting, self.trace).map_err(failed);
         }
@@ -138,7 +149,8 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        if !self.tables && !self.forget && !self.signatures && !self.retention && !self.trace && self.cut.is_none() {
+        let is_protocol = !(self.tables || self.forget || self.signatures || self.retention || self.cuts);
+        if is_protocol && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }
     }

@@ -38,7 +38,7 @@ impl Deref for Stored {
     }
 }
 
-fn mark(event: &Event) -> EventPosition {
+pub fn mark(event: &Event) -> EventPosition {
     EventPosition { hlc: event.hlc, site: event.dot.site, lane: event.dot.lane, seq: event.dot.seq, epoch: event.epoch }
 }
 

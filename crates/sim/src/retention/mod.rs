@@ -23,7 +23,7 @@ use gundb_replication::{BundleBuffer, Origin, Store};
 use crate::random::Random;
 use crate::signatures::{Link, Release, STREAMS, Site};
 use crate::{Counts, Failure};
-use check::{ARRIVES, ensure};
+pub(crate) use check::{ARRIVES, ensure, lanes};
 pub use check::{CONFIRMED, KEEPER_SKIPS, WINDOW_IS_WHOLE};
 pub use site::Retention;
 
@@ -75,7 +75,7 @@ impl World {
     fn hit(&mut self, at: usize, what: &'static str) {
         self.counts.hit(what);
         if self.traces {
-            println!("{} site{at}: {what}; {}", self.now_ms, check::lanes(&self.sites[at]));
+            println!("{} site{at}: {what}; {}", self.now_ms, lanes(&self.sites[at]));
         }
     }
 

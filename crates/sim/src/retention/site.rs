@@ -1,12 +1,12 @@
 //! The retention of a signing site, which calls core as a database's worker does. Faults are planted here.
 
 use std::collections::BTreeSet;
+use std::error::Error;
 
 use gundb_core::forget::{Log, NewEvent, Record, UpkeepInput};
 use gundb_core::members::{KnownSites, Members, Statement};
 use gundb_core::retention::{
-    Hole, Keeper, Plan, RetainedLog, RetentionError, Setting, Settings, Window, acknowledgement_due, gaps, obsolete,
-    promises,
+    Hole, Keeper, Plan, RetainedLog, Setting, Settings, Window, acknowledgement_due, gaps, obsolete, promises,
 };
 use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::Cut;
@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::{Mutation, STREAM};
 use crate::signatures::Site;
 
-type Result<T> = std::result::Result<T, RetentionError>;
+type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 /// The state of a site that only retention reads.
 #[derive(Clone, Default)]
@@ -30,7 +30,11 @@ pub struct Retention {
     pub ahead_ms: u64,
     /// The events that the consumer has read, if there is one.
     pub consumer: Option<Clock>,
-    pub(super) known: KnownSites,
+    /// The cut that the rows follow, if the stream is a table's history.
+    pub(crate) rows_cut: Option<Cut>,
+    /// The cut that views follow.
+    pub(crate) window_cut: Option<Cut>,
+    pub(crate) known: KnownSites,
     pub(super) mutation: Option<Mutation>,
     since: Option<Hlc>,
 }
@@ -78,26 +82,32 @@ impl Site {
 
     /// Acknowledges if another site waits for that.
     pub fn acknowledge(&self) {
-        let input = UpkeepInput { now_ms: self.retention.now_ms, ..UpkeepInput::default() };
-        let completed = self.setting().completed(&self.members(), |_| Ok::<_, ()>(None)).expect("no peer");
-        completed.iter().for_each(|setting| self.define(setting.event(Uuid::nil())));
-        let settings = self.settings();
-        while let members = self.members()
-            && acknowledgement_due(self, &members, &settings, &input)
-                .expect("memory")
-                .is_some_and(|ms| ms <= input.now_ms)
-        {
-            let promises = promises(self, &members, &settings, input.now_ms).expect("memory");
-            self.define(Statement::default().with_promises(promises).event(self.id, Uuid::nil()));
+        while self.acknowledge_once(&self.settings()) {}
+    }
+
+    /// Completes the setting, or else acknowledges. Returns false if neither is due.
+    pub(crate) fn acknowledge_once(&self, settings: &Settings) -> bool {
+        let (members, now_ms) = (self.members(), self.retention.now_ms);
+        if let Some(setting) = settings.of(STREAM).completed(&members, |_| Ok::<_, ()>(None)).expect("no peer") {
+            self.define(setting.event(Uuid::nil()));
+            return true;
         }
+        let input = UpkeepInput { now_ms, ..UpkeepInput::default() };
+        if acknowledgement_due(self, &members, settings, &input).expect("memory").is_none_or(|ms| ms > now_ms) {
+            return false;
+        }
+        let promises = promises(self, &members, settings, now_ms).expect("memory");
+        self.define(Statement::default().with_promises(promises).event(self.id, Uuid::nil()));
+        true
     }
 
     /// Drops about so many old events, and returns them.
     pub fn drop_old(&mut self, events_max: Seq) -> Vec<Event> {
         let obsolete = obsolete(&self.holes(None).expect("memory"), &self.holds());
         self.store.contents().holes.retain(|anchor, _| !obsolete.contains(anchor));
-        let (plan, mut dropped) = (self.plan(), Vec::new());
-        self.retention.since = plan.since;
+        let (mut plan, mut dropped) = (self.plan(), Vec::new());
+        (self.retention.since, self.retention.window_cut) = (plan.since, plan.cut.clone());
+        plan.limit_to(self.retention.rows_cut.as_ref());
         for removal in plan.removals(self, events_max).expect("memory") {
             let writes = before_dropping(self, &removal).expect("memory");
             self.store.contents().holes.retain(|anchor, _| !removal.replaced.contains(anchor));
@@ -125,24 +135,31 @@ impl Site {
         }
     }
 
-    fn settings(&self) -> Settings {
+    pub(crate) fn settings(&self) -> Settings {
         Settings::read(self).expect("memory")
     }
 
-    fn members(&self) -> Members {
+    pub(crate) fn members(&self) -> Members {
         Members::read(self, self.retention.known.clone()).expect("memory")
     }
 
-    fn define(&self, NewEvent { kind, key, data, meta, .. }: NewEvent) {
+    pub(crate) fn define(&self, event: NewEvent) {
+        self.append(system_stream(), 0, event);
+    }
+
+    /// Appends an event as a transaction of its own. A nil id is replaced by a new one.
+    pub(crate) fn append(&self, stream: StreamId, lane: u16, NewEvent { id, kind, key, data, meta }: NewEvent) -> Dot {
         let mut contents = self.store.contents();
-        let (site, stream, lane) = (self.id, system_stream(), Lane::new(contents.identity.run, 0));
+        let (site, lane) = (self.id, Lane::new(contents.identity.run, lane));
         let head = contents.head(site, stream, lane);
         let (seq, chain) = head.map_or((1, Chain::genesis(site, stream, lane)), |head| (head.seq + 1, head.chain));
         let (epoch, hlc) = (contents.current_epoch().number, contents.tick(self.retention.now_ms));
-        let (dot, id) = (Dot { site, stream, lane, seq }, Uuid::from_u64_pair(lane.to_bits(), seq));
+        let dot = Dot { site, stream, lane, seq };
+        let id = if id.is_nil() { Uuid::from_u64_pair(lane.to_bits(), seq) } else { id };
         let data = canonical_text(&data, Limits::default()).expect("JSON");
         let event = Event { dot, hlc, xact: hlc, epoch, id, kind, key, data, meta, salt: id.into_bytes(), chain };
         contents.insert(Event { chain: event.chain_after(&chain), ..event });
+        dot
     }
 
     pub(super) fn select(&self, stream: StreamId, is_wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
@@ -152,7 +169,7 @@ impl Site {
 }
 
 impl Log for Site {
-    type Error = RetentionError;
+    type Error = Box<dyn Error>;
 
     fn site(&self) -> SiteId {
         self.id
@@ -178,10 +195,11 @@ impl Log for Site {
     }
 
     fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>> {
-        let mut events = self.select(stream, |event| event.key.as_deref() == Some(key));
+        let contents = self.store.contents();
+        let has_key = |event: &&Event| event.dot.stream == stream && event.key.as_deref() == Some(key);
+        let mut events = Vec::from_iter(contents.events.values().filter(has_key));
         events.sort_by(|a, b| Event::cmp_total(b, a));
-        events.truncate(count_max);
-        Ok(events)
+        Ok(events.into_iter().take(count_max).cloned().collect())
     }
 
     fn records(&self) -> Result<Vec<Record>> {
@@ -216,7 +234,7 @@ impl RetainedLog for Site {
     }
 
     fn cut(&self, _: &str) -> Result<Option<Cut>> {
-        Ok(None)
+        Ok(self.retention.window_cut.clone())
     }
 
     fn is_definer(&self, _: &SiteId) -> Result<bool> {

@@ -14,7 +14,7 @@
 //! | `users.rs` | transactions, reverts, closing conflicts |
 
 mod log;
-mod schema;
+pub(crate) mod schema;
 mod site;
 mod users;
 

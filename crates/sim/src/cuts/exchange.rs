@@ -1,0 +1,94 @@
+//! Pages between two sites. The engine reads and judges them; sessions and signatures are left out for speed.
+
+use std::collections::BTreeSet;
+
+use gundb_core::apply::Verdict;
+use gundb_core::retention::{Cause, Cuts, Hole, Window};
+use gundb_core::sync::filter::Filter;
+use gundb_core::sync::message::Accept;
+use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
+use gundb_replication::scope::{Page, Query, ReplicationSet};
+use gundb_replication::session::receiver::Delivery;
+use gundb_replication::signatures::Writes;
+use gundb_replication::{LinkConfiguration, Origin, Snapshot, Store, StoreError, read};
+
+use super::{HUB, Node, World};
+use crate::Failure;
+use crate::retention::{ARRIVES, ensure};
+
+impl World {
+    /// Sends the events that a site lacks. The line breaks after so many.
+    pub(super) fn send(&mut self, from: usize, to: usize, events_max: usize) -> Result<(), Failure> {
+        let (sender, receiver) = (&self.nodes[from], &self.nodes[to]);
+        if sender.site.holds() <= receiver.site.holds() {
+            return Ok(());
+        }
+        let [mine, theirs] = [sender, receiver].map(|node| {
+            let pull = if node.takes_table { Filter::all() } else { Filter::default() };
+            LinkConfiguration { pull, ..LinkConfiguration::all() }.hello(&node.site, self.now_ms).expect("memory")
+        });
+        let scope = ReplicationSet::new(&mine, &theirs);
+        let page = read(sender, &Query::Next { after: receiver.site.holds(), scope, bytes_max: 1 << 24 });
+        let Page::Transactions { mut transactions, epochs, mut holes, .. } = page.expect("memory") else {
+            unreachable!("each transaction has one event")
+        };
+        transactions.truncate(events_max);
+        holes.retain(|hole| !hole.is_taken() || transactions.iter().any(|one| one.events[0].dot == hole.anchor));
+        for hole in holes.iter_mut().filter(|hole| hole.is_taken()) {
+            let window = Window::of_hello(&theirs).pop();
+            hole.cause = window.map_or(Cause::Missing, |window| window.cause(hole.hlc, self.now_ms));
+            self.counts.hit("hole taken");
+        }
+        receiver.site.make(Writes { holes, ..Writes::default() });
+        let origin = Origin { peer: String::new(), accept: Accept::Any };
+        let delivery = Delivery { transactions, epochs, ..Delivery::default() };
+        for verdict in receiver.site.store.apply(&origin, delivery).expect("memory") {
+            ensure(matches!(verdict, Verdict::Take(_)), ARRIVES, &receiver.site, verdict)?;
+        }
+        self.nodes[to].has_caught_up |= self.nodes[HUB].site.holds() <= self.nodes[to].site.holds();
+        self.counts.connections += 1;
+        self.hit(to, "page");
+        Ok(())
+    }
+}
+
+/// The store in memory knows no cuts, so a keeper would skip events that none covers.
+impl Snapshot for Node {
+    type Error = StoreError;
+
+    fn heads(&self) -> Result<Vec<(LaneKey, Seq)>, StoreError> {
+        self.site.store.contents().heads()
+    }
+
+    fn clock(&self) -> Result<Clock, StoreError> {
+        Ok(self.site.holds())
+    }
+
+    fn stream_name(&self, stream: StreamId) -> Result<Option<String>, StoreError> {
+        self.site.store.contents().stream_name(stream)
+    }
+
+    fn events(&self, lane: &LaneKey, from: Seq, to: Seq, bytes_max: u64) -> Result<Vec<Event>, StoreError> {
+        self.site.store.contents().events(lane, from, to, bytes_max)
+    }
+
+    fn spans(&self, site: SiteId, run: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>, StoreError> {
+        self.site.store.contents().spans(site, run, transactions)
+    }
+
+    fn holes(&self, lane: &LaneKey) -> Result<Vec<Hole>, StoreError> {
+        self.site.store.contents().holes(lane)
+    }
+
+    fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
+        self.site.store.contents().orders(stream)
+    }
+
+    fn cuts(&self, stream: &str) -> Result<Option<Cuts>, StoreError> {
+        Ok(Some(Cuts::read(&self.site, stream).expect("memory")))
+    }
+
+    fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {
+        self.site.store.contents().epochs(epochs)
+    }
+}
