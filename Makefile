@@ -168,8 +168,8 @@ storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices
 
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
-	@JOBS=1 tests/storm.sh --seeds 1-3,18,22,90,226,335 --shrink 20
-	@JOBS=2 tests/storm.sh fleet --seeds 2018,2071,2094,3080 --shrink 20
+	@JOBS=1 tests/storm.sh --seeds 1-3,16,18,22,90,226,335 --shrink 20
+	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 

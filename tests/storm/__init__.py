@@ -18,6 +18,8 @@ These carry a life out, and judge it:
     edge          an edge node that relays events
     world         the sites of a life, and what each step does to them
     judge         the comparison of sites at rest
+    holdings      the events that a site holds and lacks
+    retention     steps that cut and drop history, and the check that no other event is lost
 
 The package fleet has lives of another kind, on the same servers.
 """

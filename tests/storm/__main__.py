@@ -38,6 +38,7 @@ def parse_arguments() -> argparse.Namespace:
     option("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
     option("--only", type=features, help="features that every life has, and no others")
     option("--without", type=features, default=set(), help="features that no life has")
+    option("--retention", action="store_true", help="skip the seeds whose lives have no retention and no cuts")
     option("--shrink", type=float, default=120, help="seconds for shrinking a failing life; default: %(default)s")
     option("--patience", type=float, default=10, help="seconds for workers to end a difference; default: %(default)s")
     option("--home", type=Path, required=True, help=argparse.SUPPRESS)
@@ -99,7 +100,9 @@ def summarise(outcomes: list[Outcome], seconds: float) -> bool:
         sum(one.record.transactions for one in outcomes),
         sum(one.record.commits for one in outcomes),
     )
-    print(f"{len(outcomes)} lives in {seconds:.0f} seconds, with {transactions} transactions, {commits} committed")
+    cuts, dropped = sum(one.record.cuts for one in outcomes), sum(one.record.dropped for one in outcomes)
+    had = f"{transactions} transactions, {commits} committed, {cuts} cuts, {dropped} dropped events"
+    print(f"{len(outcomes)} lives in {seconds:.0f} seconds, with {had}")
     for verdict in Verdict:
         print(f"{counts[verdict]:6}  {verdict.value}")
     reported = counts.pop(Verdict.REPORTED_DIFFERENCE, 0)
@@ -108,6 +111,8 @@ def summarise(outcomes: list[Outcome], seconds: float) -> bool:
 
 def main() -> int:
     arguments, start = parse_arguments(), time.monotonic()
+    if arguments.retention:
+        arguments.seeds = [seed for seed in arguments.seeds if "retention" in features_of(seed, arguments)]
     idle = SimpleQueue[Equipment]()
     for job in range(1, arguments.jobs + 1):
         servers = {version: Server(arguments.home / f"{version}-{job}", version) for version in (15, 18)}

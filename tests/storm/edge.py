@@ -1,9 +1,19 @@
 """An edge node that carries events between sites. It dials them, and knows nothing of tables."""
 
+import json
+import subprocess
 from pathlib import Path
 
-from storm.server import run_program
+from storm.server import TIMEOUT, run_program
 from storm.site import Site
+
+
+def retention_alarm(command: list[str]) -> str:
+    """Returns the message of an edge node's check retention, unless that is OK."""
+    # The exit status speaks of all checks.
+    done = subprocess.run([*command, "--json", "health"], capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    [check] = [row for row in map(json.loads, done.stdout.splitlines()) if row["check"] == "retention"]
+    return "" if check["status"] == "OK" else str(check["message"])
 
 
 class Edge:

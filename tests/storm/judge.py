@@ -29,15 +29,19 @@ SELECT concat('tables: ', message, ' ', what_to_do) FROM gundb.table_problems() 
 MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row")
 
 PENDING = "SELECT concat_ws(' ', view, key, reason) FROM gundb.pending"
+SELF_CHECK = """
+SELECT c::text FROM gundb.self_check() c WHERE differing IS DISTINCT FROM 0 OR differs_from <> '{}'
+ UNION ALL
+SELECT v::text FROM gundb.verify() v"""
 
 
-def judge(sites: Sequence[Site], patience: float) -> None:
-    """Heals all cuts, and raises the finding that stays although the workers have had `patience` seconds."""
+def judge(sites: Sequence[Site], patience: float, with_self_check: bool) -> None:
+    """Connects all sites, and raises the finding that stays although the workers have had `patience` seconds."""
     findings: list[Finding | None] = []
 
     def is_well() -> bool:
         exchange_all(sites)
-        findings.append(examine(sites))
+        findings.append(examine(sites, with_self_check))
         return findings[-1] is None
 
     holds_within(is_well, patience)
@@ -67,7 +71,7 @@ def exchange_all(sites: Sequence[Site]) -> None:
     raise Finding(Verdict.STUCK, f"sites still append events after {ROUNDS_MAX} rounds of exchanges", "rest")
 
 
-def examine(sites: Sequence[Site]) -> Finding | None:
+def examine(sites: Sequence[Site], with_self_check: bool) -> Finding | None:
     excluded = sites[0].admin.ask("SELECT unnest(exclude) FROM gundb.tracked_table")
     rows = {site.name: site.rows("public", excluded) for site in sites}
     differences = differing_rows(rows)
@@ -77,8 +81,12 @@ def examine(sites: Sequence[Site]) -> Finding | None:
         differences += [f"{site.name}: pending: {line}" for line in site.admin.ask(PENDING)]
     alarms = [f"{site.name}: health, {line}" for site in sites for line in site.admin.ask(ALARMS)]
     alarms = [alarm for alarm in alarms if not MERGE_WARNING.search(alarm)]
+    if with_self_check and not differences and not alarms:
+        alarms = [f"{site.name}: self-check, {line}" for site in sites for line in site.admin.ask(SELF_CHECK)]
     details = "\n".join(differences + alarms)
     if differences:
+        # With the self-check running, health reports any wrong row. That must not make a wrong row pass.
+        alarms = [alarm for alarm in alarms if "health, self_check:" not in alarm]
         verdict = Verdict.REPORTED_DIFFERENCE if alarms else Verdict.SILENT_DIFFERENCE
         return Finding(verdict, details, cause)
     return Finding(Verdict.FALSE_ALARM, details) if alarms else None

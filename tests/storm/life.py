@@ -37,6 +37,7 @@ FEATURES = {
     "live": 15,
     "edge": 8,
     "restore": 10,
+    "retention": 25,
     # Sites.
     "late_join": 70,
     "schema_only": 12,
@@ -84,9 +85,15 @@ class Life:
     first_stage: int
     steps: tuple[Step, ...]
 
+    @property
+    def has_retention(self) -> bool:
+        return any(step.action == "close_history" for step in self.steps)
+
 
 def draw_features(seed: int) -> set[str]:
-    return {feature for feature, percent in FEATURES.items() if Dice(f"{seed}/features").chance(feature, percent)}
+    # The seeds of test-storm in the Makefile are chosen for these labels.
+    dice, labels = Dice(f"{seed}/features"), {"retention": "with retention"}
+    return {feature for feature, percent in FEATURES.items() if dice.chance(labels.get(feature, feature), percent)}
 
 
 def used_features(life: Life) -> set[str]:
@@ -97,6 +104,7 @@ def used_features(life: Life) -> set[str]:
         "late_join": any(step.action == "join" for step in life.steps[2:]),
         "ordinary_owner": not life.is_owner_superuser,
         "postgresql_18": bool(life.on_18),
+        "retention": life.has_retention,
     }
     return FEATURES.keys() & (names | {name for name, is_used in of_sites.items() if is_used})
 
@@ -109,7 +117,23 @@ def draw_life(seed: int, features: Set[str]) -> Life:
     plan = tuple(draw_migrations(dice.part("migrations"), tables, features))
     first_stage = len(features & set(migrations.BEFORE)) + dice.pick("first stage", [0, 0, 0, 1])
     steps = tuple(draw_steps(dice.part("steps"), tables, without, first_stage, len(plan)))
+    if "retention" in features:
+        steps = tuple(with_retention(steps, dice.part("retention"), tables))
     return Life(frozenset(on_18), "ordinary_owner" not in features, plan, first_stage, steps)
+
+
+def with_retention(steps: tuple[Step, ...], dice: Dice, tables: tuple[str, ...]) -> Iterator[Step]:
+    """Yields the steps, and in their middle half those that cut a history once or twice."""
+    places = dice.shuffled("places", range(STEPS // 4, STEPS * 3 // 4))[: dice.pick("cuts", [1, 2])]
+    for at, step in enumerate(steps):
+        yield step
+        if at in places:
+            here = dice.part(at)
+            table = here.pick("table", tables)
+            yield Step(here.pick("closing site", "aab"), "close_history", here, table=table)
+            for site in here.pick("small sites", ["b", "bc", "bc", "c"]):
+                yield Step(site, "retain", here.part(site), table=table)
+            yield Step(here.pick("writer", "ab"), "cut", here, table=table)
 
 
 def draw_migrations(dice: Dice, tables: tuple[str, ...], features: Set[str]) -> Iterator[Migration]:

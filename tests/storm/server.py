@@ -78,6 +78,12 @@ class Server:
         template.ask(PREPARE_TEMPLATE)
         template.close()
 
+    def set_self_check(self, is_frequent: bool) -> None:
+        """Lets workers make the self-check each second, or as seldom as by default."""
+        interval = "'1s'" if is_frequent else "DEFAULT"
+        self.session.ask(f"ALTER SYSTEM SET gundb.self_check_interval = {interval}")
+        self.session.ask("SELECT pg_reload_conf()")
+
     def create_database(self, name: str, template: str) -> None:
         self.session.ask(f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY file_copy")
 
@@ -123,14 +129,14 @@ def run_program(command: list[str], text: str = "") -> str:
     return done.stdout
 
 
-def holds_within(condition: Callable[[], object], seconds: float) -> bool:
+def holds_within(condition: Callable[[], object], seconds: float, pause_max: float = TIMEOUT) -> bool:
     """Returns whether a condition comes to hold. It is checked often at first, since most waits are short."""
     start = time.monotonic()
     while not condition():
         waited = time.monotonic() - start
         if waited > seconds:
             return False
-        time.sleep(0.01 + waited / 4)
+        time.sleep(min(0.01 + waited / 4, pause_max))
     return True
 
 

@@ -37,7 +37,7 @@ def without_kinds(life: Life) -> Iterator[Life]:
         yield replace(life, steps=tuple(step for step in steps if step.statements or step.action != "write"))
     for site in reversed(SITES[1:]):
         yield replace(life, steps=tuple(step for step in life.steps if step.site != site))
-    for actions in (("write",), ("back_up", "restore"), ("edge",), ("live",)):
+    for actions in (("write",), ("back_up", "restore"), ("edge",), ("live",), ("retain",), ("cut",)):
         yield replace(life, steps=tuple(step for step in life.steps if step.action not in actions))
 
 

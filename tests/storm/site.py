@@ -32,6 +32,8 @@ class Record:
     keys: set[tuple[str, str]] = field(default_factory=lambda: set(FIRST_KEYS))
     transactions: int = 0
     commits: int = 0
+    cuts: int = 0
+    dropped: int = 0
 
 
 class Site:

@@ -12,6 +12,8 @@ class Verdict(Enum):
     OTHER_RESULT = "transaction with another result than its twin"
     KEY_TWICE = "key that sequences gave out twice"
     LEAK = "history that shows what row security hides"
+    LOST_EVENT = "lost event that a site was to keep"
+    CUT_CHANGED_ROW = "row that a cut changed"
     STUCK = "wait that did not end"
     CRASH = "crash in a server's log"
     REPORTED_DIFFERENCE = "difference that health reports"

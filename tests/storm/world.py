@@ -16,6 +16,7 @@ from storm.application import TABLES
 from storm.edge import Edge
 from storm.judge import await_repeated_orders, judge
 from storm.life import SITES, Life, Step
+from storm.retention import Retention
 from storm.server import CRASH, Server, wait_until
 from storm.site import Dump, Record, Site
 from storm.transactions import transact
@@ -73,10 +74,12 @@ class World:
         # A dump of a site, with its recovery code.
         self.backups: dict[str, tuple[Dump, str]] = {}
         self.edge: Edge | None = None
+        self.retention = Retention(self.sites)
 
     def run(self) -> None:
         for server in self.equipment.servers.values():
             server.session.ask(f"ALTER ROLE app {'SUPERUSER' if self.life.is_owner_superuser else 'NOSUPERUSER'}")
+            server.set_self_check(is_frequent=self.life.has_retention)
         first = self.create("a")
         first.app.run(application.FIRST_ROWS)
         first.migrate(self.life.migrations, self.life.first_stage)
@@ -86,9 +89,14 @@ class World:
         for site in self.sites.values():
             site.migrate(self.life.migrations, max((one.number for one in self.life.migrations), default=0))
         self.outcome.record.story.append("-- all sites exchange events until there are no new ones")
+        if self.life.has_retention:
+            self.retention.exchange()
+            self.retention.retire_relay()
         if any(step.action == "forget" for step in self.life.steps):
             await_repeated_orders(list(self.sites.values()))
-        judge(list(self.sites.values()), self.equipment.patience)
+        judge(list(self.sites.values()), self.equipment.patience, with_self_check=self.life.has_retention)
+        if self.life.has_retention:
+            self.retention.check()
 
     def end(self) -> None:
         """Drops the databases. A crash outweighs any other finding."""
@@ -140,6 +148,8 @@ class World:
                 chosen = dice.pick("exclude", ["", "", "seen"])
                 site.app.run(f"SELECT gundb.track_table_with('product', exclude => '{{{chosen}}}')")
             case "forget":
+                # The manual says to forget at a site with the whole history.
+                site = self.sites["a"] if (site.name, table) in self.retention.short else site
                 keep = dice.pick("keep", ["", {"product": "stock", "line": "pos", "tag": "hits"}[table]])
                 changed = f"SELECT key FROM tracked.{table} WHERE meta ? 'gundb.became' AND key IS NOT NULL"
                 keys = f"SELECT key FROM tracked.{table} WHERE type = 'Inserted' AND key <> ALL ({changed})"
@@ -156,13 +166,19 @@ class World:
                 self.back_up(site)
             case "restore":
                 self.restore(site)
+            case "close_history":
+                self.retention.close(site, table)
+            case "retain":
+                self.retention.retain(site, table, dice)
+            case "cut":
+                self.retention.cut(site, table, dice, self.edge)
 
     def connect(self, site: Site, way: str, other: Site) -> None:
         link = (site.name, other.name)
         if way == "edge":
             self.edge = self.edge or Edge(self.equipment.program, self.directory / "edge")
-            self.edge.exchange(other)
-            self.edge.exchange(site)
+            self.retention.relay(self.edge, other)
+            self.retention.relay(self.edge, site)
         elif way == "live" and link in self.links:
             self.disconnect(link)
         elif way == "live":
@@ -210,6 +226,8 @@ class World:
 
     def receive_streams(self, site: Site) -> None:
         carry(site, self.sites["a"])
+        if self.retention.unkept:
+            self.retention.exchange()
         is_stored = "SELECT NOT EXISTS (SELECT FROM gundb.staged)"
         wait_until(lambda: site.admin.ask(is_stored)[0], "the streams have tables")
 
@@ -246,6 +264,7 @@ class World:
         site = self.sites[lost.name] = Site(lost.name, lost.server, self.outcome.record, dump)
         site.admin.ask("SELECT gundb.join(%s)", code)
         site.admin.ask("SELECT gundb.take_over()")
+        self.retention.note_restore(site)
 
 
 def carry(site: Site, source: Site) -> None:

@@ -17,12 +17,13 @@ import psycopg
 from storm.dice import Dice, seeds
 from storm.fleet import oracles
 from storm.fleet.database import PREPARE_TEMPLATE
-from storm.fleet.life import OCCASIONAL, Life, draw_life
+from storm.fleet.life import OPTIONAL, Life, draw_life
 from storm.fleet.world import World
+from storm.holdings import count_cuts
 from storm.server import CRASH, TIMEOUT, Server, Session, holds_within
 from storm.verdict import Finding, Verdict
 
-VERDICTS = (*oracles.Breach, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
+VERDICTS = (*oracles.Breach, Verdict.LOST_EVENT, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
 LABELS: dict[Enum, str] = {Verdict.ERROR: "command that failed"}
 
 Servers = dict[int, Server]
@@ -38,18 +39,19 @@ class Outcome:
 
 def actions(text: str) -> set[str]:
     names = set(filter(None, text.split(",")))
-    if unknown := names - OCCASIONAL.keys():
+    if unknown := names.difference(OPTIONAL):
         raise argparse.ArgumentTypeError(f"unknown actions: {', '.join(sorted(unknown))}")
     return names
 
 
 def parse_arguments() -> argparse.Namespace:
-    epilog = f"Actions: {', '.join(OCCASIONAL)}."
+    epilog = f"Actions: {', '.join(OPTIONAL)}."
     parser = argparse.ArgumentParser("tests/storm.sh fleet", description=__doc__, epilog=epilog)
     option = parser.add_argument
     option("--seeds", type=seeds, default="1-20", help="such as 7 or 1-100,250; default: %(default)s")
     option("--only", type=actions, help="actions that every life has, and no others but the usual ones")
     option("--without", type=actions, default=set(), help="actions that no life has")
+    option("--retention", action="store_true", help="skip the seeds whose lives have no retention and no cuts")
     option("--shrink", type=float, default=120, help="seconds for shrinking a failing life; default: %(default)s")
     option("--home", type=Path, required=True, help=argparse.SUPPRESS)
     option("--jobs", type=int, required=True, help=argparse.SUPPRESS)
@@ -74,6 +76,8 @@ def carry_out(life: Life, world: World) -> None:
     for step in life.steps:
         world.take(step.action, step.dice)
         oracles.check_step(world)
+        if world.short and step.action == "cut":
+            oracles.count_dropped(world)
     world.tell("-- all devices are switched on, the revoked ones are retired, and all others exchange events")
     for device in world.devices:
         device.is_stopped = False
@@ -82,6 +86,7 @@ def carry_out(life: Life, world: World) -> None:
         world.end_loss()
         world.retire(Dice(""))
         world.exchange_with_all()
+        world.accept_gaps()
         for site in (world.hub, world.north):
             site.consume()
         oracles.check_step(world)
@@ -90,6 +95,16 @@ def carry_out(life: Life, world: World) -> None:
     world.exchange_with_all()
     if not holds_within(has_settled, TIMEOUT):
         raise Finding(Verdict.STUCK, f"orders are not done at: {'; '.join(oracles.awaited_sites(world))}")
+
+    def is_well() -> bool:
+        world.exchange_with_all()
+        world.accept_gaps()
+        return not oracles.retention_faults(world)
+
+    if life.has_retention:
+        if oracles.retention_faults(world) and not holds_within(is_well, TIMEOUT, pause_max=1):
+            raise Finding(oracles.Breach.UNWELL, "; ".join(oracles.retention_faults(world)))
+        oracles.self_checks_pass(world)
 
     def views_agree() -> bool:
         # A restore of the hub may have undone the last definition.
@@ -108,10 +123,14 @@ def live(life: Life, servers: Servers, program: Path) -> Outcome:
     with tempfile.TemporaryDirectory(prefix="gundb-fleet.") as directory:
         try:
             used = (servers[life.hub_version], servers[life.north_version])
+            for server in servers.values():
+                server.set_self_check(is_frequent=life.has_retention)
             world = World(used, program, Path(directory), outcome.story)
             carry_out(life, world)
             outcome.counts.update(devices=len(world.joined()), orders=len(world.orders))
             outcome.counts.update(revocations=len(world.revocations))
+            dropped = oracles.count_dropped(world) if life.has_retention else 0
+            outcome.counts.update({"cuts": count_cuts(world.hub.session), "dropped events": dropped})
         except Finding as finding:
             outcome.finding = finding
         except psycopg.Error as error:
@@ -152,6 +171,9 @@ def run_seed(seed: int, servers: Servers, arguments: argparse.Namespace) -> Outc
 
 def main() -> int:
     arguments, start = parse_arguments(), time.monotonic()
+    if arguments.retention:
+        lives = {seed: draw_life(seed, arguments.only, arguments.without) for seed in arguments.seeds}
+        arguments.seeds = [seed for seed, life in lives.items() if life.has_retention]
     idle = SimpleQueue[Servers]()
     for job in range(1, arguments.jobs + 1):
         idle.put({version: prepare(arguments.home / f"{version}-{job}", version) for version in (15, 18)})

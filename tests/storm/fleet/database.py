@@ -5,7 +5,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from uuid import UUID
 
+from storm.holdings import Dot, Unread, held, whole_lanes
+from storm.judge import SELF_CHECK
 from storm.server import Server, Session, wait_until
+
+# The table of each stream.
+STREAMS = {"visits": "visits", "prices": "prices", "patient": "tracked.patient"}
 
 VIEW = '{"name": {"fold": "lww", "value": "name"}}'
 
@@ -161,6 +166,28 @@ class Database:
     def health(self, check: str) -> tuple[str, str]:
         [[status, message]] = self.session.ask("SELECT ARRAY[status, message] FROM gundb.check_health(%s)", check)
         return status, message
+
+    def held(self, stream: str) -> set[Dot]:
+        return held(self.session, STREAMS[stream])
+
+    def unread(self, stream: str) -> Unread:
+        dots = self.held(stream)
+        return Unread(whole_lanes(dots) - dots)
+
+    def retention_alarm(self) -> str:
+        status, message = self.health("retention")
+        return "" if status == "OK" else message
+
+    def accept_gap(self, stream: str) -> None:
+        self.session.run(f"SELECT gundb.accept_gap('{stream}')")
+
+    def self_check(self) -> list[str]:
+        """Returns the faults that the worker's last walk has found, or else those of a new walk."""
+        status, message = self.health("self_check")
+        return self.session.ask(SELF_CHECK) if status == "OK" else [message]
+
+    def patients(self) -> dict[str, str]:
+        return dict(self.session.ask("SELECT ARRAY[number, name] FROM patient"))
 
     def back_up(self, is_dump: bool) -> None:
         self.note("-- is dumped" if is_dump else "-- is backed up, file by file")

@@ -10,7 +10,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from uuid import UUID
 
+from storm.edge import retention_alarm
 from storm.fleet.database import VIEW, Database, Doses
+from storm.holdings import Unread, parse_dot, whole_lanes
 from storm.server import TIMEOUT, run_program, wait_until
 
 WAYS = ("sql", "grpc", "stick")
@@ -48,6 +50,8 @@ class Device:
         # The site's UUID, once it has joined.
         self.site = ""
         self.is_stopped = False
+        # Options of gundb join that set retentions.
+        self.keep_options: list[str] = []
         # Serial numbers of its own events.
         self.written: set[object] = set()
         # Outputs of commands that only read. No daemon has the store, so they hold until another command has run.
@@ -97,9 +101,10 @@ class Device:
 
     def call(self) -> bool:
         """Exchanges events with the hub, or with the stick. Returns whether that succeeded."""
-        self.note("gundb sync --once" if self.site else "gundb join CODE")
+        self.note("gundb sync --once" if self.site else " ".join(["gundb join CODE", *self.keep_options]))
         address = [f"--address=file://{self.stick}"] if self.way == "stick" else []
-        command = [*self.command, *(["sync", "--once"] if self.site else ["join", self.code, *address]), "--timeout=10"]
+        join = ["join", self.code, *address, *self.keep_options]
+        command = [*self.command, *(["sync", "--once"] if self.site else join), "--timeout=10"]
         if self.way == "grpc":
             with self.gateway.listening():
                 has_succeeded = self.attempt(command)
@@ -124,11 +129,34 @@ class Device:
         configuration.write_text(text.replace("[[peer]]\n", '[[peer]]\npull = ["prices"]\n'))
 
     def places_with(self, marker: str) -> list[str]:
-        streams = [json.loads(line)["stream"] for line in self.read("stream", "list").splitlines()]
-        readings = {stream: ["read", stream] for stream in streams} | {
+        readings = {stream: ["read", stream] for stream in self.streams()} | {
             view: ["view", "show", view] for view in self.views()
         }
         return [place for place, arguments in readings.items() if marker in self.read(*arguments)]
+
+    def streams(self) -> dict[str, int]:
+        """Returns the number of events in each stream."""
+        return {row["stream"]: row["events"] for row in map(json.loads, self.read("stream", "list").splitlines())}
+
+    def is_narrowed(self) -> bool:
+        return 'pull = ["prices"]' in (self.store / "gundb.toml").read_text()
+
+    def unread(self, stream: str) -> Unread:
+        if not self.streams().get(stream):
+            return Unread(set())
+        dots = [json.loads(line)["dot"] for line in self.read("read", stream).splitlines()]
+        stream_id, clock = dots[0].split("/")[1], json.loads(json.loads(self.read("clock"))["clock"])
+        heads = {(f"{site}/{lane}", seq) for site in clock for lane, seq in clock[site].get(stream_id, {}).items()}
+        return Unread(whole_lanes(heads) - set(map(parse_dot, dots)), self.streams()[stream] - len(dots))
+
+    def retention_alarm(self) -> str:
+        return retention_alarm(self.command)
+
+    def accept_gap(self, stream: str) -> None:
+        self.run("stream", "accept-gap", stream)
+
+    def self_check(self) -> list[str]:
+        return [f"gundb {name} fails" for name in ("self-check", "verify") if not self.attempt([*self.command, name])]
 
     def views(self) -> list[str]:
         return [json.loads(line)["view"] for line in self.read("view", "list").splitlines()]

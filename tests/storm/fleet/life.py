@@ -27,6 +27,9 @@ OCCASIONAL = {
     "revert": 2,
     "redefine": 1,
 }
+# This percentage of lives also has the actions retain, invite_small and cut, which options name together as retention.
+RETENTION_PERCENT = 25
+OPTIONAL = (*OCCASIONAL, "retention")
 
 
 @dataclass(frozen=True)
@@ -41,6 +44,19 @@ class Life:
     north_version: int
     steps: tuple[Step, ...]
 
+    @property
+    def has_retention(self) -> bool:
+        return any(step.action in ("retain", "invite_small", "cut") for step in self.steps)
+
+
+def with_retention(steps: tuple[Step, ...], dice: Dice) -> tuple[Step, ...]:
+    """Returns the steps with those of retention in their middle half."""
+    actions = ["retain", *dice.shuffled("order", ["cut", "invite_small"])]
+    places = sorted(dice.shuffled("places", range(len(steps) // 4, len(steps) * 3 // 4))[: len(actions)])
+    for at, action in reversed(list(zip(places, actions, strict=True))):
+        steps = (*steps[:at], Step(action, dice.part(action)), *steps[at:])
+    return steps
+
 
 def draw_life(seed: int, only: set[str] | None, without: set[str]) -> Life:
     dice = Dice(f"fleet {seed}")
@@ -50,4 +66,7 @@ def draw_life(seed: int, only: set[str] | None, without: set[str]) -> Life:
     beginning = ["invite", "invite", "write", *(["back_up"] if "restore" in weights else [])]
     actions = [*beginning, *(dice.weighted(number, weights) for number in range(STEPS))]
     steps = tuple(Step(action, dice.part(number)) for number, action in enumerate(actions))
+    has_retention = dice.chance("with retention", RETENTION_PERCENT) if only is None else "retention" in only
+    if has_retention and "retention" not in without:
+        steps = with_retention(steps, dice.part("retention"))
     return Life(dice.pick("hub", (15, 15, 18)), dice.pick("north", (15, 18)), steps)

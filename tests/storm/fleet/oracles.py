@@ -3,10 +3,11 @@
 import time
 from enum import Enum
 
-from storm.fleet.database import PARKING
+from storm.fleet.database import PARKING, STREAMS
 from storm.fleet.world import EXPECTED_SECONDS, Member, World
+from storm.holdings import describe, whole_lanes
 from storm.server import holds_within
-from storm.verdict import Finding
+from storm.verdict import Finding, Verdict
 
 # Seconds by which health may be late, since peers' states are written about once a second.
 SLACK_SECONDS = 1.5
@@ -23,6 +24,7 @@ class Breach(Enum):
     NOT_ONCE = "id that a consumer got twice, or never"
     FORGED = "forged event that a site took"
     VIEW = "shared view that is missing, or differs from its events or from another site's"
+    UNWELL = "difference or alarm in a life with retention"
 
 
 def check_step(world: World) -> None:
@@ -102,13 +104,56 @@ def shared_view_faults(world: World) -> list[str]:
     """Compares the view at the sites that have the hub's definitions and its events. A worker may still be building."""
     hub, faults = world.hub.doses(), []
     members: list[Member] = [world.hub, world.north, *(one for one in world.admitted() if one not in world.unseen)]
+
+    def is_comparable(member: Member) -> bool:
+        """Views show only the window of a retention, and lack the events of an accepted gap."""
+        has_gap = {(member, "visits"), (world.hub, "visits")} & world.gaps
+        return (member, "visits") not in world.short and not has_gap
+
     for member in members:
         doses = member.doses()
         if doses.wrong:
             faults.append(f"at {member.name} it differs from its events: {doses.wrong}")
-        elif doses.events == hub.events and (not doses.rows or doses.rows != hub.rows):
+        elif doses.events == hub.events and (not doses.rows or (doses.rows != hub.rows and is_comparable(member))):
             faults.append(f"{member.name} has {doses}, and the hub {hub}")
     return faults
+
+
+def count_dropped(world: World) -> int:
+    """Returns the number of events that devices have dropped or skipped. Raises a finding if one was to be kept."""
+    dropped = 0
+    for member in world.members():
+        for stream in STREAMS:
+            unread = member.unread(stream)
+            lost = set(unread.dots)
+            if (member, stream) in world.short:
+                dropped += len(lost) - unread.duplicates
+                lost -= world.hub.held(stream)
+            if (member, stream) in world.short | world.gaps:
+                lost -= world.unkept.get(stream, set())
+            if len(lost) > unread.duplicates:
+                raise Finding(Verdict.LOST_EVENT, f"{member.name}: {stream} lacks {describe(lost)}")
+    return dropped
+
+
+def retention_faults(world: World) -> list[str]:
+    """Returns the differences and the alarms of retention that must end once all members exchange events."""
+    hub, north = world.hub.patients(), world.north.patients()
+    faults = [] if hub == north else [f"the hub has the patients {hub}, and north {north}"]
+    members: list[Member] = [world.hub, world.north, *world.admitted()]
+    laggards = world.devices_that_stop_cuts()
+    rightful = ["", *(f"Cutting the history of table patient is held up: site {one.name}." for one in laggards)]
+    faults += [f"{one.name}: {alarm}" for one in members if (alarm := one.retention_alarm()) not in rightful]
+    for stream in STREAMS:
+        if behind := whole_lanes(world.hub.held(stream)) ^ whole_lanes(world.north.held(stream)):
+            faults.append(f"{stream} differs between the hub and north by {describe(behind)}")
+    return faults
+
+
+def self_checks_pass(world: World) -> None:
+    for member in world.members():
+        if faults := member.self_check():
+            raise Finding(Breach.UNWELL, f"{member.name}: {'; '.join(faults)}")
 
 
 def awaited_sites(world: World) -> list[str]:

@@ -8,9 +8,11 @@ from pathlib import Path
 from uuid import UUID
 
 from storm.dice import Dice
-from storm.fleet.database import Database
+from storm.fleet.database import STREAMS, Database
 from storm.fleet.device import WAYS, Device, Gateway
-from storm.server import Server, run_program, wait_until
+from storm.holdings import EVENTS_PER_ROW, LONG, SHORT, Dot, has_gap, last_cut, write_for_cut
+from storm.server import TIMEOUT, Server, holds_within, run_program, wait_until
+from storm.verdict import Finding, Verdict
 
 Member = Database | Device
 
@@ -67,6 +69,11 @@ class World:
         self.on_the_way: set[Device] = set()
         # Sites that have taken a forged event.
         self.deceived: set[Database] = set()
+        # Pairs of a member and a stream: those that have had a short retention, and those with an accepted gap.
+        self.short: set[tuple[Member, str]] = set()
+        self.gaps: set[tuple[Member, str]] = set()
+        # Events that the hub has lost by a restore, in each stream that a device may have dropped by then.
+        self.unkept: dict[str, set[Dot]] = {}
 
     def begin(self) -> None:
         self.hub.session.run("SELECT FROM gundb.track_table('patient')")
@@ -156,8 +163,8 @@ class World:
 
     # --- Devices ------------------------------------------------------------------------------------------------------
 
-    def invite(self, dice: Dice, name: str = "") -> None:
-        if len(self.devices) >= DEVICES_MAX and not name:
+    def invite(self, dice: Dice, name: str = "", is_small: bool = False) -> None:
+        if len(self.devices) >= DEVICES_MAX and not name and not is_small:
             return
         number, way = len(self.devices), dice.pick("way", WAYS)
         device = Device(name or f"{way}{number}", way, self.gateway, self.directory / str(number), self.tell)
@@ -167,6 +174,8 @@ class World:
         with device.stick_in_hub():
             device.code = run_program([*self.gateway.command, *arguments]).strip()
         self.devices.append(device)
+        if is_small:
+            device.keep_options = [f"--keep={stream}={self.draw_keep(device, stream, dice)}" for stream in STREAMS]
         self.knowledge = replace(self.knowledge, invited=self.knowledge.invited | {device})
         if way == "stick":
             device.hub_reads_stick()
@@ -300,6 +309,72 @@ class World:
         if "has lost" in self.hub.health("keys")[1]:
             self.hub.session.run("SELECT gundb.give_up_events()")
 
+    # --- Retention ----------------------------------------------------------------------------------------------------
+
+    def draw_keep(self, device: Device, stream: str, dice: Dice) -> str:
+        keep = dice.weighted(f"keep {stream}", {SHORT: 5, LONG: 1})
+        if keep == SHORT:
+            self.short.add((device, stream))
+        return keep
+
+    def close_history(self) -> None:
+        self.hub.session.run(f"SELECT gundb.close_history('patient', '{SHORT}')")
+
+    def retain(self, dice: Dice) -> None:
+        """Gives up to two devices a retention, with the hub as their keeper."""
+        self.close_history()
+        devices = [device for device in self.admitted() if not device.is_stopped]
+        for at in dice.shuffled("devices", range(len(devices)))[:2]:
+            self.exchange_with(devices[at])
+            # A table takes a retention only once its closing has arrived. That may need more than one exchange.
+            is_closed = devices[at].read("read", "gundb", "--type=HistoryClosed")
+            for stream in STREAMS if is_closed else ("visits", "prices"):
+                keep = self.draw_keep(devices[at], stream, dice.part(at))
+                devices[at].run("stream", "retain", stream, keep, "--kept-by=hub", "--shrink-views")
+        # The last event of a lane stays, so dropping needs several events of one writer.
+        for number in range(8):
+            self.write(dice.part(f"write {number}"))
+
+    def invite_small(self, dice: Dice) -> None:
+        self.close_history()
+        self.invite(dice, is_small=True)
+
+    def cut(self, _: Dice) -> None:
+        """Writes enough events for a cut of the table, gathers all members, and waits for the cut."""
+        self.close_history()
+        earlier = last_cut(self.hub.session, "patient")
+        [keys] = self.hub.session.ask("SELECT count(DISTINCT key) FROM tracked.patient")
+        churn = "INSERT INTO patient VALUES ('churn'); COMMIT; DELETE FROM patient WHERE number = 'churn'"
+        write_for_cut(self.hub.session, churn, EVENTS_PER_ROW * (keys + len(PERSONS)))
+        self.tell("-- all devices are switched on")
+        for device in self.devices:
+            device.is_stopped = False
+        self.exchange_with_all()
+        self.end_loss()
+        self.retire(Dice(""))
+
+        def is_cut() -> bool:
+            self.exchange_with_all()
+            self.accept_gaps()
+            return last_cut(self.hub.session, "patient") > earlier
+
+        if not self.devices_that_stop_cuts() and not holds_within(is_cut, TIMEOUT, pause_max=0.5):
+            raise Finding(Verdict.STUCK, f"no cut was made; health says: {self.hub.health('retention')[1]}")
+
+    def devices_that_stop_cuts(self) -> list[Device]:
+        """Returns the devices that hold some of the table's history, and no longer receive it."""
+        return [device for device in self.admitted() if device.is_narrowed() and device.streams().get("patient")]
+
+    def accept_gaps(self) -> None:
+        """Accepts the gaps that a restore of the hub explains. Call it after all members have exchanged events."""
+        members: list[Member] = [self.hub, self.north, *self.admitted()] if self.unkept else []
+        for member in members:
+            alarm = member.retention_alarm()
+            for stream in sorted(self.unkept):
+                if has_gap(alarm, stream):
+                    member.accept_gap(stream)
+                    self.gaps.add((member, stream))
+
     # --- Backups ------------------------------------------------------------------------------------------------------
 
     def back_up(self, dice: Dice) -> None:
@@ -319,11 +394,18 @@ class World:
             self.unseen.add(member)
             self.restored.add(member)
         elif member.backup:
-            member.restore(member.backup)
+            self.restore_database(member)
             self.unseen.add(member)
             self.restored.add(member)
             if member is self.hub:
                 self.after_restore_of_hub(repeats_revocations=dice.chance("repeat", 50))
+
+    def restore_database(self, site: Database) -> None:
+        assert site.backup
+        before = {stream: site.held(stream) for _, stream in self.short if site is self.hub}
+        site.restore(site.backup)
+        for stream, dots in before.items():
+            self.unkept.setdefault(stream, set()).update(dots - site.held(stream))
 
     def lose_revocation(self, dice: Dice) -> None:
         """Restores the hub from a backup that lacks a revocation. Then a device that has it calls, and the thief."""
@@ -334,8 +416,7 @@ class World:
         self.back_up(dice)
         self.shut_out(stolen)
         self.exchange_with(witness)
-        assert self.hub.backup
-        self.hub.restore(self.hub.backup)
+        self.restore_database(self.hub)
         self.after_restore_of_hub(repeats_revocations=False)
         self.exchange_with(witness)
         self.write(dice, copies=len(self.members()))
