@@ -141,7 +141,8 @@ fn of_column(column: usize, writes: &[Write<'_>], causality: &impl Causality) ->
     writes.iter().for_each(|write| latest.note(write.marks.first));
     let stands = |other: &&Write<'_>| {
         other.value != winner.value
-            && !(winner.marks.first.is_carried() || other.marks.first.is_carried())
+            && !winner.marks.first.is_carried()
+            && !other.marks.first.is_carried()
             && !winner.marks.seen_by(&other.marks.first, causality)
             && !latest.has_seen(&other.marks, causality)
     };

@@ -40,6 +40,9 @@ pub struct Statement {
     /// The site's own events in those streams, which its context may not cover.
     #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
     pub(super) holds: Clock,
+    /// Recalls whose events the site had dropped, until all members are done.
+    #[serde(with = "as_text::each", skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) dropped: BTreeSet<Dot>,
     /// State of orders that wait for more than time, by their ids; that of recalls by their dots.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     problems: BTreeMap<String, Progress>,
@@ -201,6 +204,9 @@ impl Members {
                 statement.destroyed.advance(&dot);
             }
         }
+        let is_done = |request| self.recalls.iter().any(|held| held.recall.done && held.recall.request == request);
+        let dropped = self.recalls.iter().filter(|held| held.is_dropped() && !is_done(held.recall.request));
+        statement.dropped = dropped.map(|held| held.dot).collect();
         self.add_lacked_orders(&mut statement);
         statement
     }

@@ -25,6 +25,8 @@ enum State {
     Unconcerned,
     /// The site holds none of the events, but wrote some before it was restored. Others wait for its word.
     Lost,
+    /// The site has dropped all of the events, so it cannot learn their key.
+    Dropped,
     /// The site holds the order, or orders of the request name all of the events that it holds.
     Answered,
     Unanswered,
@@ -47,6 +49,7 @@ impl StoredRecall {
                 State::Answered
             } else {
                 match recall.unnamed(log, request)?.as_slice() {
+                    [] if request.is_none() => State::Dropped,
                     [] => State::Answered,
                     _ if is_authority => State::Unanswered,
                     events if !roll.revoked.contains(&dot.site) && are_all_of(log, dot.site, events)? => {
@@ -60,12 +63,16 @@ impl StoredRecall {
         Ok(all)
     }
 
+    pub fn is_dropped(&self) -> bool {
+        self.state == State::Dropped
+    }
+
     /// Returns the state that this site reports for the recall; None if there is nothing to report.
     pub fn progress(&self, requests: &[Request]) -> Option<Progress> {
         let request = requests.iter().find(|request| self.recall.is_of(request));
         match self.state {
             State::Unconcerned => None,
-            State::Lost => Some(Progress::Destroyed),
+            State::Lost | State::Dropped => Some(Progress::Destroyed),
             State::Answered => Some(request.map_or(Progress::Pending, Request::progress)),
             State::Unanswered => Some(Progress::Pending),
             State::Refused => Some(Progress::Refused),
@@ -201,8 +208,8 @@ impl Members {
             }
             for dot in record.firsts.iter().filter(|dot| last.may_hold(dot)) {
                 let listing = self.recalls_of(request).filter(|held| held.recall.dots.contains(dot));
-                let said =
-                    listing.filter_map(|held| Some((statement.progress_of_recall(&held.dot)?, !held.recall.by_key)));
+                let lacks_key = |held: &StoredRecall| !held.recall.by_key || statement.dropped.contains(&held.dot);
+                let said = listing.filter_map(|held| Some((statement.progress_of_recall(&held.dot)?, lacks_key(held))));
                 let Some((progress, lacks_key)) = said.min() else { return Some(ErasureState::Recalled) };
                 (worst, knows_key) = (worst.max(Some(progress)), knows_key || !lacks_key && last.holds(dot));
             }

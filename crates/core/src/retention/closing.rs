@@ -140,8 +140,9 @@ impl<'a> ClosedHistory<'a> {
         Ok(clock)
     }
 
-    /// Returns true if an event is not older than a stamp.
-    pub(super) fn has_events_from<L: RetainedLog>(&self, log: &L, from: Hlc) -> Result<bool, L::Error> {
+    /// Returns true if a member's limit must move on, so that a cut of all events can come a step after the last one.
+    pub(super) fn needs_more_than<L: RetainedLog>(&self, log: &L, limit: Hlc) -> Result<bool, L::Error> {
+        let from = stamp(limit.millis().saturating_sub(step_ms(self.after_ms)));
         for head in self.held.iter() {
             if log.event(&head)?.is_some_and(|event| event.hlc >= from) {
                 return Ok(true);

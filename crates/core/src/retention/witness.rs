@@ -131,7 +131,7 @@ pub fn acknowledgement_due<L: RetainedLog>(
             closed.limit_of(log, settings.own)?.filter(|_| said == Some(closed.consent(settings.own).has_events));
         due.push(match limit {
             None => 0,
-            Some(limit) if closed.has_events_from(log, limit)? => last_ms + closed.pause_ms(),
+            Some(limit) if closed.needs_more_than(log, limit)? => last_ms + closed.pause_ms(),
             Some(_) => input.now_ms + closed.pause_ms(),
         });
     }

@@ -109,6 +109,33 @@ fn device_without_a_daemon_drops_what_a_stick_has_brought_to_its_keeper() {
     assert_eq!(held(&hub), 4_101);
 }
 
+#[test]
+fn order_finishes_at_a_device_that_has_dropped_its_events_and_no_longer_gets_the_stream() {
+    let root = TempDir::new().unwrap();
+    let (hub, (_, stick)) = (Site::new(root.path(), "hub", &["readings"]), medium(root.path(), "stick"));
+    let ship = enrol(&hub, root.path().join("ship"), "ship", &stick);
+    ship.says(&RETAIN);
+    for (site, key) in [(&hub, "ada"), (&ship, "bob")] {
+        site.says(&["forgotten", "after", "0s"]);
+        hub.says(&["append", "readings", "Read", "--key", key]);
+    }
+    until("only the last event is left", || {
+        sync(&[&hub, &ship]);
+        held(&ship) == 1
+    });
+    let file = ship.directory.join("gundb.toml");
+    let config = std::fs::read_to_string(&file).unwrap();
+    let config = Vec::from_iter(config.lines().filter(|line| !line.starts_with("pull"))).join("\n");
+    std::fs::write(file, config.replace("[[peer]]", "[[peer]]\npull = [\"other\"]")).unwrap();
+    sync(&[&ship, &hub]);
+    hub.says(&["forget", "readings", "--key", "ada"]);
+    until("both sites are done", || {
+        sync(&[&hub, &ship]);
+        hub.says(&["--json", "forgotten"]).matches(r#""state":"destroyed""#).count() == 2
+    });
+    assert_eq!(held(&ship), 1);
+}
+
 /// Returns the bytes of a closed store's entries, and the number of its spans.
 fn used(store: &Path) -> (u64, u64) {
     let database = redb::Database::open(store.join("gundb.redb")).unwrap();
