@@ -115,6 +115,10 @@ impl Keyring for Keys {
         Ok(catalog::left_streams()?.iter().map(|name| StreamId::of_name(name)).collect())
     }
 
+    fn waiting_clock(&self) -> Result<Clock> {
+        crate::apply::waiting_clock()
+    }
+
     fn is_updated(&self) -> Result<bool> {
         catalog::has_unsigned_runs()
     }

@@ -165,6 +165,28 @@ fn events_behind_an_old_relay_wait_or_are_named_and_get_their_signatures_later()
 }
 
 #[test]
+fn events_that_wait_during_an_update_get_their_signatures_later() {
+    let [author, _, site] = row();
+    let old = Site::new(3, 3, Release::Old);
+    old.store.contents().bounds.stamp_max = Hlc::MIN;
+    write(&author, 1);
+    sync(&[&author, &old]);
+    let relay = Site { release: Release::Updated, ..old };
+    sync(&[&author, &relay]);
+    assert_eq!(count(&relay), 0);
+
+    relay.store.contents().bounds.stamp_max = Hlc::MAX;
+    sync(&[&author, &relay]);
+    says(&relay.health(), "without their signatures: site0");
+    sync(&[&author, &relay, &site]);
+    assert_eq!((count(&site), site.health().as_str()), (2, WELL));
+
+    for seed in [887, 1640, 1899, 2476] {
+        run(seed, None, None).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}"));
+    }
+}
+
+#[test]
 fn history_that_differs_from_the_signed_one_is_critical_and_goes_no_further() {
     let [author, relay, site] = sites(Release::Old);
     write(&author, 3);

@@ -43,6 +43,10 @@ pub trait Keyring {
     fn sites_named(&self, name: &str) -> Result<Vec<SiteId>, Self::Error>;
     /// Returns the clock of all events held.
     fn clock(&self) -> Result<Clock, Self::Error>;
+    /// Returns the clock of all events that have arrived and wait to be applied.
+    fn waiting_clock(&self) -> Result<Clock, Self::Error> {
+        Ok(Clock::new())
+    }
     /// Returns the streams that this site has dropped.
     fn dropped_streams(&self) -> Result<BTreeSet<StreamId>, Self::Error> {
         Ok(BTreeSet::new())

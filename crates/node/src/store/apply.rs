@@ -301,7 +301,7 @@ pub(super) fn delete_pending(writing: &mut StoreTransaction<'_, '_>, transaction
 }
 
 /// Returns the waiting transactions, ordered by greatest stamp.
-pub(super) fn waiting(reader: &impl Reader) -> Result<Vec<Incoming>> {
+pub(super) fn waiting(reader: &(impl Reader + ?Sized)) -> Result<Vec<Incoming>> {
     reader.pending()?.iter().map(|bytes| waiting_of(bytes)).collect()
 }
 
@@ -312,7 +312,7 @@ fn waiting_of(bytes: &[u8]) -> Result<Incoming> {
 }
 
 /// Returns the clock of all waiting events.
-pub fn waiting_clock(reader: &impl Reader) -> Result<Clock> {
+pub fn waiting_clock(reader: &(impl Reader + ?Sized)) -> Result<Clock> {
     let mut clock = Clock::new();
     for incoming in waiting(reader)? {
         clock.extend(incoming.transaction.events.iter().map(|event| event.dot));

@@ -121,6 +121,10 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
         self.log.clock()
     }
 
+    fn waiting_clock(&self) -> Result<Clock> {
+        super::apply::waiting_clock(self.log.parts().0)
+    }
+
     fn is_updated(&self) -> Result<bool> {
         Ok(self.log.parts().0.meta(meta_keys::SIGNS)?.is_none())
     }

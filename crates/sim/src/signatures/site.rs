@@ -311,6 +311,10 @@ impl Keyring for Site {
         Ok(self.store.clock().expect("memory"))
     }
 
+    fn waiting_clock(&self) -> Result<Clock, Denial> {
+        Ok(self.store.waiting().expect("memory"))
+    }
+
     fn is_updated(&self) -> Result<bool, Denial> {
         Ok(self.release != Release::New)
     }

@@ -1,7 +1,7 @@
 //! This site's note about the signatures of one site, which may be this one.
 //!
 //! Invariants: keys are only added, so a replaced key stays good for what it has signed. Once the site has declared,
-//! each of its events that is held here has a stored proof, or is in its history, or in a gap.
+//! each of its events that is held or waits here has a stored proof, or is in its history, or in a gap.
 
 use std::collections::BTreeSet;
 
@@ -156,6 +156,10 @@ impl Author {
         self.offered = offered.or(self.offered).filter(|(key, _)| !self.keys.contains(key));
         self.is_changed = true;
         if !had_declared && self.has_declared() && self.site() != keyring.site() {
+            // A release without signatures has noted no gaps for the events that it left waiting.
+            if keyring.is_updated()? {
+                self.add_gaps_up_to(&keyring.waiting_clock()?);
+            }
             self.lacks_all_proofs(keyring)?;
         }
         self.trim_gaps(keyring)
@@ -186,10 +190,14 @@ impl Author {
 
     /// Notes that no event of the site that is held has a stored proof.
     pub fn lacks_all_proofs<K: Keyring>(&mut self, keyring: &K) -> Result<(), K::Error> {
-        for head in keyring.clock()?.of_site(self.site()).iter() {
+        self.add_gaps_up_to(&keyring.clock()?);
+        self.trim_gaps(keyring)
+    }
+
+    fn add_gaps_up_to(&mut self, clock: &Clock) {
+        for head in clock.of_site(self.site()).iter() {
             self.add_gap(Gap { first: Dot { seq: 1, ..head }, last: head.seq });
         }
-        self.trim_gaps(keyring)
     }
 
     fn trim_gaps<K: Keyring>(&mut self, keyring: &K) -> Result<(), K::Error> {
