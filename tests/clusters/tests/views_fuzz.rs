@@ -348,7 +348,8 @@ async fn round(cluster: &Arc<Cluster>, number: usize, random: &mut fastrand::Rng
     assert!(count(&shared.committed) > 20, "the writers hardly came to append");
     let session = connect(cluster, &here).await;
     let busy = "SELECT count(*) FROM gundb.pending WHERE kind = 'key' AND sqlstate = '55P03'";
-    let until = Instant::now() + PATIENCE;
+    // In a debug build, one try of a refused key with hundreds of deferred events takes seconds.
+    let until = Instant::now() + 2 * PATIENCE;
     while session.number(busy).await > 0 {
         assert!(Instant::now() < until, "keys stay busy\n{}", pending_and_activity(&session).await);
         sleep(Duration::from_millis(50)).await;
