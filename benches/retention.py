@@ -121,7 +121,7 @@ def year() -> None:
         site.ask(f"SELECT gundb.set_retention('{stream}', '30 days', 'hub')")
     gateway.ask("SELECT gundb.create_stream('readings') WHERE to_regclass('readings') IS NULL")
     shop.ask(f"{TABLE}; SELECT gundb.track_table('stock')")
-    code = hub.ask(f"SELECT gundb.invite('device', '{hub.url()}', push => '{{readings}}')")
+    code = hub.ask(f"SELECT gundb.invite('device', 'postgres://127.0.0.1:{PORT}/hub', pull => '{{readings}}')")
     device("join", code, "--keep", "readings=30d")
     own = ({"type": "Read", "key": f"probe-{n % 100}", "data": {"value": n / 7}} for n in range(events // 2))
     lines, sizes = "".join(json.dumps(event) + "\n" for event in own), {}

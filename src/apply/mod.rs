@@ -21,7 +21,7 @@
 //! | `rows`, `indexes` | direct inserts into the heap and the indexes |
 //! | `replica_mode` | lets replicated rows pass the stamp trigger |
 //! | `staged_json` | staged transactions as JSON |
-//! | `retries` | retries of waiting transactions |
+//! | `waiting`, `retries` | waiting transactions: their events, and their retries |
 //! | `early` | accepts or dismisses transactions from the future |
 //! | `testing` | functions by which tests apply events; test builds only |
 
@@ -39,12 +39,14 @@ mod staged_json;
 mod store;
 #[cfg(debug_assertions)]
 mod testing;
+mod waiting;
 
 pub use chunked::ChunkedTransaction;
 pub use part::{Part, limits};
 pub use replica_mode::{in_replica_mode, is_replicated_write};
-pub use retries::{retry, retry_due, waiting_clock};
+pub use retries::{retry, retry_due};
 pub use staged_json::write as as_json;
+pub use waiting::waiting_clock;
 
 use crate::apply::batch::Batch;
 use crate::apply::local_state::{LocalState, NotApplied};

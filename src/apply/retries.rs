@@ -1,11 +1,9 @@
 //! Retries of waiting transactions: on request, when their time has come, or when their stream exists.
 
-use crate::apply::{Delivery, apply, bounds, staged_json};
+use crate::apply::{Delivery, apply, bounds};
 use crate::catalog::{self, Due, StagedLeft};
 use crate::error::Result;
-use crate::state::deferred::DeferredWork;
-use crate::state::shared;
-use gundb_core::{Clock, SiteId};
+use gundb_core::SiteId;
 use std::collections::BTreeSet;
 
 /// Retries all. Returns the number of transactions that wait no longer.
@@ -21,17 +19,6 @@ pub fn retry_due(refused: bool) -> Result<StagedLeft> {
         apply(Delivery::default(), &due)?;
     }
     catalog::staged_left()
-}
-
-/// Returns the clock of all waiting transactions.
-pub fn waiting_clock() -> Result<Clock> {
-    let mut clock = Clock::new();
-    if shared::database()?.deferred(DeferredWork::StagedTransactions).may_exist() {
-        for staged in catalog::staged_of_others(&BTreeSet::new())? {
-            clock = clock.join(&staged_json::read(&staged.document)?.clock());
-        }
-    }
-    Ok(clock)
 }
 
 /// Retries the waiting transactions of these sites. Returns the number of transactions that wait no longer.

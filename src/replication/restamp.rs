@@ -116,7 +116,7 @@ fn take_out(ahead: &Ahead) -> Result<Vec<Event>> {
     Ok(events)
 }
 
-/// Lets a table leave the cuts that rest on events which were taken out. This site's own carried rows count wherever they
+/// Lets a table leave the cuts whose events were taken out. This site's own carried rows count wherever they
 /// are, and the worker states their cut anew.
 fn leave_cuts(history: &catalog::StreamTable, own: SiteId, kept: &Clock) -> Result<()> {
     catalog::set_cut(history.stream, CutFor::Draft, None)?;

@@ -52,7 +52,7 @@ pub(super) fn late_events<L: Log>(log: &L, request: &Request, of_key: &[&Request
     if late.is_empty() { Ok(late) } else { not_taken(log, request, late) }
 }
 
-/// Returns the events that a request by ids has missed because of a cut: further carried rows of the rows that it names,
+/// Returns the events that a request by ids has missed because of a cut: other carried rows of the rows that it names,
 /// and the events for which its carried rows stand.
 fn across_cuts<L: Log>(log: &L, request: &Request) -> Result<Vec<Event>, L::Error> {
     let Request { first, records, .. } = request;
