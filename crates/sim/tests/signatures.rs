@@ -51,7 +51,8 @@ fn says(text: &str, part: &str) {
 #[test]
 fn no_forged_event_shows_and_no_honest_one_is_held_up() {
     let mut counts = Counts::default();
-    for seed in 1..=24 {
+    // In seed 9516, a relay has proofs for only the first events of a transaction from before signatures.
+    for seed in (1..=24).chain([9516]) {
         counts.add(&run(seed, None, None).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     for kind in Attack::ALL.map(|(_, name)| name).iter().chain(&["key invented", "key changed", "restore", "update"]) {

@@ -357,7 +357,8 @@ impl Examined {
     /// Adds a new event, with its end if it is signed.
     fn add(&mut self, event: &Event, end: Option<u64>, lacks_signature: bool) {
         let (dot, goes_on) = (event.dot, end == Some(0));
-        let ends = end.map(|end| event.hlc.to_bits().saturating_add(end.saturating_sub(1)));
+        // Only a lane's last event tells the end. In history from before signatures, that one may have no proof.
+        let ends = end.and_then(|end| Some(event.hlc.to_bits().saturating_add(end.checked_sub(1)?)));
         self.signed_ends = self.signed_ends.max(ends.map(|bits| Hlc::from_bits(bits).unwrap_or(Hlc::MAX)));
         let at = self.lanes.partition_point(|lane| lane_of(&lane.events.first) < lane_of(&dot));
         let Some(lane) = self.lanes.get_mut(at).filter(|lane| lane_of(&lane.events.first) == lane_of(&dot)) else {
