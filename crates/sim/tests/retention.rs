@@ -54,7 +54,8 @@ fn damaging(last: Dot, bundle_bytes: u64) -> Link<'static> {
 #[test]
 fn old_events_go_and_no_others() {
     let mut counts = Counts::default();
-    for seed in 1..=16 {
+    // In seed 956, events arrive after their hole was noted, and only the later ones are dropped.
+    for seed in (1..=16).chain([956]) {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     for kind in ["dropped with a keeper", "dropped without", "events skipped", "hole passed on", "restore", "retired"] {

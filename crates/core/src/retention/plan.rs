@@ -206,13 +206,16 @@ impl Plan {
     }
 
     /// Returns None if the event before the anchor was lost, so that its chain is not known.
-    fn removal<L: Log>(&self, log: &L, first: Event, anchor: Event) -> Result<Option<Removal>, L::Error> {
+    fn removal<L: RetainedLog>(&self, log: &L, first: Event, anchor: Event) -> Result<Option<Removal>, L::Error> {
         let inner = || self.holes.iter().filter(|hole| (first.dot..=anchor.dot).contains(&hole.anchor));
         let last = Dot { seq: anchor.dot.seq - 1, ..anchor.dot };
         let chain =
             log.event(&last)?.map(|last| last.chain).or(super::chain_before(&self.holes, last.seq, &anchor.dot));
         let Some(chain) = chain else { return Ok(None) };
-        let start = inner().filter(|hole| hole.is_taken()).map(|hole| hole.first).fold(first.dot.seq, Seq::min);
+        let noted = inner().filter(|hole| hole.is_taken()).map(|hole| hole.first).fold(first.dot.seq, Seq::min);
+        // Events of a noted hole may have arrived after all. Those that stay must keep their proofs.
+        let is_any_held = |seq| Ok(log.event_from(&Dot { seq, ..last })?.is_some_and(|event| event.dot < first.dot));
+        let start = transaction_end(noted - 1, is_any_held)? + 1;
         let hole = Hole { first: start, anchor: anchor.dot, hlc: anchor.hlc, chain, cause: Cause::Retention };
         let replaced = inner().map(|hole| hole.anchor).collect();
         Ok(Some(Removal { first, anchor, hole, replaced }))

@@ -140,7 +140,9 @@ impl World {
                 let last = Dot { seq: proof.last(), ..proof.first };
                 let is_needed =
                     !held.covers(&last) || site.store.contents().events.range(proof.first..=last).next().is_some();
-                ensure(is_needed, "proofs go with their events", site, (proof.first, last.seq))?;
+                // Events that came while the anchor after them waited were never stored, and their proofs may stay.
+                let was_dropped = site.retention.dropped.range(proof.first..=last).next().is_some();
+                ensure(is_needed || !was_dropped, "proofs go with their events", site, (proof.first, last.seq))?;
             }
         }
         Ok(())

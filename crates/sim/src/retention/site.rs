@@ -36,6 +36,7 @@ pub struct Retention {
     pub(crate) window_cut: Option<Cut>,
     pub(crate) known: KnownSites,
     pub(super) mutation: Option<Mutation>,
+    pub(super) dropped: BTreeSet<Dot>,
     since: Option<Hlc>,
 }
 
@@ -116,6 +117,7 @@ impl Site {
             let remove = |seq| self.store.contents().events.remove(&Dot { seq, ..first });
             dropped.extend((first.seq..anchor.seq).filter_map(remove));
         }
+        self.retention.dropped.extend(dropped.iter().map(|event| event.dot));
         dropped
     }
 
