@@ -262,8 +262,10 @@ pub struct Upkeep {
     rested: Instant,
     /// Streams that may have events to drop.
     dropping: Vec<String>,
-    /// Time at which more of these are deleted, so that calls get at least half of the thread's time.
+    /// Time at which more of these are deleted. Deleting takes at most half of the thread's time.
     next_deletion: Instant,
+    /// Time of the next deletion if a call comes meanwhile. Calls wait for it, so beside them it takes a twentieth.
+    next_deletion_if_busy: Instant,
 }
 
 impl Upkeep {
@@ -317,6 +319,7 @@ impl Thread {
             rested,
             dropping,
             next_deletion: Instant::now(),
+            next_deletion_if_busy: Instant::now(),
         }
     }
 
@@ -327,7 +330,8 @@ impl Thread {
         if self.call(move |writing| writing.drop_old_events(&name)) == Some(true) {
             upkeep.dropping.insert(0, stream);
         }
-        upkeep.next_deletion = Instant::now() + started.elapsed();
+        let took = started.elapsed();
+        (upkeep.next_deletion, upkeep.next_deletion_if_busy) = (started + took * 2, started + took * 20);
     }
 
     /// Runs a call of this thread in a transaction of its own. Returns None if it fails.
@@ -360,7 +364,10 @@ impl Thread {
             let first = jobs.recv_timeout(patience.unwrap_or(idle));
             let mut retried_ms = None;
             let mut group: Vec<Box<dyn Job>> = match first {
-                Ok(job) => vec![job],
+                Ok(job) => {
+                    upkeep.next_deletion = upkeep.next_deletion_if_busy;
+                    vec![job]
+                }
                 Err(RecvTimeoutError::Timeout) if patience.is_none() => continue,
                 Err(RecvTimeoutError::Timeout) if due.is_some_and(|due| lazy.is_none_or(|lazy| due <= lazy)) => {
                     retried_ms = Some(uptime_ms());
