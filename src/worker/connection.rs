@@ -230,7 +230,9 @@ impl PeerConnection {
             self.note.error = said;
             return Ok(());
         }
+        let transferring = self.connected.filter(|_| self.session.has_progressed() && !self.asked.is_empty());
         self.failed(network, fault.told(), now)?;
+        self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
         self.note.is_refused = fault.needs_change();
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Supervision of a peer that this site dials: when to dial again, when to call once more, and when to pause the peer.
 
+use crate::fault::Fault;
 use gundb_core::retry::Backoff;
 use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
@@ -11,10 +12,13 @@ pub const ANSWER_MAX: Duration = Duration::from_secs(600);
 /// and at most once a second.
 const SETTLE: Duration = Duration::from_millis(1_100);
 
+/// Minimum time from the start of a connection until its interrupted transfer is resumed.
+const RESUME: Duration = Duration::from_millis(500);
+
 /// Consecutive sessions with a protocol violation after which a peer is paused.
 pub const VIOLATIONS_MAX: u32 = 5;
 
-/// Schedule of dialling: at once after a connection that lasted, otherwise after growing pauses.
+/// Schedule of dialling. Pauses grow until a connection lasts or carries events.
 #[derive(Debug, Clone, Copy)]
 pub struct Redial {
     backoff: Backoff,
@@ -33,6 +37,12 @@ impl Redial {
         // No secret depends on this number. It spreads the sites that lost one peer.
         let random = (RandomState::new().hash_one(0) >> 11) as f64 / (1u64 << 53) as f64;
         self.at = Instant::now() + self.backoff.failed_with_jitter(lasted, pause_max, random);
+    }
+
+    /// Returns the schedule after a fault has interrupted a transfer that made progress; None if the line is not the
+    /// cause.
+    pub fn resuming(fault: &Fault, connected: Instant) -> Option<Redial> {
+        matches!(fault, Fault::Lost { .. }).then(|| Redial { at: connected + RESUME, ..Redial::now() })
     }
 }
 

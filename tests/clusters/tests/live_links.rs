@@ -1,9 +1,12 @@
 //! Changes that a session with a peer must notice while it goes on.
 
 use crate::scripted::until;
-use crate::trust::{link, restore, site};
+use crate::trust::{gundb, link, restore, site};
+use gundb_clusters::daemon::Daemon;
+use gundb_clusters::proxy::{Cable, Proxy};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session};
+use std::time::{Duration, Instant};
 
 const WRITE: &str = "INSERT INTO moves (type) SELECT 'Moved' FROM generate_series(1, 5)";
 
@@ -63,4 +66,40 @@ async fn site_that_lacks_its_own_dropped_events_is_not_in_sync() {
     assert_eq!(shop.value("SELECT gundb.sync_now('hub', '60 s')").await, "f");
     shop.run("SELECT gundb.drop_stream('moves')").await;
     assert_synced(&shop, "hub", &hub, 5).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pauses_do_not_grow_while_a_breaking_line_carries_events() {
+    let (server, device) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let (hub, shop) = (site(&server, "hub").await, site(&server, "shop").await);
+    let (line, store) = (Proxy::to(server.home(), Duration::ZERO), device.path().join("store"));
+    for role in ["shop", "device"] {
+        hub.run(&format!("CREATE ROLE {role} LOGIN; SELECT gundb.grant_peer('{role}')")).await;
+    }
+    shop.run(&format!("SELECT gundb.add_peer('hub', '{}')", url(line.directory(), "shop", "hub"))).await;
+    let at_device = |arguments: &[&str]| gundb(&store, arguments).expect("success");
+    at_device(&["init", "--name", "device"]);
+    at_device(&["stream", "create", "moves"]);
+    at_device(&["peer", "add", "hub", &url(line.directory(), "device", "hub")]);
+    let (_daemon, begun) = (Daemon::start(store.to_str().expect("a path"), &[]), Instant::now());
+    for round in 1..=10 {
+        hub.run("INSERT INTO moves (type) VALUES ('Sent')").await;
+        until(&shop, &format!("SELECT count(*) = {round} FROM moves WHERE type = 'Sent'")).await;
+        while at_device(&["read", "moves"]).matches("Sent").count() < round {
+            // Nine growing pauses would take two minutes or more.
+            assert!(begun.elapsed() < Duration::from_secs(110), "in round {round}");
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        // The line breaks while both wait for a receipt.
+        hub.run("BEGIN; LOCK moves IN SHARE MODE").await;
+        shop.run(WRITE).await;
+        at_device(&["append", "moves", "Moved"]);
+        let callers = "FROM pg_stat_activity WHERE usename IN ('shop', 'device')";
+        until(&shop, &format!("SELECT count(*) = 2 {callers} AND wait_event_type = 'Lock'")).await;
+        line.set(Cable::Cut);
+        hub.run("COMMIT").await;
+        until(&shop, &format!("SELECT count(*) = 0 {callers}")).await;
+        line.set(Cable::Whole);
+    }
+    assert!(begun.elapsed() < Duration::from_secs(110));
 }

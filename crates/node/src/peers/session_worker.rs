@@ -294,7 +294,10 @@ impl Peer {
     /// or its run have changed.
     fn closed(&mut self, fault: &Fault) {
         if !fault.begins_anew() || self.session.peer().is_none() {
-            return self.failed(&sentence(fault));
+            let transferring = self.connected.filter(|_| self.session.has_progressed() && !self.asked.is_empty());
+            self.failed(&sentence(fault));
+            self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
+            return;
         }
         self.away();
         self.worker.states.note(&self.worker.name, |state| {

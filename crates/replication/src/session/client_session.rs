@@ -18,7 +18,7 @@ use gundb_core::bundle::{
     WireError, WireLimits, decode_hello, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
     encode_hello, encode_receipt, encode_reports,
 };
-use gundb_core::sync::message::{Accept, Hello, Mismatch};
+use gundb_core::sync::message::{self, Accept, Hello, Mismatch};
 use gundb_core::{Clock, Run, SiteId};
 use gundb_trust::Expected;
 
@@ -32,6 +32,9 @@ pub struct ClientSession {
     /// Outcome of the store's last operation, not yet passed to the session.
     outcome: Option<Outcome>,
     exchanged: Exchanged,
+    has_progressed: bool,
+    /// Number of the connection's first pushed bundle with whole transactions. Earlier receipts show no progress.
+    first_whole: Option<u64>,
     spoke_as: Option<(SiteId, Run)>,
     /// Set if hellos prove keys.
     keys: Option<Keys>,
@@ -125,6 +128,8 @@ impl ClientSession {
             client: Client::abridging(limits.whole_clock_max),
             outcome: None,
             exchanged: Exchanged::default(),
+            has_progressed: false,
+            first_whole: None,
             spoke_as: None,
             keys: None,
             guard: Guard::default(),
@@ -146,7 +151,7 @@ impl ClientSession {
 
     /// Notes that the connection is gone.
     pub fn closed(&mut self) {
-        self.outcome = None;
+        (self.outcome, self.has_progressed, self.first_whole) = (None, false, None);
         self.client.closed();
     }
 
@@ -243,6 +248,7 @@ impl ClientSession {
                 Some(Action::Read(query)) => self.signer().read(store, &query).map(Outcome::Read),
                 Some(Action::Apply(delivery)) => self.guard.apply(store, &self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
+                    self.has_progressed |= verdicts.iter().any(|verdict| matches!(verdict, Verdict::Take(_)));
                     Outcome::Applied(verdicts)
                 }),
                 Some(Action::Stage(stage)) => self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged),
@@ -407,6 +413,11 @@ impl ClientSession {
         std::mem::take(&mut self.exchanged)
     }
 
+    /// Returns whether either end has taken events over this connection.
+    pub fn has_progressed(&self) -> bool {
+        self.has_progressed
+    }
+
     /// Returns the site and the run in this end's last hello.
     pub fn spoke_as(&self) -> Option<(SiteId, Run)> {
         self.spoke_as
@@ -432,6 +443,9 @@ impl ClientSession {
                 Request::Hello(bytes)
             }
             (Call::Push(bundle), _) => {
+                if bundle.part.is_none() && !bundle.transactions.is_empty() {
+                    self.first_whole.get_or_insert(bundle.number);
+                }
                 let bundle = self.signer().attach(bundle);
                 self.exchanged.sent += bundle.event_count();
                 Request::Push(self.guard.channel.seal(encode_bundle(&bundle, self.configuration.compression)))
@@ -448,6 +462,9 @@ impl ClientSession {
             Response::Receipt(bytes) => {
                 let receipt = decode_receipt(&bytes, &self.limits)?;
                 self.exchanged.refused_there.clone_from(&receipt.refusals);
+                self.has_progressed |= self.first_whole.is_some_and(|first| first <= receipt.number)
+                    && receipt.outcome == message::Outcome::Taken
+                    && receipt.refusals.is_empty();
                 Reply::Receipt(receipt)
             }
             Response::Bundle(bytes) => {

@@ -278,6 +278,26 @@ fn large_transaction_is_sent_in_parts_and_appears_atomically() {
 }
 
 #[test]
+fn connection_has_progressed_only_once_a_whole_transaction_has_arrived() {
+    for (from, to) in [(0, 1), (1, 0)] {
+        let (mut sites, mut link) = (two(), Link::new(0, 1));
+        let now_ms = sites[0].now_ms;
+        sites[from].writes(&[("s", 0)].repeat(22));
+        sites[from].writes(&[("t", 0)]);
+        for _ in 0..4 {
+            link.run(&mut sites, now_ms, 1, passes);
+            assert_eq!((sites[to].count(), link.client.has_progressed()), (0, false));
+        }
+        settle(&mut link, &mut sites);
+        assert_eq!((sites[to].count(), link.client.has_progressed()), (23, true));
+
+        link.cut();
+        settle(&mut link, &mut sites);
+        assert!(!link.client.has_progressed());
+    }
+}
+
+#[test]
 fn site_recovers_its_lost_events_and_continues_in_a_new_run() {
     let mut sites = two();
     sites[0].writes(&[("s", 0)]);
