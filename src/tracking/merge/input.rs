@@ -5,11 +5,14 @@
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::try_pg;
 use crate::pg::call::ret;
+use crate::pg::datum::MICROSECONDS_1970_TO_2000;
+use crate::tracking::column::Column;
 use crate::tracking::conversion;
 use crate::tracking::pinned::{self, Settings};
 use crate::tracking::table::Tracked;
 use crate::tracking::told::text_for;
 use gundb_core::Json;
+use gundb_core::timestamp::Micros;
 use pgrx::pg_sys::{self, Datum, Oid};
 
 unsafe extern "C-unwind" {
@@ -54,6 +57,10 @@ impl<'a> Input<'a> {
 
     pub fn text(&mut self, number: usize, text: Option<&str>) -> Result<Option<Datum>> {
         let (column, memory) = (&self.tracked.columns[number], self.memory);
+        let parsed = text.and_then(|text| parse_common(column, text));
+        if parsed.is_some() && !cfg!(debug_assertions) {
+            return Ok(parsed);
+        }
         let (function, parameter) = self.functions[number].get_or_insert_with(|| {
             let (mut oid, mut parameter, mut function) = (Oid::INVALID, Oid::INVALID, pg_sys::FmgrInfo::default());
             // SAFETY: catalog lookups; the memory outlives the function's description.
@@ -68,6 +75,20 @@ impl<'a> Input<'a> {
         let _settings = (Settings::pin(), text.filter(|_| column.has_money).and_then(pinned::money_for));
         // SAFETY: the input function of the column's type.
         let value = try_pg(|| unsafe { InputFunctionCall(function, source, *parameter, column.modifier) })?;
+        debug_assert!(parsed.is_none_or(|parsed| parsed == value), "PostgreSQL reads {text:?} otherwise");
         Ok(text.map(|_| value))
+    }
+}
+
+/// Reads integers and times in the form that sites write, at half the cost of their input functions. Builds with debug
+/// assertions compare the two.
+fn parse_common(column: &Column, text: &str) -> Option<Datum> {
+    match column.kind {
+        pg_sys::INT4OID => text.parse::<i32>().ok().map(Datum::from),
+        pg_sys::INT8OID => text.parse().ok().map(ret::int8),
+        pg_sys::TIMESTAMPTZOID if column.modifier < 0 && text.ends_with("+00") => {
+            text.parse::<Micros>().ok().map(|time| ret::int8(time.get() - MICROSECONDS_1970_TO_2000))
+        }
+        _ => None,
     }
 }
