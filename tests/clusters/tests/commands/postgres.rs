@@ -344,7 +344,7 @@ async fn peers_reducers_and_quoted_names_behave_as_in_sql() {
 #[tokio::test(flavor = "multi_thread")]
 async fn large_output_is_streamed_row_by_row() {
     const ROWS: usize = 20_000;
-    const MEMORY_KB_MAX: u64 = 48 << 10;
+    const MEMORY_KB_MAX: u64 = 32 << 10;
     let directory = tempfile::tempdir().expect("a directory");
     let cluster = Cluster::start(&Postgres::fifteen(), &[]);
     let [_, site] = both(directory.path(), &cluster).await;
@@ -361,8 +361,12 @@ async fn large_output_is_streamed_row_by_row() {
         assert_eq!(lines.by_ref().take(ROWS - 1_000).count(), ROWS - 1_000, "{arguments:?}");
         // The command now waits for its reader, and has already produced most of its output.
         let status = std::fs::read_to_string(status).expect("a process that goes on");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("its memory");
-        let peak_kb: u64 = peak.trim().trim_end_matches(" kB").parse().expect("a number");
+        let kb = |field: &str| -> u64 {
+            let value = status.lines().find_map(|line| line.strip_prefix(field)).expect("its memory");
+            value.trim().trim_end_matches(" kB").parse().expect("a number")
+        };
+        // The mapped code of an unoptimised build is most of the process, and varies with the page cache.
+        let peak_kb = kb("VmHWM:") - kb("RssFile:");
         println!("{arguments:?}: {peak_kb} kB at most, for {} kB of rows", ROWS * 3_200 / 1_024);
         assert!(peak_kb < MEMORY_KB_MAX, "{arguments:?}: {peak_kb} kB");
         assert_eq!(lines.count(), 1_000, "{arguments:?}");
