@@ -54,11 +54,13 @@ async fn table_and_its_read_copy_keep_their_rows_where_history_is_dropped_or_nev
     }
     let before = hub.value("SELECT gundb.site_clock()").await;
     hub.run("DELETE FROM stock WHERE id = 3").await;
+    // The last event of a lane stays, and must not be one of the deleted row.
+    all_show(&[&north], "1:a:0 2:a:0").await;
     sell(&hub).await;
     sell(&north).await;
     all_show(&[&hub, &north], "1:a:20 2:a:20").await;
     assert_eq!(north.refusal(KEEP).await, "55000");
-    hub.run(CLOSE).await;
+    cut(&hub).await;
     until(&north, "SELECT count(*) > 0 FROM gundb.retention WHERE closed_by = 'hub' AND last_cut IS NOT NULL").await;
     north.run(KEEP).await;
     until(&north, HAS_DROPPED).await;
@@ -80,6 +82,27 @@ async fn table_and_its_read_copy_keep_their_rows_where_history_is_dropped_or_nev
             .await;
         assert_eq!(site.rows("SELECT * FROM gundb.check_view('stock')").await, [[""; 2]; 0]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stale_copy_is_refused_while_the_last_event_of_a_lane_tells_of_a_deleted_row() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let north = shop(&server, "north", "").await;
+    north.run("UPDATE stock SET qty = qty + 1 WHERE id = 3").await;
+    hub.run("DELETE FROM stock WHERE id = 3").await;
+    sell(&hub).await;
+    until(&north, "SELECT gundb.sync_now('hub')").await;
+    cut(&hub).await;
+    until(&hub, "SELECT last_cut < now() - interval '1.2 s' FROM gundb.retention").await;
+
+    let south = site(&server, "south").await;
+    south.run(&format!("{TABLE}; {}; {KEEP}; INSERT INTO stock VALUES (3, 'a')", dial(&server, "hub"))).await;
+    until(&south, "SELECT gundb.sync_now('hub')").await;
+    assert_eq!(south.rows("SELECT type FROM tracked.stock WHERE key = '3'").await, [["Updated"]]);
+    assert_eq!(south.refusal(TRACK).await, "GD017");
+    south.run("SELECT gundb.track_table_with('stock', sum => '{qty}', theirs => true)").await;
+    all_show(&[&hub, &north, &south], "1:a:10 2:a:10").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -282,4 +305,26 @@ async fn rows_that_were_carried_while_the_clock_was_ahead_survive_restamping() {
     hub.run("SELECT gundb.restamp()").await;
     until(&hub, "SELECT last_cut < now() AND NOT EXISTS (SELECT FROM gundb.pending) FROM gundb.retention").await;
     all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writes_of_a_stolen_site_are_reverted_though_their_age_is_closed() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let (north, stolen) = (shop(&server, "north", "").await, shop(&server, "stolen", "").await);
+    for site in [&stolen, &north] {
+        until(site, "SELECT gundb.sync_now('hub')").await;
+        site.run("SELECT gundb.pause_peer('hub')").await;
+    }
+    until(&hub, "SELECT count(*) = 0 FROM gundb.peer_status WHERE state = 'connected'").await;
+    hub.run("SELECT gundb.revoke_site('stolen'), gundb.retire_site('north')").await;
+    stolen.run("UPDATE stock SET name = 'x', qty = qty - 5 WHERE id = 1; DELETE FROM stock WHERE id = 2").await;
+    stolen.run(&dial(&server, "north")).await;
+    all_show(&[&north], "1:x:-5 3:a:0").await;
+    sell(&hub).await;
+    cut(&hub).await;
+
+    north.run("SELECT gundb.resume_peer('hub')").await;
+    until(&hub, "SELECT count(*) = 1 FROM tracked.stock WHERE type = 'Deleted'").await;
+    all_show(&[&hub, &north], "1:a:10 2:a:10 3:a:10").await;
 }

@@ -223,3 +223,24 @@ async fn keeper_that_has_dropped_the_stream_and_peer_that_never_answers_confirm_
         has(site, 10).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn late_event_from_before_the_window_is_passed_on_and_changes_no_view() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    let sensor = site(&server, "sensor").await;
+    sensor.run("SELECT gundb.create_stream('readings')").await;
+    write(&sensor, "late", 3).await;
+    hub.run(VIEW).await;
+    until(&gateway, "SELECT to_regclass('totals') IS NOT NULL").await;
+    gateway.run(KEPT_BY_HUB).await;
+    write(&gateway, "a", 5).await;
+    has(&gateway, 1).await;
+
+    gateway.run("SELECT gundb.create_consumer('idle', 'readings')").await;
+    sensor.run(&dial(&server, "gateway")).await;
+    has(&hub, 8).await;
+    has(&gateway, 4).await;
+    assert_eq!(gateway.value("SELECT count(*) FROM totals").await, "0");
+    until(&hub, "SELECT count(*) = 1 FROM totals WHERE key = 'late' AND n = 3").await;
+}
