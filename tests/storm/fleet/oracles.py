@@ -39,6 +39,7 @@ def check_step(world: World) -> None:
 def destroyed_texts_show_nowhere(world: World) -> None:
     for marker, order in world.orders.items():
         states = world.hub.session.ask("SELECT ARRAY[site, state] FROM gundb.forgotten WHERE id = %s", order)
+        world.reports.update((order, site) for site, state in states if state == "destroyed")
         if not states or any(state not in ("destroyed", "retired") for _, state in states):
             continue
         for member in world.members():

@@ -58,6 +58,8 @@ class World:
         self.patients: set[int] = set()
         # The id of the order for each text that has been forgotten.
         self.orders: dict[str, str] = {}
+        # Orders, each with a site that has reported on it. A restored hub no longer knows them.
+        self.reports: set[tuple[str, str]] = set()
         self.revocations: dict[Device, Revocation] = {}
         self.knowledge = self.backed_up = HubKnowledge()
         # Members of which the hub cannot know what they hold, since one of the two was restored.
@@ -109,7 +111,8 @@ class World:
             return True
         done = "SELECT true FROM gundb.forgotten WHERE id = %s AND (key IS NULL OR site = %s AND state = 'destroyed')"
         knows_key = member in self.restored and "visits" in member.places_with(marker)
-        is_over = not knows_key and self.hub.session.ask(done, self.orders[marker], member.name)
+        report = (self.orders[marker], member.name)
+        is_over = not knows_key and (report in self.reports or self.hub.session.ask(done, *report))
         return not is_over and self.orders[marker] not in member.orders()
 
     def write(self, dice: Dice, copies: int = 1) -> None:
