@@ -1,9 +1,11 @@
 """The measurements of benches/retention.sh, which starts the server."""
 
 import contextlib
+import http.client
 import json
 import os
 import select
+import shutil
 import socket
 import statistics
 import struct
@@ -27,6 +29,9 @@ OLD = "SELECT count(*) FROM {0} WHERE hlc < (SELECT since FROM gundb.retention_r
 READINGS = """INSERT INTO readings (type, key, data)
               SELECT 'Read', 'sensor-' || n % 100, jsonb_build_object('value', random())
                 FROM generate_series(1, {}) n"""
+
+# Sorted milliseconds of writes beside the work of retention, and without it.
+Round = tuple[list[float], list[float]]
 
 
 class Site:
@@ -98,9 +103,12 @@ def pass_days(days: int) -> None:
         clock.write(struct.pack("q", seconds + days * 86_400))
 
 
-def device(*arguments: str, lines: str = "") -> None:
-    environment = {**os.environ, "LD_PRELOAD": str(HOME / "machine.so"), "GUNDB_STORE": str(HOME / "device")}
-    subprocess.run([PROGRAM, *arguments], input=lines.encode(), env=environment, stdout=subprocess.DEVNULL, check=True)
+def on_device() -> dict[str, str]:
+    return {**os.environ, "LD_PRELOAD": str(HOME / "machine.so"), "GUNDB_STORE": str(HOME / "device")}
+
+
+def device(*arguments: str, lines: str = "") -> str:
+    return subprocess.check_output([PROGRAM, *arguments], input=lines, env=on_device(), text=True)
 
 
 def report(title: str, value: float, rival: float, unit: str, bar: float) -> None:
@@ -114,7 +122,8 @@ def year() -> None:
     hub, gateway, shop = Site("hub"), Site("gateway"), Site("shop")
     hub.ask("SELECT gundb.create_stream('readings')")
     hub.track_stock(rows)
-    hub.ask("SELECT gundb.close_history('stock', '30 days')")
+    # Each cut reads all events that the hub holds, which would take most of the run.
+    hub.ask("SELECT gundb.close_history('stock', '30 days'), gundb.set_retention('stock', '45 days')")
     for site, stream in ((gateway, "readings"), (shop, "stock")):
         site.ask(f"SELECT gundb.add_peer('hub', '{hub.url()}', pull => '{{{stream}}}')")
         site.until("SELECT gundb.sync_now('hub')")
@@ -140,21 +149,25 @@ def year() -> None:
         ):
             site.until("SELECT gundb.sync_now('hub')")
             if day > days:
-                recent = f"since > now() - interval '{days} days'"
+                # A window cannot begin at a cut that lies within its last step.
+                recent = f"since > now() - interval '{days} days' OR last_cut > now() - interval '34 days'"
                 site.until(f"SELECT {recent} FROM gundb.retention WHERE stream = '{stream}'")
                 site.until(f"SELECT ({OLD.format(history, stream)}) < 100")
             site.ask(f"VACUUM {history if day % 5 else ''}")
-        store = sum(file.stat().st_size for file in (HOME / "device").iterdir())
-        sizes[day] = [size / 1e6 for size in (gateway.size("readings"), store, shop.size("tracked.stock"))]
+        store = (HOME / "device" / "gundb.redb").stat()
+        used = (gateway.size("readings"), store.st_blocks * 512, shop.size("tracked.stock"), store.st_size)
+        sizes[day] = [size / 1e6 for size in used]
         if day % 30 == 0:
             print(f"day {day}: {sizes[day]} MB", file=sys.stderr)
     if hub.ask("SELECT count(*) FROM readings") != 365 * events or hub.ask(ROWS) != shop.ask(ROWS):
         sys.exit("retention: the hub lacks events, or the tables differ")
     report(f"{events} events a day, PostgreSQL: day 365; day 60", sizes[365][0], sizes[60][0], "MB", 1.25)
-    report("the same, edge node", sizes[365][1], sizes[60][1], "MB", 1.25)
+    report("the same, edge node: on the disk", sizes[365][1], sizes[60][1], "MB", 1.25)
+    report("the length of its sparse file", sizes[365][3], sizes[60][3], "MB", 1.25)
     report(f"{rows} rows, {rows * 100} updates a month: month 12; month 4", sizes[360][2], sizes[120][2], "MB", 1.25)
     for site in (gateway, shop, hub):
         site.drop()
+    shutil.rmtree(HOME / "device")
 
 
 def joined(hub: Site, name: str, keeps_all: bool, breaks: list[int]) -> tuple[float, int]:
@@ -207,8 +220,53 @@ def latencies(site: Site, script: str, start: str = "SELECT 1", is_done: str = "
     return sorted(found)
 
 
+def latencies_by_http(port: int, token: str) -> list[float]:
+    """Returns the sorted milliseconds of one client that appends for five seconds."""
+    client, found, end = http.client.HTTPConnection("127.0.0.1", port), [], time.monotonic() + 5
+    while (begun := time.monotonic()) < end:
+        client.request("POST", "/v1/streams/readings/events", b'{"type": "Read"}', {"Authorization": f"Bearer {token}"})
+        if b'"dot"' not in (answer := client.getresponse().read()):
+            sys.exit(f"retention: the device answers {answer!r}")
+        found.append((time.monotonic() - begun) * 1000)
+    return sorted(found)
+
+
+def edge_round() -> Round:
+    device("init", "--name", "alone")
+    device("stream", "create", "readings")
+    old = (json.dumps({"type": "Read", "key": f"probe-{n % 100}", "data": {"value": n / 7}}) for n in range(40_000))
+    device("append", "readings", "--lines", "-", lines="\n".join(old))
+    token, oldest = device("grant", "add", "probe", "--application").strip(), device("read", "readings", "--limit", "1")
+    pass_days(40)
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    command = [PROGRAM, "run", "--http", f"127.0.0.1:{port}"]
+    with subprocess.Popen(command, env=on_device(), stderr=subprocess.PIPE, text=True) as daemon:
+        try:
+            next(line for line in daemon.stderr or [] if f":{port}" in line)
+            without = latencies_by_http(port, token)
+            device("stream", "retain", "readings", "30d")
+            beside = latencies_by_http(port, token)
+            if device("read", "readings", "--limit", "1") == oldest:
+                sys.exit("retention: the device has dropped nothing")
+        finally:
+            daemon.kill()
+    shutil.rmtree(HOME / "device")
+    return beside, without
+
+
+def report_latencies(name: str, rounds: list[Round]) -> None:
+    p99, rival = (statistics.median(pair[at][len(pair[at]) * 99 // 100] for pair in rounds) for at in (0, 1))
+    report(f"p99 of writes beside {name}; without", p99, rival, "ms", 1.2)
+    report("the longest of them; the limit", max(beside[-1] for beside, _ in rounds), 300, "ms", 1)
+
+
+def edge() -> None:
+    report_latencies("dropping, edge node", [edge_round() for _ in range(5)])
+
+
 def appends() -> None:
-    rounds: dict[str, list[tuple[float, float, float]]] = {"dropping": [], "a cut": []}
+    rounds: dict[str, list[Round]] = {"dropping": [], "a cut": []}
     for _ in range(5):
         site = Site("alone")
         site.ask(f"SELECT gundb.create_stream('readings'); {READINGS.format(200_000)}")
@@ -228,15 +286,13 @@ def appends() -> None:
                 site, script, "SELECT gundb." + start.format("'30 days'"), f"SELECT count(*) FROM {result}"
             )
             site.ask("SELECT gundb." + start.format("NULL"))
-            rounds[name].append((beside[len(beside) * 99 // 100], without[len(without) * 99 // 100], beside[-1]))
+            rounds[name].append((beside, without))
         site.drop()
     for name, figures in rounds.items():
-        p99, rival, longest = zip(*figures, strict=True)
-        report(f"p99 of writes beside {name}; without", statistics.median(p99), statistics.median(rival), "ms", 1.2)
-        report("the longest of them; the limit", max(longest), 300, "ms", 1)
+        report_latencies(name, figures)
 
 
 if __name__ == "__main__":
-    parts = {"year": year, "join": join, "appends": appends}
+    parts = {"year": year, "join": join, "appends": appends, "edge": edge}
     for chosen in sys.argv[3:] or parts:
         parts[chosen]()
