@@ -1,5 +1,5 @@
 //! Deferred view updates: events that are missing in a key of a view, because it was locked or its row could not be
-//! written. `view/late.rs` applies them.
+//! written. `view/applied.rs` applies them.
 
 use crate::catalog::argument::{dots, texts};
 use crate::error::Result;

@@ -117,7 +117,8 @@ pub unsafe fn held_events(
             break;
         }
     }
-    let mut were_late = BTreeSet::new();
+    // By key, because an event may have several. If it were filed again for all of them, retries would never end.
+    let mut were_late = BTreeMap::new();
     if matches!(counted, Counted::Brought { .. }) && shared::database()?.deferred(DeferredWork::ViewUpdates).may_exist()
     {
         // Take entries off the list after the scan, and only those that it met: events committed meanwhile stay
@@ -125,7 +126,7 @@ pub unsafe fn held_events(
         for bytes in keys.keys() {
             let events = all.groups.get(bytes).into_iter().flat_map(|group| &group.events);
             let met = events.map(|event| event.mark.dot(stream.id)).collect::<BTreeSet<_>>();
-            were_late.extend(deferred::take(view.number, bytes, |dot| met.contains(dot))?.into_all());
+            were_late.insert(bytes.clone(), deferred::take(view.number, bytes, |dot| met.contains(dot))?);
         }
     }
     let reverts = match through_all && after.is_none() {
@@ -137,7 +138,8 @@ pub unsafe fn held_events(
     let mut held = BTreeMap::new();
     for (bytes, key) in keys {
         let events = all.groups.remove(&bytes).map(|group| group.events).unwrap_or_default();
-        let (mut events, doubtful) = unsafe { probe.settle(view, &bytes, events, &were_late, &rule, &is_left_out)? };
+        let late = were_late.remove(&bytes).unwrap_or_default().into_all().collect();
+        let (mut events, doubtful) = unsafe { probe.settle(view, &bytes, events, &late, &rule, &is_left_out)? };
         // An id whose first dot is before the position was counted there.
         events.retain(|event| Some(event.mark) > after);
         in_doubt.extend(doubtful.into_iter().map(|dot| key_locks::once_more(bytes.clone(), &key, dot)));

@@ -159,3 +159,19 @@ SELECT count(*) FROM (TABLE stock EXCEPT TABLE again) AS x;
 SELECT count(*) FROM (TABLE again EXCEPT TABLE stock) AS x;
 SELECT gundb.drop_view('again');
 SELECT count(*) FROM gundb.view_late;
+
+-- Repeated ids link the refused key a with c, and c with b. A retry of b folds c too, and does not file b again.
+SELECT gundb.create_stream('kits');
+SELECT gundb.define_view('parts', $$SELECT part->>0 AS part, count(*) FROM kits, jsonb_array_elements(data->'parts') AS part GROUP BY 1$$);
+ALTER TABLE parts ADD CONSTRAINT no_a CHECK (part <> 'a');
+BEGIN;
+SELECT DISTINCT outcome FROM test_apply(delivery((
+    SELECT jsonb_agg(jsonb_build_object('stream', 'kits', 'site', site, 'ms', ms, 'type', 'Packed', 'id', md5(data)::uuid, 'data', data::jsonb) ORDER BY site, ms)
+      FROM generate_series(18, 19) AS site, (VALUES (1, '{"parts": ["a", "c"]}'), (2, '{"parts": ["b", "c"]}')) AS kit (ms, data))));
+SELECT gundb.retry_pending('parts') FROM generate_series(1, 3);
+SELECT DISTINCT key, sqlstate FROM gundb.pending WHERE view = 'parts'::regclass ORDER BY key;
+ALTER TABLE parts DROP CONSTRAINT no_a;
+SELECT gundb.retry_pending('parts');
+SELECT * FROM parts ORDER BY part;
+SELECT count(*) FROM gundb.view_late;
+COMMIT;
