@@ -16,7 +16,7 @@ pub struct LinkConfiguration {
     pub pull: Filter,
     /// Authors whose events are accepted from the peer.
     pub accept: Accept,
-    /// Maximum bytes of a bundle that is accepted, before compression.
+    /// Maximum bytes of a bundle in either direction of a session, before compression.
     pub bundle_bytes_max: u64,
     /// The zstd level at which bundles are compressed.
     pub compression: i32,

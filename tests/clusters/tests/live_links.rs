@@ -83,9 +83,9 @@ async fn pauses_do_not_grow_while_a_breaking_line_carries_events() {
     at_device(&["peer", "add", "hub", &url(line.directory(), "device", "hub")]);
     let (_daemon, begun) = (Daemon::start(store.to_str().expect("a path"), &[]), Instant::now());
     for round in 1..=10 {
-        hub.run("INSERT INTO moves (type) VALUES ('Sent')").await;
-        until(&shop, &format!("SELECT count(*) = {round} FROM moves WHERE type = 'Sent'")).await;
-        while at_device(&["read", "moves"]).matches("Sent").count() < round {
+        shop.run("INSERT INTO moves (type) VALUES ('Sent')").await;
+        at_device(&["append", "moves", "Sent"]);
+        while hub.number("SELECT count(*) FROM moves WHERE type = 'Sent'").await < 2 * round {
             // Nine growing pauses would take two minutes or more.
             assert!(begun.elapsed() < Duration::from_secs(110), "in round {round}");
             tokio::time::sleep(Duration::from_millis(50)).await;

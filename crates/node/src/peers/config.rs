@@ -84,7 +84,7 @@ pub struct Peer {
     pub paused: bool,
     /// The key that the peer must have, or its fingerprint. If absent, its first key counts.
     pub key: Option<Expected>,
-    /// Maximum bytes of a received bundle before compression.
+    /// Maximum bytes of a bundle before compression.
     pub bundle_bytes: Option<u64>,
     /// Level of zstd, or 0 for no compression.
     pub compression: Option<i32>,

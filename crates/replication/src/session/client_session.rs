@@ -10,6 +10,7 @@ use crate::session::client::{Action, Call, CallId, Client, Reply};
 use crate::session::handshake::{Dialled, Guard};
 use crate::session::has_come;
 use crate::session::negotiation::Offer;
+use crate::session::progress::Progress;
 use crate::session::server_session::StoreState;
 use crate::signatures::Signer;
 use crate::{Exchanged, LinkConfiguration, Origin, SessionError, Store};
@@ -18,7 +19,7 @@ use gundb_core::bundle::{
     WireError, WireLimits, decode_hello, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
     encode_hello, encode_receipt, encode_reports,
 };
-use gundb_core::sync::message::{self, Accept, Hello, Mismatch};
+use gundb_core::sync::message::{Accept, Hello, Mismatch};
 use gundb_core::{Clock, Run, SiteId};
 use gundb_trust::Expected;
 
@@ -32,9 +33,7 @@ pub struct ClientSession {
     /// Outcome of the store's last operation, not yet passed to the session.
     outcome: Option<Outcome>,
     exchanged: Exchanged,
-    has_progressed: bool,
-    /// Number of the connection's first pushed bundle with whole transactions. Earlier receipts show no progress.
-    first_whole: Option<u64>,
+    progress: Progress,
     spoke_as: Option<(SiteId, Run)>,
     /// Set if hellos prove keys.
     keys: Option<Keys>,
@@ -128,8 +127,7 @@ impl ClientSession {
             client: Client::abridging(limits.whole_clock_max),
             outcome: None,
             exchanged: Exchanged::default(),
-            has_progressed: false,
-            first_whole: None,
+            progress: Progress::default(),
             spoke_as: None,
             keys: None,
             guard: Guard::default(),
@@ -151,7 +149,8 @@ impl ClientSession {
 
     /// Notes that the connection is gone.
     pub fn closed(&mut self) {
-        (self.outcome, self.has_progressed, self.first_whole) = (None, false, None);
+        self.outcome = None;
+        self.progress.closed();
         self.client.closed();
     }
 
@@ -235,6 +234,7 @@ impl ClientSession {
                 Some(Action::Call(call, what)) => return Ok(Some(Next::Call(call, self.request(store, what)?))),
                 Some(Action::Greet) => {
                     (self.reporting, self.signer) = (Reporting::default(), None);
+                    self.progress.greeted();
                     let mut mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
                     if let Some(keys) = &mut self.keys {
                         let greeted = Dialled::greet(store, &self.origin.peer, mine).map_err(SessionError::Store)?;
@@ -248,7 +248,9 @@ impl ClientSession {
                 Some(Action::Read(query)) => self.signer().read(store, &query).map(Outcome::Read),
                 Some(Action::Apply(delivery)) => self.guard.apply(store, &self.origin, delivery).map(|verdicts| {
                     self.exchanged.judged(&verdicts);
-                    self.has_progressed |= verdicts.iter().any(|verdict| matches!(verdict, Verdict::Take(_)));
+                    if verdicts.iter().any(|verdict| matches!(verdict, Verdict::Take(_))) {
+                        self.progress.took_events();
+                    }
                     Outcome::Applied(verdicts)
                 }),
                 Some(Action::Stage(stage)) => self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged),
@@ -413,9 +415,9 @@ impl ClientSession {
         std::mem::take(&mut self.exchanged)
     }
 
-    /// Returns whether either end has taken events over this connection.
+    /// Returns whether this connection has delivered new events, or has taken some and had none to deliver.
     pub fn has_progressed(&self) -> bool {
-        self.has_progressed
+        self.progress.is_made()
     }
 
     /// Returns the site and the run in this end's last hello.
@@ -443,9 +445,7 @@ impl ClientSession {
                 Request::Hello(bytes)
             }
             (Call::Push(bundle), _) => {
-                if bundle.part.is_none() && !bundle.transactions.is_empty() {
-                    self.first_whole.get_or_insert(bundle.number);
-                }
+                self.progress.pushed(&bundle);
                 let bundle = self.signer().attach(bundle);
                 self.exchanged.sent += bundle.event_count();
                 Request::Push(self.guard.channel.seal(encode_bundle(&bundle, self.configuration.compression)))
@@ -462,9 +462,7 @@ impl ClientSession {
             Response::Receipt(bytes) => {
                 let receipt = decode_receipt(&bytes, &self.limits)?;
                 self.exchanged.refused_there.clone_from(&receipt.refusals);
-                self.has_progressed |= self.first_whole.is_some_and(|first| first <= receipt.number)
-                    && receipt.outcome == message::Outcome::Taken
-                    && receipt.refusals.is_empty();
+                self.progress.answered(&receipt);
                 Reply::Receipt(receipt)
             }
             Response::Bundle(bytes) => {

@@ -28,6 +28,7 @@ pub(crate) mod client_session;
 mod exchange;
 pub mod handshake;
 pub mod negotiation;
+mod progress;
 pub mod receiver;
 pub mod sender;
 pub mod server;

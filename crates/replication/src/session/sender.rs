@@ -392,7 +392,7 @@ impl Sender {
     }
 
     fn bundle_bytes(&self) -> u64 {
-        BUNDLE_BYTES.min(self.theirs.bundle_bytes_max)
+        BUNDLE_BYTES.min(self.mine.bundle_bytes_max).min(self.theirs.bundle_bytes_max)
     }
 
     fn bundle(

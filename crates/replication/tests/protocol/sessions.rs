@@ -5,8 +5,9 @@ use crate::sites::{Site, clock, set_time, some, two};
 use gundb_core::apply::Problem;
 use gundb_core::bundle::From;
 use gundb_core::sync::filter::Filter;
-use gundb_core::sync::message::{Accept, Mismatch, Outcome};
+use gundb_core::sync::message::{Accept, Hello, Mismatch, Outcome};
 use gundb_core::*;
+use gundb_replication::scope::Query;
 use gundb_replication::session::client::RETRY_MS;
 use gundb_replication::session::sender::{Sender, Turn};
 
@@ -294,6 +295,41 @@ fn connection_has_progressed_only_once_a_whole_transaction_has_arrived() {
         link.cut();
         settle(&mut link, &mut sites);
         assert!(!link.client.has_progressed());
+    }
+}
+
+#[test]
+fn events_that_are_delivered_again_are_no_progress() {
+    let (mut sites, mut link) = (two(), Link::new(0, 1));
+    sites[0].writes(&[("s", 0)]);
+    let empty = sites[1].clone();
+    for is_new in [true, false, false] {
+        sites[1] = empty.clone();
+        settle(&mut link, &mut sites);
+        assert_eq!((sites[1].count(), link.client.has_progressed()), (1, is_new));
+        link.cut();
+    }
+}
+
+#[test]
+fn events_that_arrive_beside_a_stuck_push_are_no_progress() {
+    let (mut sites, mut link) = (two(), Link::new(0, 1));
+    let now_ms = sites[0].now_ms;
+    sites[0].writes(&[("s", 0)].repeat(200));
+    sites[1].writes(&[("t", 0)]);
+    link.run(&mut sites, now_ms, 20, passes);
+    assert_eq!((sites[0].count(), sites[1].count(), link.client.has_progressed()), (201, 1, false));
+    settle(&mut link, &mut sites);
+    assert!(link.client.has_progressed());
+}
+
+#[test]
+fn bundles_have_the_smaller_size_of_both_ends() {
+    let sites = two();
+    for sizes in [[1_000, 2_000], [2_000, 1_000]] {
+        let [mine, theirs] = [0, 1].map(|end| Hello { bundle_bytes_max: sizes[end], ..sites[end].hello() });
+        let turn = Sender::new(&mine, &theirs).turn(0);
+        assert!(matches!(turn, Some(Turn::Read(Query::Next { bytes_max: 1_000, .. }))), "{turn:?}");
     }
 }
 
