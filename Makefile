@@ -10,8 +10,9 @@ SHELL := /bin/bash
 VERSIONS := 15 18
 
 # All tests build the same packages: another selection has other features, and compiles dependencies anew.
-export GUNDB_PACKAGES := --workspace --exclude gundb
-PROGRAM = cargo build $(GUNDB_PACKAGES) --tests
+export GUNDB_PACKAGES := --workspace
+# Naming an example gives the dependencies the features that they have in tests, without building those.
+PROGRAM = cargo build $(GUNDB_PACKAGES) --bins --example stamp_cost
 
 # The targets that `make` lists, below their headings: at most 25.
 LISTED := Try: try demo example \
@@ -120,9 +121,8 @@ test-use:
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then \
 	    cargo nextest run $(GUNDB_PACKAGES) -E 'not package(gundb-clusters)' --no-fail-fast -- --skip planted_fault_is_caught; \
-	else cargo test --all-targets -- --skip planted_fault_is_caught; fi
+	else cargo test $(GUNDB_PACKAGES) --exclude gundb-clusters --tests -- --skip planted_fault_is_caught; fi
 	@cargo test --doc $(GUNDB_PACKAGES)
-	@fuzz/replay.sh
 
 sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), tables, forget, signatures, retention or cuts (SEEDS=1000 for fewer)
 
@@ -251,7 +251,7 @@ test-try: extension-15 ## make try: the README's session, Ctrl-C, and that nothi
 	@tests/try.py
 
 example: extension-15 ## Run an example and see it: NAME=point-of-sale, shop-stock, field-hospital or bank-ledger
-	@cargo build -p gundb-node
+	@$(PROGRAM)
 	@tests/docs.sh --show examples/$(or $(NAME),shop-stock)/README.md
 
 book: ## The documents as a book with a search: target/book/index.html (the first time builds mdbook, some minutes)
@@ -277,8 +277,8 @@ test-long: $(VERSIONS:%=extension-%) ## What make test leaves out, and the long 
 	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 GUNDB_QUERIES=50000 \
 	    tests/clusters.sh --nocapture kills streams first_append order_of_arrival lost not_received come_back until_they \
 	    same_hub large_transaction causally_consistent key_with_many_events random_queries
-	@GUNDB_DEVICES=300 cargo test --release -p gundb-node --test processes -- --nocapture devices_join
-	@GUNDB_POWER_OPERATIONS=1000 cargo test --release -p gundb-node --test power -- --nocapture after_a_power_cut
+	@GUNDB_DEVICES=300 cargo test --release -p gundb-node --test node-tests -- --nocapture devices_join
+	@GUNDB_POWER_OPERATIONS=1000 cargo test --release -p gundb-node --test node-tests -- --nocapture after_a_power_cut
 
 chaos: $(VERSIONS:%=extension-%) ## Ten minutes of partitions, kills, full disks over PostgreSQL sites and edge nodes, and a table (CHAOS_SECONDS=… for others)
 	@NEXTEST_PROFILE=long GUNDB_CHAOS_DISK=1 GUNDB_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),600) tests/clusters.sh --nocapture after_chaos
@@ -286,13 +286,14 @@ chaos: $(VERSIONS:%=extension-%) ## Ten minutes of partitions, kills, full disks
 accept: extension-15 ## Take what the SQL tests print now as expected, then read the diff (TESTS=… for some)
 	@tests/regress.sh 15 --accept $(TESTS)
 
-# The versions share most dependencies, so the first build for 18 starts from a copy of that for 15.
-extensions: extension-15
-	@[[ -e target/pg18/debug ]] || { mkdir -p target/pg18 && cp -a --reflink=auto target/pg15/debug target/pg18; }
-	@$(MAKE) --no-print-directory extension-18
+.PHONY: program
+program: ## The program gundb for tests: target/debug/gundb
+	@$(PROGRAM)
+
+extensions: $(VERSIONS:%=extension-%)
 
 $(VERSIONS:%=extension-%): extension-%: setup
-	@tests/extension.sh install target/pg/$*/bin/pg_config dev
+	@tests/extension.sh install target/pg/$*/bin/pg_config test
 
 bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet
 
@@ -378,8 +379,14 @@ bench-epochs: extension-15 ## What a day leaves in gundb.epoch at ten deliveries
 
 # --- keep it tidy -----------------------------------------------------------------------------------------------------
 
-lint: setup-lint ## Formatting, clippy, shellcheck, purity of core, sizes, circles of imports, search paths, licences of dependencies
-	@tests/tiers.sh lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies
+.PHONY: lint-sources lint-builds lint-tests
+lint: lint-sources lint-builds ## Formatting, clippy, shellcheck, purity of core, sizes, circles of imports, search paths, licences of dependencies
+
+lint-sources: setup-lint ## The lints that need no build
+	@tests/tiers.sh lint-format lint-size lint-circles lint-comments lint-tests lint-shell lint-workflows lint-sql lint-dependencies
+
+lint-builds: setup ## The others
+	@tests/tiers.sh lint-clippy lint-core
 
 setup-lint: setup
 	@tests/setup.sh lint
@@ -388,9 +395,7 @@ lint-format:
 	cargo fmt --all -- --check
 
 lint-clippy: setup
-	cargo clippy --workspace --exclude gundb --all-targets -- -D warnings
-	CARGO_TARGET_DIR=target/pg15 PGRX_PG_CONFIG_PATH=$(CURDIR)/target/pg/15/bin/pg_config \
-	    cargo clippy -p gundb --no-default-features --features pg15 -- -D warnings
+	PGRX_PG_CONFIG_PATH=$(CURDIR)/target/pg/15/bin/pg_config cargo clippy --workspace --all-targets -- -D warnings
 
 # Built with the other packages, core would get their features.
 lint-core:
@@ -405,6 +410,9 @@ lint-circles:
 
 lint-comments:
 	tests/lint/doc-comments.py
+
+lint-tests:
+	tests/lint/tests-are-listed.sh
 
 lint-shell:
 	tests/lint/shell.sh

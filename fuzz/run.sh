@@ -11,12 +11,13 @@ fi
 # Allows the stable compiler to instrument the code.
 export RUSTC_BOOTSTRAP=1
 targets=("$@")
-((${#targets[@]})) || mapfile -t targets < <(cargo fuzz list)
+((${#targets[@]})) || mapfile -t targets < <(basename -s .rs fuzz/src/targets/*.rs | grep -vx mod)
 for target in "${targets[@]}"; do
-    mkdir -p "fuzz/corpus/$target"
+    mkdir -p "fuzz/corpus/$target" "fuzz/artifacts/$target"
     cp crates/core/tests/golden/* "fuzz/corpus/$target"
     [[ ! -d fuzz/seeds/$target ]] || cp "fuzz/seeds/$target"/* "fuzz/corpus/$target"
     # Core forbids unsafe code, and runs many times faster without the address sanitizer. Overflow panics.
-    cargo fuzz run --sanitizer none "$target" -- -max_total_time="${FUZZ_SECONDS:-60}" -timeout=20 \
+    GUNDB_FUZZ_TARGET=$target cargo fuzz run --sanitizer none --features libfuzzer fuzz "fuzz/corpus/$target" -- \
+        -max_total_time="${FUZZ_SECONDS:-60}" -timeout=20 -artifact_prefix="fuzz/artifacts/$target/" \
         -dict=fuzz/words.dict -print_final_stats=1
 done

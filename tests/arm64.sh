@@ -52,4 +52,4 @@ bytes=$(stat --format=%s "$binary")
 echo "arm64: the binary has $bytes bytes; the limit is 24 MB"
 ((bytes <= 24000000))
 
-cargo test --workspace --exclude gundb --test command --test processes
+cargo test --workspace --test node-tests -- command:: processes::

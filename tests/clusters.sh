@@ -15,7 +15,7 @@ GUNDB_TEMPLATES=$cluster_home/templates
 cluster_as_server mkdir "$GUNDB_TEMPLATES"
 export GUNDB_PG15 GUNDB_PG18 GUNDB_TEMPLATES GUNDB_HOMES=$cluster_under
 # The selection of the Makefile, so that nothing is compiled twice.
-export GUNDB_PACKAGES='--workspace --exclude gundb'
+export GUNDB_PACKAGES=--workspace
 
 long=(
     # Large sizes.
@@ -31,11 +31,11 @@ if [[ $# == 0 && ${NEXTEST_PROFILE-} != long ]]; then
     for name in "${long[@]}"; do skipped+=(--skip "$name"); done
 fi
 
+make --no-print-directory --silent program
 if command -v cargo-nextest >/dev/null; then
     # Servers and clients mostly wait for each other, so run two tests per core.
-    # shellcheck disable=SC2086 # several words
-    cargo nextest run $GUNDB_PACKAGES -E 'package(gundb-clusters)' --no-fail-fast --test-threads "$(($(nproc) * 2))" \
+    cargo nextest run $GUNDB_PACKAGES --test clusters --no-fail-fast --test-threads "$(($(nproc) * 2))" \
         "$@" ${skipped:+--} "${skipped[@]}"
 else
-    cargo test -p gundb-clusters --no-fail-fast -- "$@" "${skipped[@]}"
+    cargo test $GUNDB_PACKAGES --test clusters --no-fail-fast -- "$@" "${skipped[@]}"
 fi

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
 # Builds the extension for one PostgreSQL and installs it there:
 #
-#   extension.sh build|install|uninstall PG_CONFIG dev|release [ARGUMENT OF CARGO ...]
+#   extension.sh build|install|uninstall PG_CONFIG dev|release|test [ARGUMENT OF CARGO ...]
 #   extension.sh scripts DIRECTORY        writes only the SQL scripts, for inspection
 #
-# cargo decides what to rebuild. The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric
+# `test` is the dev profile with the dependencies that the tests use, so these are compiled once. The other profiles
+# have only the features that are shipped.
+#
+# The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric
 # order. In an upgrade script, sql/gundb--A--B.sql, the line "-- include FILE" is replaced by such a file, and "--
 # replace FILE" by a file whose functions and views exist already. DESTDIR is supported for packagers.
 set -euo pipefail
@@ -54,13 +57,33 @@ esac
 target_dir=${GUNDB_TARGET_DIR:-$target_dir}
 built=$target_dir/${profile/dev/debug}/libgundb.so
 
+# Builds in the tests' target directory. There cargo has one file for the library, and would build it anew whenever the
+# version of PostgreSQL changes. So each version keeps a copy, which is good until a source changes.
+build_with_tests() {
+    mkdir -p "${built%/*}"
+    exec 9>target/extension.lock
+    flock 9
+    local sources=(Cargo.toml Cargo.lock src proto crates/*/Cargo.toml crates/*/build.rs crates/*/src "target/pg/$version/origin")
+    [[ ! -e $built || $(find "${sources[@]}" -newer "$built" -print -quit) ]] || return 0
+    touch "$built.begun"
+    # The example is there for the reason that the Makefile gives at PROGRAM.
+    PGRX_PG_CONFIG_PATH=$(realpath -s "$pg_config") cargo build --workspace --lib --example stamp_cost \
+        --no-default-features --features "gundb/pg$version"
+    cp target/debug/libgundb.so "$built"
+    touch --reference "$built.begun" "$built"
+}
+
 build() {
+    if [[ $profile == test ]]; then
+        build_with_tests
+        return
+    fi
     if ! command -v cargo >/dev/null; then
         # In `make build && sudo make install`, root usually has no cargo.
         [[ -e $built ]] || die "cargo is not in PATH, and there is no build to install: please run make build first."
         return
     fi
-    [[ -e $built ]] || echo "Building gundb for PostgreSQL $version ($profile); the first time takes a few minutes."
+    [[ -e $built ]] || echo "Building gundb for PostgreSQL $version ($profile); README.md says how long the first time takes."
     PGRX_PG_CONFIG_PATH=$(realpath -s "$pg_config") CARGO_TARGET_DIR=$target_dir \
         cargo build -p gundb --profile "$profile" --no-default-features --features "gundb/pg$version" "${cargo_arguments[@]}"
 }

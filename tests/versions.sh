@@ -13,22 +13,13 @@ majors=("$@")
 
 tests/setup.sh
 [[ ${majors[*]} != *1[67]* ]] || tests/setup.sh conda
-cargo build --workspace --exclude gundb --tests
-
-build() {
-    # The versions share most dependencies, so a first build starts from a copy of that for 15.
-    if [[ ! -e target/pg$1/debug && -e target/pg15/debug ]]; then
-        mkdir -p "target/pg$1"
-        cp -a --reflink=auto target/pg15/debug "target/pg$1"
-    fi
-    tests/extension.sh install "target/pg/$1/bin/pg_config" dev
-}
+make --no-print-directory program
 
 summary=() failed=0
 for major in "${majors[@]}"; do
     printf '\n=== PostgreSQL %s ===\n' "$major"
     sql='not built' lifecycle='not built'
-    if build "$major"; then
+    if tests/extension.sh install "target/pg/$major/bin/pg_config" test; then
         sql=ok lifecycle=ok
         tests/regress.sh "$major" || sql=FAILED
         tests/lifecycle.sh "$major" || lifecycle=FAILED

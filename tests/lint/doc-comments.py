@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ["src", "crates", "tests", "fuzz/src", "fuzz/fuzz_targets"]
+FOLDERS = ["src", "crates", "tests", "fuzz/src", "fuzz/tests"]
 COLUMNS_MAX = 120
 
 OPENING = re.compile(

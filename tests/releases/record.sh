@@ -12,7 +12,7 @@
 #   digests          the digests of events and views at both sites
 #
 # The files are written to tests/releases/VERSION. Run this script for each release, after `make extension-15
-# test-python` and `cargo build -p gundb-node`. Never record a release again: the files stand for existing databases.
+# program test-python`. Never record a release again: the files stand for existing databases.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -64,6 +64,6 @@ sql -c "SELECT new, known, pending FROM gundb.import_bundle(pg_read_binary_file(
 } >"$out/digests"
 pg_dump -d shop | gzip -9n >"$out/dump.sql.gz"
 tar -C "$cluster_home" -czf "$out/edge.tar.gz" edge
-cargo test --workspace --exclude gundb --test released -- --ignored record_sessions
+cargo test --workspace --test node-tests -- --ignored record_sessions
 target/venv-python/bin/python clients/python/tests/test_released.py >"$out/python"
 ls -l "$out"

@@ -1,12 +1,10 @@
 //! Messages between sites as bytes: each decodes to what was encoded, and anything else is an error with its reason.
 //! Run these tests when `bundle` changes.
 
-mod strategies;
-
+use crate::strategies::cases;
+use crate::strategies::wire::*;
 use gundb_core::bundle::*;
 use proptest::prelude::*;
-use strategies::cases;
-use strategies::wire::*;
 
 proptest! {
     #![proptest_config(cases(500))]

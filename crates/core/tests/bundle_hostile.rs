@@ -1,15 +1,13 @@
 //! Messages between sites that were damaged, cut off, or made to do harm. Run these tests when a decoder in `bundle`
 //! changes.
 
-mod strategies;
-
+use crate::strategies::cases;
+use crate::strategies::wire::*;
 use gundb_core::bundle::*;
 use gundb_core::{Clock, Run};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use strategies::cases;
-use strategies::wire::*;
 
 type Decoder = fn(&[u8]) -> Option<WireError>;
 

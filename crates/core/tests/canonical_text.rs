@@ -1,11 +1,9 @@
 //! Canonical text, by rules and examples, without a server. `examples/canonical_text.rs` compares it with one.
 
-mod strategies;
-
+use crate::strategies::*;
 use gundb_core::json::NumberError;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 
 fn canonical(text: &str) -> Result<String, JsonProblem> {
     let canonical = canonical_text(text, Limits::default()).map_err(|error| error.problem);

@@ -1,10 +1,8 @@
 //! Sorting by contexts, compared with the definition. Run these tests when `order.rs` changes.
 
-mod strategies;
-
+use crate::strategies::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 
 /// The definition: repeatedly take the smallest dot whose context covers no other remaining dot. At least quadratic.
 fn slow_sort(events: &[(Dot, Clock)]) -> Option<Vec<usize>> {

@@ -1,10 +1,8 @@
 //! Chains differ if anything in the events does. Run these tests when `chain.rs` or `event.rs` changes.
 
-mod strategies;
-
+use crate::strategies::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 use uuid::Uuid;
 
 type Content = ([u8; 16], Option<String>, String, String);

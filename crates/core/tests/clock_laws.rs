@@ -1,13 +1,11 @@
 //! Clocks form a lattice, and each clock has one encoding. Run these tests when anything in `clock` changes.
 
-mod strategies;
-
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use crate::strategies::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 
 /// Tests by definition which of these dots a clock covers.
 fn covered(clock: &Clock, dots: &[Dot]) -> Vec<bool> {

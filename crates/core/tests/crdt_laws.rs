@@ -1,16 +1,12 @@
 //! CRDT values: laws, encodings, and every operation compared with the `crdts` crate if it has the type. Run these
 //! tests when anything in `crdt` changes.
 
-mod strategies;
-#[allow(unused_imports, reason = "only its chance is used here")]
-mod world;
-
+use crate::strategies::{cases, site};
+use crate::world::Chance;
 use crdts::{CmRDT, CvRDT};
 use gundb_core::crdt::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::{cases, site};
-use world::Chance;
 
 const REPLICAS: usize = 3;
 

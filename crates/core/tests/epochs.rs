@@ -1,13 +1,11 @@
 //! Epochs as a site keeps them: which are deleted and how they are packed, over random histories.
 
-mod strategies;
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::strategies::{any_clock, any_dot, cases, lane, site, stream};
 use gundb_core::epochs::{EpochBlock, EpochNumbers, StoredEpoch, pack};
 use gundb_core::{Clock, Dot, Hlc};
 use proptest::prelude::*;
-use strategies::{any_clock, any_dot, cases, lane, site, stream};
 
 const MINUTE_MS: u64 = 60_000;
 

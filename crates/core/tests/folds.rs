@@ -4,20 +4,19 @@
 //! compares the maintained state with a rebuilt one, byte for byte, and its values with the specification. Faults
 //! planted in the maintenance must be found.
 
-mod strategies;
-mod world;
+use crate::strategies;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
+use crate::strategies::cases;
+use crate::world::{Chance, World, folds};
 use gundb_core::fold::*;
 use gundb_core::view::{Batch, Columns, Folder, Lookup, ReadEvent, Reading, Update, View, as_one};
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::cases;
 use uuid::Uuid;
-use world::{Chance, World, folds};
 
 /// Known ways to maintain a row wrongly.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,11 +1,9 @@
 //! Dots, lanes and stamps: bytes and texts round trip, and keep the order. Run these tests when `id.rs` or `hlc.rs`
 //! changes.
 
-mod strategies;
-
+use crate::strategies::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 
 proptest! {
     #![proptest_config(cases(2000))]

@@ -1,12 +1,10 @@
 //! Pages compared with their specification: gather, group, sort, cut. Run these tests when `page.rs` changes.
 
-mod strategies;
-
 use std::collections::BTreeMap;
 
+use crate::strategies::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::*;
 
 /// A random history of two runs of one site and one run of another. Each transaction holds one lane in each stream that
 /// it writes to.

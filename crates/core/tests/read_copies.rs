@@ -1,18 +1,17 @@
 //! A view with `begin` shows the rows of a tracked table, in whatever order the table's events arrive.
 
-mod strategies;
-mod world;
+use crate::strategies;
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 
+use crate::world::{Chance, World};
 use gundb_core::fold::*;
 use gundb_core::tracked::{ADD, CLASH, Change, Clash, DELETED, History, INSERTED, SEEN, UPDATED, YIELDED};
 use gundb_core::view::{Batch, EventView, Folder, Lookup, ReadEvent, Update, View, as_one};
 use gundb_core::*;
 use serde_json::{Value, json};
 use uuid::Uuid;
-use world::{Chance, World};
 
 /// Columns of the table, in the order of the view's.
 const COLUMNS: [&str; 3] = ["name", "code", "on_hand"];

@@ -4,18 +4,17 @@
 //! The reducer of these tests depends on the order: it hashes the state with the event. It always refuses some events,
 //! and refuses others because of the state.
 
-mod strategies;
-mod world;
+use crate::strategies;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
+use crate::strategies::cases;
+use crate::world::Chance;
 use gundb_core::fold::{EventPosition, Placed, Reduce, Reduction, STEP, specification};
 use gundb_core::{DecodeError, DecodeProblem, Hlc};
 use proptest::prelude::*;
-use strategies::cases;
 use uuid::Uuid;
-use world::Chance;
 
 /// A reducer that hashes, and counts its calls.
 #[derive(Default)]

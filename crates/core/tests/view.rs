@@ -1,14 +1,12 @@
 //! The language of views: paths, keys, filters, columns, and the effect of an event on a row. Run these tests when
 //! anything in `view` changes.
 
-mod strategies;
-
+use crate::strategies::{cases, site};
 use gundb_core::fold::*;
 use gundb_core::view::Step;
 use gundb_core::view::*;
 use gundb_core::*;
 use proptest::prelude::*;
-use strategies::{cases, site};
 use uuid::Uuid;
 
 fn json(text: &str) -> Json {

@@ -1,6 +1,6 @@
 //! Output and exit codes of the command line.
 
-mod program;
+use crate::program;
 
 use std::io::Write;
 use std::path::Path;

@@ -1,13 +1,11 @@
 //! Random configuration files: each is either valid, and unchanged by an edit of other parts, or rejected with a
 //! message.
 
-mod support;
-
 use std::path::Path;
 
+use crate::support::{Random, seed};
 use gundb_node::peers::config::Config;
 use gundb_node::peers::edit::Edit;
-use support::{Random, seed};
 use tempfile::tempdir;
 
 const WHOLE: &str = r#"

@@ -1,14 +1,12 @@
 //! A process that is killed at random moments while it appends. Every event that it acknowledged is still there.
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use crate::support::{Random, create, every_fold, open, seed};
 use gundb_core::Dot;
-use support::{Random, create, every_fold, open, seed};
 use tempfile::tempdir;
 
 /// Number of kills, from GUNDB_KILLS.

@@ -1,15 +1,13 @@
 //! Faults of a machine: a damaged file, a full or read-only disk, a clock set to 1970.
 
-mod support;
-
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::{fs, panic};
 
+use crate::support::{Random, create, every_fold, seed, something};
 use gundb_core::{Clock, StreamId};
 use gundb_node::{Edge, Kind, Options, Result};
-use support::{Random, create, every_fold, seed, something};
 use tempfile::{TempDir, tempdir};
 
 fn gundb(store: &Path, words: &[&str]) -> Command {

@@ -3,16 +3,16 @@
 //! The test records a run write by write. For each prefix of the record it creates a file as a disk may have it after a
 //! power cut, and opens it. GUNDB_POWER_OPERATIONS sets the number of operations in the run.
 
-mod support;
+use crate::support;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::{Arc, Mutex};
 
+use crate::support::{Random, every_fold, seed, something};
 use gundb_core::Dot;
 use gundb_node::{Durability, Edge, Kind, Options};
 use redb::StorageBackend;
-use support::{Random, every_fold, seed, something};
 
 /// Bytes that a disk writes atomically.
 const SECTOR: usize = 512;

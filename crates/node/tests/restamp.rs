@@ -1,14 +1,12 @@
 //! A store whose clock was years ahead: the problem is reported, the store is restamped, and peers accept its events
 //! again.
 
-mod support;
-
+use crate::support::{carry, create, event, every_fold, from_ahead, open, specified};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event};
 use gundb_node::store::{Dismissal, Restamped};
 use gundb_node::{Edge, Kind};
 use gundb_replication::{Origin, Store};
-use support::{carry, create, event, every_fold, from_ahead, open, specified};
 use tempfile::{TempDir, tempdir};
 
 const YEARS_MS: u64 = 4 * 31_557_600_000;

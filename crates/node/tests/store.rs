@@ -1,13 +1,11 @@
 //! The store by itself: appends with their conditions, reopening, copies, readers beside a writer.
 
-mod support;
-
 use std::collections::BTreeSet;
 
+use crate::support::{carry, create, event, every_fold, open};
 use gundb_core::{Clock, Event};
 use gundb_node::store::{Durability, Selection};
 use gundb_node::{Edge, Kind, New, Options};
-use support::{carry, create, event, every_fold, open};
 use tempfile::tempdir;
 
 #[test]

@@ -1,8 +1,9 @@
 //! Edge nodes that exchange events by sessions and by bundles. In the end all hold the same events and show the same
 //! views.
 
-mod support;
+use crate::support;
 
+use crate::support::{Random, create, event, every_fold, from_ahead, open, seed, something, specified};
 use gundb_core::apply::{Verdict, Wait};
 use gundb_core::bundle::{WireLimits, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::Filter;
@@ -14,7 +15,6 @@ use gundb_replication::{
     BundleBuffer, ClientSession, Counts, Export, LinkConfiguration, Listener, Next, NodeStore, Origin, Request,
     Response, ServerSession, Store, import_bundle,
 };
-use support::{Random, create, event, every_fold, from_ahead, open, seed, something, specified};
 use tempfile::tempdir;
 
 const BEGINNING_MS: u64 = 1_800_000_000_000;

@@ -4,16 +4,16 @@
 mod accounts;
 #[path = "../examples/readings.rs"]
 mod readings;
-mod support;
+use crate::support;
 
 use std::time::Duration;
 
+use crate::support::{create, event};
 use gundb_core::Clock;
 use gundb_node::typed::{Events, Received};
 use gundb_node::{Edge, Kind, Options};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use support::{create, event};
 use tempfile::tempdir;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

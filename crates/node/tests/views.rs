@@ -1,10 +1,10 @@
 //! Views compared with core's specification: a row always equals what the definition makes of its key's events.
 
-mod support;
+use crate::support;
 
+use crate::support::{Random, create, event, every_fold, seed, something, specified};
 use gundb_node::Kind;
 use gundb_node::view::Definition;
-use support::{Random, create, event, every_fold, seed, something, specified};
 use tempfile::tempdir;
 
 #[test]

@@ -8,7 +8,7 @@ use gundb_core::tracked::{
 };
 use serde_json::json;
 
-use crate::network::{Network, PARIS, TOKYO};
+use super::network::{Network, PARIS, TOKYO};
 
 /// Returns a constraint on the column `code`.
 pub fn code(may_be_null: bool, marked_length_max: Option<usize>) -> [UniqueColumn; 1] {

@@ -5,9 +5,9 @@ use gundb_core::tracked::{ADD, CLOSES, DELETED, INSERTED, LATE, RowConflict, UPD
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::clashes::{code, mildest, numbered};
-use crate::network::{LIMA, Network, PARIS, TAGS, TOKYO};
-use crate::specification::tags;
+use super::clashes::{code, mildest, numbered};
+use super::network::{LIMA, Network, PARIS, TAGS, TOKYO};
+use super::specification::tags;
 
 /// Returns sites that all have one row.
 fn shared_row() -> Network {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use gundb_core::SiteId;
 use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger, Situation};
 
-use crate::network::site_id;
-use crate::seeds;
+use super::network::site_id;
+use super::seeds;
 use crate::world::Chance;
 
 const INTEGER_MAX: i64 = i32::MAX as i64;

@@ -6,7 +6,7 @@ use gundb_core::SiteId;
 use gundb_core::tracked::{ADD, FirstValues, INSERTED, Joiner, Layout, Layouts, Patch, UPDATED};
 use serde_json::json;
 
-use crate::network::{LIMA, Network, PARIS, TOKYO, site_id, to_json};
+use super::network::{LIMA, Network, PARIS, TOKYO, site_id, to_json};
 
 /// Reads columns such as `id:int - title=name:text`, in which `-` is a dropped one, and `=` gives the property.
 fn columns(text: &str) -> impl Iterator<Item = (usize, &str, &str, &str)> {

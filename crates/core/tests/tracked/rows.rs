@@ -7,9 +7,9 @@ use gundb_core::tracked::{ADD, Concession, DELETED, INSERTED, Patch, SEEN, Settl
 use gundb_core::{Clock, StreamId};
 use serde_json::{Value, json};
 
-use crate::network::{Event, Network, SITES, TAGS, Values, to_json, values};
+use super::network::{Event, Network, SITES, TAGS, Values, to_json, values};
+use super::{seeds, specification};
 use crate::world::Chance;
-use crate::{seeds, specification};
 
 const SUM: &str = "stock";
 /// Columns that are written together.

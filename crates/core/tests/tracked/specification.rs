@@ -7,7 +7,7 @@ use gundb_core::tracked::{ADD, CLASH, DELETED, INSERTED, UPDATED, YIELDED};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::network::{Event, TAGS, Values};
+use super::network::{Event, TAGS, Values};
 
 pub fn row(all: &[Event]) -> Option<Values> {
     // The first event with an id counts. Whoever has seen a repetition has seen that event.

@@ -3,7 +3,6 @@
 //!
 //! Sites apply any prefix of any lane of another site, in any order. So contexts are valid but not transitive, as with
 //! open transactions.
-#![allow(dead_code, reason = "each test uses its part")]
 
 use std::collections::BTreeMap;
 

@@ -16,7 +16,7 @@ use gundb_replication::{
 use gundb_trust::{OwnKeys, Tool, legacy, tls};
 use tempfile::TempDir;
 
-use crate::couriers::now_ms;
+use super::couriers::now_ms;
 
 const LIMITS: WireLimits = WireLimits::for_events_of(1 << 20);
 

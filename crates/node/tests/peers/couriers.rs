@@ -1,6 +1,6 @@
 //! Couriers between stores: directories that both see or that are copied, torn, emptied or full of junk; and commands.
 
-use crate::store::{MemoryStore, TestSite};
+use super::store::{MemoryStore, TestSite};
 use gundb_core::Clock;
 use gundb_core::bundle::{WireLimits, encode_bundle, encode_hello};
 use gundb_core::forget::Content;

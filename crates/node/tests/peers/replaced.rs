@@ -1,8 +1,8 @@
 //! Couriers after a change: a restored or replaced store that finds its predecessor's bundles on the medium, another
 //! medium, or a new process.
 
-use crate::couriers::{by_boxes, by_command, by_directory, equal, its_own, now_ms, round};
-use crate::store::{MemoryStore, TestSite};
+use super::couriers::{by_boxes, by_command, by_directory, equal, its_own, now_ms, round};
+use super::store::{MemoryStore, TestSite};
 use gundb_core::sync::message::Accept;
 use gundb_replication::LinkConfiguration;
 use gundb_transport::file::prepare;

@@ -1,7 +1,7 @@
 //! gRPC sessions between stores over loopback: through cut connections, with filters, in chains, and with changing
 //! grants.
 
-use crate::store::{MemoryStore, TestSite};
+use super::store::{MemoryStore, TestSite};
 use gundb_core::bundle::WireLimits;
 use gundb_node::peers::config::Config;
 use gundb_node::peers::daemon::Daemon;

@@ -1,6 +1,6 @@
 //! Sites in memory whose events have a given size.
 
-use crate::couriers::now_ms;
+use super::couriers::now_ms;
 use gundb_core::{Event, Run, SiteId};
 use gundb_replication::Identity;
 pub use gundb_replication::memory::MemoryStore;

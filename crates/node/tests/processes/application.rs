@@ -1,6 +1,6 @@
 //! The application service of a daemon, used by a Rust client and by a generated Python client.
 
-use crate::site::{Daemon, Site, free_port, token, token_of};
+use super::site::{Daemon, Site, free_port, token, token_of};
 use bytes::{Buf, BufMut};
 use gundb_transport::grpc::wire::application_client::ApplicationClient;
 use gundb_transport::grpc::wire::{

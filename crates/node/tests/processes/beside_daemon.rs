@@ -1,6 +1,6 @@
 //! Commands that write while a daemon has the store.
 
-use crate::site::Site;
+use super::site::Site;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use tempfile::TempDir;

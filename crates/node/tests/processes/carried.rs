@@ -1,6 +1,6 @@
 //! Stores that never connect: events carried by `cp`, through a shared directory, and by a command.
 
-use crate::site::{Site, until};
+use super::site::{Site, until};
 use std::fs;
 use std::path::Path;
 use std::process::Command;

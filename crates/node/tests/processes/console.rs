@@ -1,7 +1,7 @@
 //! The console as browsers use it: `gundb web` and `gundb run --web` as processes, and requests by HTTP.
 
-use crate::browser::{Browser, button};
-use crate::site::{Site, free_port, token, token_of, until};
+use super::browser::{Browser, button};
+use super::site::{Site, free_port, token, token_of, until};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 use tempfile::TempDir;

@@ -1,6 +1,6 @@
 //! Daemons that connect by gRPC, and are stopped, killed, reconfigured, and started twice.
 
-use crate::site::{Site, free_port, token, until};
+use super::site::{Site, free_port, token, until};
 use tempfile::TempDir;
 
 #[test]

@@ -1,6 +1,6 @@
 //! Orders to forget that meet an upcast which their site did not know.
 
-use crate::site::Site;
+use super::site::Site;
 use tempfile::TempDir;
 
 const WARNING: &str = "drops values that it was meant to keep";

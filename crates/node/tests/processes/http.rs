@@ -1,7 +1,7 @@
 //! The service for applications over HTTP, also where it meets other features.
 
-use crate::http_client::{Response, Till, each};
-use crate::site::Site;
+use super::http_client::{Response, Till, each};
+use super::site::Site;
 use serde_json::{Value, json};
 use std::fs;
 

@@ -1,6 +1,6 @@
 //! A client of the service for applications over HTTP. It checks every answer against the OpenAPI file.
 
-use crate::site::{Daemon, Site};
+use super::site::{Daemon, Site};
 use gundb_core::schema::Schema;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};

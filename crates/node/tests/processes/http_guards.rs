@@ -1,6 +1,6 @@
 //! Requests over HTTP that must be refused, and callers that must not hold up others.
 
-use crate::http_client::{Client, Response, Till, each};
+use super::http_client::{Client, Response, Till, each};
 use serde_json::{Value, json};
 use std::io::Write;
 

@@ -1,6 +1,6 @@
 //! Reports that a hub passes on, here by directories.
 
-use crate::site::Site;
+use super::site::Site;
 use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;

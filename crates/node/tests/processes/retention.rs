@@ -1,8 +1,8 @@
 //! Retention between edge nodes, with a window of one second.
 
-use crate::site::{Site, until};
+use super::site::{Site, until};
+use super::trust::{enrol, listen, medium, sync};
 use crate::support::{carry, create, event, every_fold, open};
-use crate::trust::{enrol, listen, medium, sync};
 use gundb_core::Clock;
 use gundb_node::store::NewRetention;
 use gundb_node::store::tables::SPAN;

@@ -1,6 +1,6 @@
 //! An edge node as a hub of devices that fall silent.
 
-use crate::site::{Site, free_port, until};
+use super::site::{Site, free_port, until};
 use tempfile::TempDir;
 
 /// Returns the row of the check `peers`.

@@ -1,6 +1,6 @@
 //! Devices that join by a code, sealed sticks and mail, and revocations, between edge nodes.
 
-use crate::site::{Daemon, Site, free_port, until};
+use super::site::{Daemon, Site, free_port, until};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

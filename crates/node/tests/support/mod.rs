@@ -1,5 +1,4 @@
 //! Helpers that the tests share.
-#![allow(dead_code, reason = "each test uses some of it")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The service for applications over loopback, with a server that has no store.
 
-use crate::site::{Site, TOKEN};
+use super::site::{Site, TOKEN};
 use gundb_transport::grpc::wire::application_client::ApplicationClient;
 use gundb_transport::grpc::wire::{
     AppendRequest, NewEvent, ReadRequest, StatusRequest, ViewAtRequest, ViewRequest, view_at_request::At,

@@ -1,7 +1,7 @@
 //! Connections over HTTP, with routes that have no store.
 
-use crate::sessions::Papers;
-use crate::site::Site;
+use super::sessions::Papers;
+use super::site::Site;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Extension;

@@ -1,8 +1,8 @@
 //! Sessions over gRPC on loopback, with a server that has no store: cut, stalled and flooded connections, and wrong
 //! credentials.
 
-use crate::proxy::{Mode, Proxy};
-use crate::site::{Site, TOKEN};
+use super::proxy::{Mode, Proxy};
+use super::site::{Site, TOKEN};
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc::wire::peer_client::PeerClient;
 use gundb_transport::grpc::wire::{Pull, SessionCall, session_call};

@@ -1,12 +1,10 @@
 //! The TLS channel of a session: any bytes in place of each flight, as plaintext from a peer that has a key, and as
 //! damage to a message. A message is opened as it was sent, or not at all.
-#![no_main]
 
 use gundb_core::bundle::{Kind, WireLimits, frame_sealed};
 use gundb_tls::Rustls;
 use gundb_trust::tls::{self, Client, LocalKey, Provider, Server};
 use gundb_trust::{OwnKeys, Secret};
-use libfuzzer_sys::fuzz_target;
 use std::sync::Arc;
 
 const LIMITS: WireLimits = WireLimits::for_events_of(1 << 20);
@@ -15,7 +13,7 @@ fn length(message: &[u8]) -> [u8; 4] {
     (message.len() as u32).to_be_bytes()
 }
 
-fuzz_target!(|input: &[u8]| {
+pub fn run(input: &[u8]) {
     let Some((step, bytes)) = input.split_first().map(|(step, bytes)| (step % 6, bytes)) else { return };
     let own = OwnKeys::new(Secret::new([1; 32]), [2; 32]);
     let key = Arc::new(LocalKey::of_client(&own));
@@ -48,4 +46,4 @@ fuzz_target!(|input: &[u8]| {
     let records = send(&length(&hello), &hello);
     let damaged: Vec<u8> = records.iter().cycle().zip(bytes).map(|(byte, flips)| byte ^ flips).collect();
     assert!(channel.open(damaged).ok().is_none_or(|opened| opened == hello));
-});
+}

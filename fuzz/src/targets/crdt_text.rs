@@ -1,10 +1,8 @@
 //! CRDT values as text: a value survives printing and encoding.
-#![no_main]
 
 use gundb_core::crdt::{Crdt, Kind};
-use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     for kind in Kind::ALL {
         let Ok(value) = Crdt::parse_as(text, *kind) else { continue };
         assert_eq!(value.to_string().parse().as_ref(), Ok(&value));
@@ -13,4 +11,4 @@ fuzz_target!(|text: &str| {
         merged.merge(&value).unwrap();
         assert_eq!(merged, value);
     }
-});
+}

@@ -7,10 +7,6 @@ mod layouts;
 mod network;
 mod rows;
 mod specification;
-#[path = "../strategies/mod.rs"]
-mod strategies;
-#[path = "../world/mod.rs"]
-mod world;
 
 /// Returns the seeds of a test: `usual` many, or as many as `GUNDB_SEEDS` says.
 fn seeds(usual: u64) -> std::ops::RangeInclusive<u64> {

@@ -1,13 +1,11 @@
 //! The language of views: every parsed path, key, filter and list of columns can read an event, and a printed path
 //! parses to the same path.
-#![no_main]
 
 use gundb_core::view::{Alteration, Columns, EventView, Filter, Key, Path};
 use gundb_core::{Hlc, Json, Limits, SiteId};
-use libfuzzer_sys::fuzz_target;
 use uuid::Uuid;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     let data = r#"{"a": {"b": [1, "x", null, {"c": true}]}, "qty": 3, "": "2026-11-23T00:41:07Z"}"#;
     let data = Json::parse(data, Limits::default()).unwrap();
     let (id, site, hlc) = (Uuid::from_u128(1), SiteId(Uuid::from_u128(2)), Hlc::MIN);
@@ -33,4 +31,4 @@ fuzz_target!(|text: &str| {
         let drop = columns.0.iter().map(|column| column.name.clone()).collect();
         assert_eq!(alter(Alteration { drop, add: all(), ..Alteration::default() }, text), columns);
     }
-});
+}

@@ -1,9 +1,7 @@
 //! Values of columns: decimals, times, days, and the casts from JSON.
-#![no_main]
 
 use gundb_core::view::{decode_key, encode_key};
 use gundb_core::{Datum, DatumType, Decimal, Json, Limits};
-use libfuzzer_sys::fuzz_target;
 
 fn check(json: &Json) {
     for datum_type in DatumType::all() {
@@ -26,7 +24,7 @@ fn arithmetic(number: &Decimal) {
     let _ = number.clone().checked();
 }
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     let _ = text.parse::<DatumType>();
     // JSON strings cannot contain NUL.
     if !text.contains('\0') {
@@ -35,4 +33,4 @@ fuzz_target!(|text: &str| {
     if let Ok(json) = Json::parse(text, Limits::default()) {
         check(&json);
     }
-});
+}

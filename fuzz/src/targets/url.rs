@@ -1,12 +1,10 @@
 //! Peer URLs of every kind: an accepted URL means the same when it is printed and parsed again, and no error contains a
 //! password.
-#![no_main]
 
 use gundb_transport::postgres::Target;
 use gundb_transport::url::{GRPC_PORT, PeerUrl, host_and_port};
-use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     if let Ok((host, port)) = host_and_port(text) {
         assert!(!host.is_empty() && port > 0, "{text}");
     }
@@ -39,4 +37,4 @@ fuzz_target!(|text: &str| {
             assert!(said.is_err_and(|why| !why.contains("Sesame4862")), "{text}");
         }
     }
-});
+}

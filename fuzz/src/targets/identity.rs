@@ -1,12 +1,10 @@
 //! Ids, stamps and names: whatever can be parsed prints as a text that parses to the same value.
-#![no_main]
 
 use std::fmt::{Debug, Display};
 use std::str::FromStr;
 
 use gundb_core::crdt::Replica;
 use gundb_core::*;
-use libfuzzer_sys::fuzz_target;
 
 fn text<T: FromStr + Display + PartialEq + Debug>(text: &str) {
     if let Ok(value) = text.parse::<T>() {
@@ -14,7 +12,7 @@ fn text<T: FromStr + Display + PartialEq + Debug>(text: &str) {
     }
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     if let Ok(dot) = Dot::from_bytes(bytes) {
         assert_eq!(dot.to_bytes(), bytes);
         text::<Dot>(&dot.to_string());
@@ -39,4 +37,4 @@ fuzz_target!(|bytes: &[u8]| {
     if let Ok(name) = string.parse::<StreamName>() {
         assert_eq!((name.as_str(), name.id()), (string, StreamId::of_name(string)));
     }
-});
+}

@@ -1,12 +1,10 @@
 //! States that views keep for a key: of its row, of its reducer, and the key's values. Every decoded state can be used.
-#![no_main]
 
 use std::convert::Infallible;
 
 use gundb_core::fold::{Contexts, Effect, EventPosition, FoldEvent, Outcome, Placed, Reduce, Reduction, RowState};
 use gundb_core::view::{decode_key, encode_key};
 use gundb_core::{DecodeProblem, Hlc, Lane, SiteId, StreamId};
-use libfuzzer_sys::fuzz_target;
 use uuid::Uuid;
 
 /// A reducer that keeps the last event.
@@ -43,7 +41,7 @@ fn row(state: &RowState) {
     }
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     if let Ok(state) = RowState::decode(bytes) {
         assert_eq!(state.encode(), bytes);
         row(&state);
@@ -59,4 +57,4 @@ fuzz_target!(|bytes: &[u8]| {
     if let Ok(key) = decode_key(bytes) {
         assert_eq!(encode_key(&key), bytes);
     }
-});
+}

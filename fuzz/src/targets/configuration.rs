@@ -1,12 +1,10 @@
 //! `gundb.toml` files: every part of an accepted configuration can be used, and adding a peer changes nothing else.
-#![no_main]
 
 use gundb_node::peers::config::Config;
 use gundb_node::peers::edit::Edit;
-use libfuzzer_sys::fuzz_target;
 use std::path::Path;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     let config = match Config::parse(text, Path::new("gundb.toml")) {
         Ok(config) => config,
         Err(why) => {
@@ -41,4 +39,4 @@ fuzz_target!(|text: &str| {
             Err(why) => assert!(config.grants.iter().any(|grant| grant.name == "one more"), "{why}"),
         }
     }
-});
+}

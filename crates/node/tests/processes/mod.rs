@@ -10,12 +10,8 @@ mod forgetting;
 mod http;
 mod http_client;
 mod http_guards;
-#[path = "../program/mod.rs"]
-mod program;
 mod reports;
 mod retention;
 mod silence;
 mod site;
-#[path = "../support/mod.rs"]
-mod support;
 mod trust;

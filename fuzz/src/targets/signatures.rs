@@ -1,11 +1,9 @@
 //! Signatures in bundles and hellos: any bytes, and true ones with any bits changed. No altered event is taken.
-#![no_main]
 
 use gundb_core::bundle::SignedBundle;
 use gundb_replication::signatures::Signatures;
 use gundb_sim::signatures::{Attack, Link, Release, STREAMS, Site};
 use gundb_trust::signatures::Announcement;
-use libfuzzer_sys::fuzz_target;
 
 thread_local! {
     /// A relay, and a site behind it that knows the author's key and lacks its last events.
@@ -19,7 +17,7 @@ thread_local! {
     };
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     let signatures = Signatures::decode(bytes);
     assert_eq!(Signatures::decode(&signatures.encode()), signatures);
     if let Some(announcement) = Announcement::decode(bytes) {
@@ -36,4 +34,4 @@ fuzz_target!(|bytes: &[u8]| {
     let (taken, written) = (site.store.contents(), relay.store.contents());
     assert!(taken.events.iter().all(|(dot, event)| written.events.get(dot) == Some(event)));
     assert_eq!(taken.epochs, written.epochs);
-});
+}

@@ -1,13 +1,11 @@
 //! Queries of views: each is refused with a position and a remedy, or reads an event and travels unchanged.
-#![no_main]
 
 use gundb_core::view::shared::{SharedView, SharedViews};
 use gundb_core::view::{Definition, EventView, View};
 use gundb_core::{Hlc, Json, Limits, SiteId};
-use libfuzzer_sys::fuzz_target;
 use uuid::Uuid;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     let view = match View::of_query(text) {
         Ok(view) => view,
         Err(error) => return assert!(error.line > 0 && error.column > 0 && !error.hint.is_empty()),
@@ -21,4 +19,4 @@ fuzz_target!(|text: &str| {
     }
     let shared = SharedView::new("v", 1, Definition::of_query(text, false).unwrap()).unwrap();
     assert_eq!(SharedViews::of([(shared.stream.as_str(), shared.data.as_str())]).current("v"), Some(&shared));
-});
+}

@@ -1,10 +1,8 @@
 //! JSON: canonical text parses to the value that it was printed from, and prints as itself.
-#![no_main]
 
 use gundb_core::{Json, Limits, canonical_text};
-use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|text: &str| {
+pub fn run(text: &str) {
     let limits = Limits::default();
     let Ok(value) = Json::parse(text, limits) else { return };
     let canonical = canonical_text(text, limits).unwrap();
@@ -13,4 +11,4 @@ fuzz_target!(|text: &str| {
     // serde_json reads the same value from the canonical text.
     let value = serde_json::Value::from(&value);
     assert_eq!(serde_json::from_str::<serde_json::Value>(&canonical).unwrap(), value);
-});
+}

@@ -1,10 +1,8 @@
 //! Clocks, as bytes and as text.
-#![no_main]
 
 use std::cmp::Ordering;
 
 use gundb_core::Clock;
-use libfuzzer_sys::fuzz_target;
 
 fn check(clock: &Clock) {
     assert_eq!(Clock::decode(&clock.encode()).as_ref(), Ok(clock));
@@ -16,7 +14,7 @@ fn check(clock: &Clock) {
     assert!(clock.iter().all(|dot| clock.covers(&dot)));
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     if let Ok(clock) = Clock::decode(bytes) {
         assert_eq!(clock.encode(), bytes);
         check(&clock);
@@ -24,4 +22,4 @@ fuzz_target!(|bytes: &[u8]| {
     if let Some(clock) = str::from_utf8(bytes).ok().and_then(|text| text.parse().ok()) {
         check(&clock);
     }
-});
+}

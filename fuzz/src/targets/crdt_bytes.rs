@@ -1,9 +1,7 @@
 //! CRDT values as bytes: each has one encoding, and all operations work on any decoded value.
-#![no_main]
 
 use gundb_core::crdt::{Crdt, Merger, Replica};
 use gundb_core::{Limits, SiteId};
-use libfuzzer_sys::fuzz_target;
 use uuid::Uuid;
 
 /// Decodes the value that differs in one bit, if there is one.
@@ -20,7 +18,7 @@ fn merged(one: &Crdt, other: &Crdt) -> Option<Crdt> {
     Some(merged)
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     let Ok(value) = Crdt::decode(bytes) else { return };
     assert_eq!(value.encode(), bytes);
     assert_eq!(value.to_string().parse().as_ref(), Ok(&value));
@@ -46,4 +44,4 @@ fuzz_target!(|bytes: &[u8]| {
     if let Ok(reissued) = value.reissue(value.acting(database)) {
         assert_eq!(Crdt::decode(&reissued.encode()).as_ref(), Ok(&reissued));
     }
-});
+}

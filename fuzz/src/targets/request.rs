@@ -1,13 +1,11 @@
 //! The credentials of a hello, with their requests to join: as they are, and signed by a key, as any device can.
-#![no_main]
 
 use gundb_core::SiteId;
 use gundb_core::bundle::{Kind, WireLimits, frame_sealed, with_credentials};
 use gundb_trust::{OwnKeys, Secret, legacy};
-use libfuzzer_sys::fuzz_target;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     let (hello, device) = (frame_sealed(Kind::Hello, &[]), Ed25519KeyPair::from_seed_unchecked(&[1; 32]).unwrap());
     let body = [&[0x0a, 32], device.public_key().as_ref(), bytes].concat();
     let sign = |digest: &[u8; 32]| {
@@ -21,4 +19,4 @@ fuzz_target!(|bytes: &[u8]| {
             let _ = legacy::answer(&OwnKeys::new(Secret::new([2; 32]), [3; 32]), &offer, &signer, &hello);
         }
     }
-});
+}

@@ -1,12 +1,10 @@
 //! Bundles, hellos, receipts, questions and answers: as given, and in a frame with a valid checksum, so that the
 //! decoder of the content is reached.
-#![no_main]
 
 use gundb_core::bundle::{
     Summary, WireLimits, decode_answer, decode_bundle, decode_hello, decode_question, decode_receipt, encode_answer,
     encode_bundle, encode_hello, encode_question, encode_receipt, inspect,
 };
-use libfuzzer_sys::fuzz_target;
 
 /// Bytes before the message: magic, version, kind, flags.
 const HEADER_BYTES: usize = 7;
@@ -55,9 +53,9 @@ fn check(bytes: &[u8]) {
     let _ = inspect(bytes, &limits).map_err(|error| error.to_string());
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     check(bytes);
     if let Some(frame) = framed(bytes) {
         check(&frame);
     }
-});
+}

@@ -2,9 +2,8 @@
 //! service answer whatever they receive.
 //!
 //! The first byte selects the type of the message.
-#![no_main]
 
-use gundb_fuzz::{KEPT, edge};
+use crate::node::{KEPT, edge};
 use gundb_node::Edge;
 use gundb_node::peers::application::Counter;
 use gundb_node::peers::config::Config;
@@ -16,7 +15,6 @@ use gundb_transport::grpc::wire::{
 };
 use gundb_transport::grpc::{Application, Credentials, SessionHandler, SessionService};
 use gundb_transport::session::Function;
-use libfuzzer_sys::fuzz_target;
 use prost::Message;
 use std::cell::RefCell;
 use std::path::Path;
@@ -125,7 +123,7 @@ fn answers(node: &Node, which: u8, bytes: &[u8]) {
     }
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     let Some((which, bytes)) = bytes.split_first() else { return };
     NODE.with_borrow_mut(|node| {
         let used = node.get_or_insert_with(Node::new);
@@ -139,4 +137,4 @@ fuzz_target!(|bytes: &[u8]| {
             }
         }
     });
-});
+}

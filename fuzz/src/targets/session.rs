@@ -2,12 +2,10 @@
 //! the faults end, both nodes hold the same events.
 //!
 //! An input is a series of actions and faults. The first byte of each selects it.
-#![no_main]
 
-use gundb_fuzz::{edge, empty};
+use crate::node::{edge, empty};
 use gundb_node::{Edge, New};
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Request, Response, ServerSession};
-use libfuzzer_sys::fuzz_target;
 use std::cell::RefCell;
 
 /// Number of inputs that one pair of nodes handles before it is replaced.
@@ -147,7 +145,7 @@ fn settle(pair: &mut Pair) {
     panic!("they do not come to hold the same: {:?}, {:?}", pair.boat.clock(), pair.shore.clock());
 }
 
-fuzz_target!(|input: &[u8]| {
+pub fn run(input: &[u8]) {
     PAIR.with_borrow_mut(|pair| {
         let used = pair.get_or_insert_with(Pair::new);
         happen(used, input);
@@ -159,4 +157,4 @@ fuzz_target!(|input: &[u8]| {
             *pair = None;
         }
     });
-});
+}

@@ -2,9 +2,8 @@
 //! the original parcels are back it holds everything.
 //!
 //! An input is a series of operations on the parcels. The first byte of each selects the operation.
-#![no_main]
 
-use gundb_fuzz::{edge, empty};
+use crate::node::{edge, empty};
 use gundb_node::Edge;
 use gundb_node::peers::courier_sync::CourierSync;
 use gundb_replication::LinkConfiguration;
@@ -12,7 +11,6 @@ use gundb_transport::courier::Courier;
 use gundb_transport::exec::split;
 use gundb_transport::file::{Directory, prepare};
 use gundb_transport::url::FileTarget;
-use libfuzzer_sys::fuzz_target;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -214,7 +212,7 @@ fn carried(sent: &Sent, input: &mut Input<'_>) {
     }
 }
 
-fuzz_target!(|bytes: &[u8]| {
+pub fn run(bytes: &[u8]) {
     let mut input = Input(bytes);
     let Some(which) = input.byte() else { return };
     SENT.with(|sent| {
@@ -225,4 +223,4 @@ fuzz_target!(|bytes: &[u8]| {
             carried(sent, &mut input);
         }
     });
-});
+}
