@@ -43,3 +43,6 @@ SELECT gundb.track_table('product');
 UPDATE product SET price = 35 WHERE id = 1;
 ALTER TABLE product RENAME name TO title;
 DELETE FROM product WHERE id = 2;
+SELECT gundb.define_view('audited', 'SELECT key, count(*) AS n FROM audit GROUP BY key');
+SELECT gundb.park('reader', 'moves', (SELECT id FROM moves ORDER BY hlc LIMIT 1), 'recorded');
+SELECT gundb.expect_contact('tokyo', '7 days');

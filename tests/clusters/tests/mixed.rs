@@ -56,7 +56,8 @@ async fn servers_of_both_versions_converge() {
         let said = site.session().await.value(keys).await;
         named += usize::from(said.contains(notice));
     }
-    assert_eq!(named, 2, "each new site names its old peers");
+    let has_tls = std::env::var_os("GUNDB_PREVIOUS_HAS_TLS").is_some();
+    assert_eq!(named, if has_tls { 0 } else { 2 }, "each new site names its peers without TLS");
 }
 
 async fn hub(postgres: &Postgres) -> (Cluster, Session, String) {
