@@ -96,6 +96,14 @@ BEGIN
           INTO status, message, what_to_do
           FROM (SELECT bool_or(name <> 'synchronous_commit') AS damages, coalesce(bool_or(name = 'synchronous_commit'), false) AS loses
                   FROM pg_settings WHERE name IN ('fsync', 'full_page_writes', 'synchronous_commit') AND setting = 'off') d;
+        why := current_setting('synchronous_standby_names');
+        IF why <> '' AND NOT pg_is_in_recovery() AND current_setting('max_wal_senders') <> '0'
+           AND (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
+               < coalesce(substring(why FROM '^[^"(0-9]*([0-9]+) *[(]')::integer, 1) THEN
+            status := 'CRITICAL';
+            message := 'A synchronous standby is missing: commits wait, and this site confirms no events to its peers. ' || message;
+            what_to_do := concat_ws(' ', 'Start the standby, or take it out of synchronous_standby_names.', what_to_do);
+        END IF;
 
     WHEN 'disk' THEN
         -- The forecast counts on no dropping, since that stops when a site is cut off.

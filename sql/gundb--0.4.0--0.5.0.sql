@@ -6,3 +6,7 @@
 
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
+
+-- replace 630-flush.sql
+
+-- replace 930-health.sql

@@ -1,6 +1,4 @@
 //! Acknowledgements, retired sites, and their effect as people see it: `gundb.forgotten` and two health checks.
-//!
-//! Unsafe: makes a commit synchronous.
 
 use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
@@ -10,6 +8,7 @@ use crate::monitoring::{ensure_readable, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
 use crate::pg::datum;
+use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
 use crate::replication::peer::Options;
 use crate::{catalog, settings, sql_function, tracking};
@@ -74,10 +73,9 @@ fn unanswered_peers() -> Result<Vec<(String, Vec<gundb_core::StreamId>)>> {
     Ok(found)
 }
 
-/// Appends an acknowledgement. Other sites drop events on its word, so the commit waits for the disk.
+/// Appends an acknowledgement. Other sites drop events on its word, so it leaves this site only once it is durable.
 pub fn acknowledge(statement: &Statement) -> Result<()> {
-    // SAFETY: sets a flag.
-    unsafe { pgrx::pg_sys::ForceSyncCommit() };
+    durability::promise()?;
     catalog::append_definition(&statement.event(run::site()?, Uuid::nil()))
 }
 

@@ -159,7 +159,8 @@ fn append(name: &str, table: Oid, event: &New) -> Result<Appended> {
                 return Err(Error::new(state::ID_CONFLICT, message).hint("Do not append it again.").into());
             }
             let first = first.ok_or_else(|| if stamped.is_some() { not_inserted(name, &id) } else { dropped(name) })?;
-            flush()?;
+            // The event may come from a commit that has waited neither for the disk nor for standbys.
+            wal::wait_like_commit()?;
             Ok(first)
         }
         (None, None) => Err(dropped(name)),
@@ -180,15 +181,6 @@ fn insert_by_statement(stream: &Stream, given: &Given, expected: Option<i64>) ->
     transaction::capture(stream.table, expected, || {
         spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Write, 0)?.len()))
     })
-}
-
-/// Flushes what another session may have committed without waiting for the disk: a crash must not take back the event
-/// that was reported as existing. This transaction writes nothing, so its commit would flush nothing.
-fn flush() -> Result<()> {
-    // SAFETY: reads a setting.
-    let is_asynchronous =
-        unsafe { pg_sys::synchronous_commit } <= pg_sys::SyncCommitLevel::SYNCHRONOUS_COMMIT_OFF as i32;
-    if is_asynchronous { Ok(()) } else { wal::flush() }
 }
 
 /// The error for an event that was dropped before it was stamped.

@@ -17,8 +17,8 @@ use crate::pg::boundary::{self, try_pg};
 use crate::pg::datum::{bytes_of, text_of, to_stored, uuid_bytes};
 use crate::pg::executor::{self, OnConflict};
 use crate::pg::jsonb::{self, JsonbError};
-use crate::pg::random;
 use crate::pg::scan::{Stored, column};
+use crate::pg::{random, wal};
 use crate::state::appending::is_appending;
 use crate::state::change_log::{self, Change};
 use crate::state::shared::Database;
@@ -222,8 +222,11 @@ pub unsafe fn stamp_row(
             && (duplicate::exists(relation, stream, &id) || duplicate::is_forgotten(stream, &id)?)
         {
             if on_conflict == OnConflict::Skips {
+                transaction::with(|t| t.confirms_held = true);
                 return Ok(None);
             }
+            // Programs take this error for the word that the event is stored.
+            wal::wait_like_commit()?;
             return Err(duplicate::already_there(stream, &id));
         }
 

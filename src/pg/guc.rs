@@ -1,9 +1,27 @@
-//! A configuration parameter that is set for a while.
+//! Configuration parameters: setting one for a while, and reading the configuration files again.
 //!
 //! Unsafe: settings.
 
+use crate::error::Result;
+use crate::pg::boundary::try_pg;
 use core::ffi::CStr;
 use pgrx::pg_sys;
+
+/// Reads the configuration files again if this process was signalled to.
+pub fn reload_if_asked() -> Result<()> {
+    // Unguarded binding, so that `try_pg` receives the complete error.
+    unsafe extern "C-unwind" {
+        fn ProcessConfigFile(context: pg_sys::GucContext::Type);
+    }
+    // SAFETY: a flag that a signal handler sets. PostgreSQL's own long waits reload in the same way.
+    unsafe {
+        if (&raw const pg_sys::ConfigReloadPending).read_volatile() == 0 {
+            return Ok(());
+        }
+        (&raw mut pg_sys::ConfigReloadPending).write_volatile(0);
+        try_pg(|| ProcessConfigFile(pg_sys::GucContext::PGC_SIGHUP))
+    }
+}
 
 /// Restores the previous value of the parameter when it drops, also while an error unwinds.
 pub struct GucGuard(i32);

@@ -13,7 +13,7 @@
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot` | the transactions that a snapshot shows |
 //! | `spinlock` | a lock for values in shared memory |
-//! | `guc`, `random`, `wal` | temporary settings; random numbers; flushing the write-ahead log |
+//! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
 
 pub mod advisory;
 pub mod aggregate;

@@ -13,8 +13,8 @@ use crate::error::{Error, Result, internal, state};
 use crate::log::consumer::interval_ms;
 use crate::log::heads;
 use crate::pg::scan::{Scan, Visibility};
-use crate::pg::{random, relation, spi, wal};
-use crate::replication::{peer, status, url};
+use crate::pg::{random, relation, spi};
+use crate::replication::{durability, peer, status, url};
 use crate::settings;
 use crate::sql_function;
 use crate::state::shared;
@@ -108,10 +108,8 @@ pub fn answer(configuration: &LinkConfiguration, question: &Question) -> Result<
     Ok(match question {
         Question::Inventory => Answer::Inventory(inventory(configuration)?),
         Question::Digests(clocks) => Answer::Digests(digests(configuration, clocks)?),
-        // The snapshot is older than the flush, so all that it shows is flushed.
         Question::Flush => {
-            wal::flush()?;
-            Answer::Flushed(spi::as_owner(|| heads::clock(None, Visibility::Snapshot))?)
+            Answer::Flushed(durability::durable_part(spi::as_owner(|| heads::clock(None, Visibility::Snapshot))?)?)
         }
     })
 }

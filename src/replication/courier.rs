@@ -11,6 +11,7 @@ use crate::replication::session::{failure, malformed};
 use crate::replication::store::{Database, repeat_first_name};
 use crate::replication::{buffer, incoming};
 use crate::sql_function;
+use crate::state::transaction;
 use gundb_core::bundle::{Frame, From, WireError, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
@@ -97,6 +98,7 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
         }
         import(bytes, &by_hand())?
     };
+    transaction::with(|t| t.confirms_held = true);
     if let Some(reason) = counts.refused.first() {
         let count = counts.refused.len();
         boundary::notice(format!(

@@ -5,7 +5,7 @@
 //!
 //! Must hold: only an answer that arrives after the wait has begun counts.
 //!
-//! Unsafe: reads the clock and a flag.
+//! Unsafe: reads the clock.
 
 use crate::catalog::{self, Flushed, Peer};
 use crate::error::{Error, Result, state};
@@ -25,6 +25,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Keyring;
 use pgrx::pg_sys;
+use std::time::{Duration, Instant};
 use uuid::Uuid;
 
 /// Questions to a peer that this site dials.
@@ -69,12 +70,13 @@ sql_function! {
 }
 
 fn wait_here(clock: &Clock, timeout_ms: i64) -> Result<bool> {
-    let is_here = wait_until(timeout_ms, || is_here(clock))?;
-    // SAFETY: reads a flag. A standby replays only what is on its disk.
-    if is_here && !unsafe { pg_sys::RecoveryInProgress() } {
-        wal::flush()?;
+    let begun = Instant::now();
+    if !wait_until(timeout_ms, || is_here(clock))? {
+        return Ok(false);
     }
-    Ok(is_here)
+    let left = Duration::from_millis(timeout_ms.unsigned_abs()).saturating_sub(begun.elapsed());
+    // A standby replays only what is on its disk.
+    Ok(wal::is_in_recovery() || wal::wait_until_durable(wal::flush()?, left)?)
 }
 
 fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
@@ -155,7 +157,7 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
         obstacle = catalog::why_staged(&confirmed)?.map(|why| format!("its events wait here in gundb.pending: {why}"));
         let there = match inquiry.as_ref().map(|inquiry| inquiry.answer(&confirmed)).transpose()? {
             Some(None) => "it has not said whether it has applied the events",
-            Some(Some((_, false))) => "events wait there in gundb.pending",
+            Some(Some((_, false))) => "events wait there in gundb.pending, or for a synchronous standby",
             None | Some(Some((_, true))) => {
                 inquiry = None;
                 return Ok(obstacle.is_none());

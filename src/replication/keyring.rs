@@ -2,8 +2,6 @@
 //!
 //! Must hold: whatever changes a secret or a note is decided under one lock, as of now, and is on disk before anybody
 //! hears of it.
-//!
-//! Unsafe: makes the commit synchronous.
 
 use crate::apply::in_replica_mode;
 use crate::catalog;
@@ -12,6 +10,7 @@ use crate::forget::log::Database;
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::{boundary, random, spi};
+use crate::replication::durability;
 use crate::state::appending::appending;
 use crate::state::{stream, transaction};
 use crate::tracking;
@@ -158,8 +157,7 @@ pub fn decide<T>(operation: impl Fn(&Keys) -> Decided<T, Keys>) -> Result<T> {
 
 pub fn apply(changes: Vec<Change>) -> Result<()> {
     if !changes.is_empty() {
-        // SAFETY: sets a flag. Processes that exchange events commit asynchronously otherwise.
-        unsafe { pg_sys::ForceSyncCommit() };
+        durability::promise()?;
     }
     changes.into_iter().try_for_each(|change| match change {
         Change::Secrets(secrets) => catalog::set_site_secrets(&secrets),

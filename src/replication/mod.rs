@@ -27,6 +27,7 @@
 //! | `buffer` | imported bundles that arrived too early |
 //! | `status` | lag, waiting, statistics |
 //! | `flush` | waiting until events are applied, or on a disk |
+//! | `durability` | holding answers back until synchronous standbys have caught up |
 //! | `compare` | comparing the contents of this site and a peer |
 //! | `copy_detection` | decides whether a restored copy may exchange events beside its original |
 //! | `identity` | turns a copy into a site of its own |
@@ -36,6 +37,7 @@ mod buffer;
 pub mod compare;
 pub mod copy_detection;
 pub mod courier;
+pub mod durability;
 mod flush;
 pub mod gateway;
 mod identity;

@@ -1,9 +1,7 @@
 //! Settings enforced in processes that exchange events: connections of peers, and the worker.
 //!
-//! Unsafe: settings, and the kind of commit.
+//! Unsafe: settings.
 
-use crate::error::Result;
-use crate::state::transaction;
 use core::ffi::CStr;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use pgrx::pg_sys;
@@ -40,16 +38,6 @@ static IS_EXCHANGING: AtomicBool = AtomicBool::new(false);
 /// Returns whether this process exchanges events, as the worker or for a connected peer.
 pub fn is_exchanging() -> bool {
     IS_EXCHANGING.load(Relaxed)
-}
-
-/// Makes the commit synchronous if such a process has appended events. Were they lost in a crash after a device got
-/// them, the site would count as restored, and stop sending to devices.
-pub fn before_commit() -> Result<()> {
-    if is_exchanging() && transaction::with(|t| t.xact.is_some()) {
-        // SAFETY: sets a flag.
-        unsafe { pg_sys::ForceSyncCommit() };
-    }
-    Ok(())
 }
 
 /// Applies these settings for the lifetime of the process.

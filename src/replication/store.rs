@@ -9,7 +9,7 @@ use crate::log::{heads, run};
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::replication::keyring;
-use crate::replication::{incoming, lanes};
+use crate::replication::{durability, incoming, lanes};
 use crate::state::shared;
 use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
@@ -106,7 +106,11 @@ impl Store for Database {
     fn read(&self, query: &Query) -> Result<Page> {
         let read = || read(&ReadSnapshot { tables: catalog::current_streams()? }, query);
         // SAFETY: a page has nothing that PostgreSQL allocated.
-        unsafe { PgMemoryContexts::new("gundb page").switch_to(|_| as_owner(read)) }
+        let page = unsafe { PgMemoryContexts::new("gundb page").switch_to(|_| as_owner(read))? };
+        if !matches!(&page, Page::Transactions { transactions, .. } if transactions.is_empty()) {
+            durability::before_sending()?;
+        }
+        Ok(page)
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>> {

@@ -3,7 +3,7 @@
 //! | file | lifetime |
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
-//! | `lane_heads`, `last_writers`, `change_log` | the same |
+//! | `lane_heads`, `last_writers`, `change_log`, `promises` | the same |
 //! | `transaction`, `changes`, `event_cache` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
@@ -25,6 +25,7 @@ pub mod last_writers;
 pub mod mailbox;
 pub mod place;
 pub mod preload;
+pub mod promises;
 pub mod shared;
 pub mod stream;
 pub mod transaction;

@@ -11,6 +11,7 @@ use crate::pg::spinlock::SpinLock;
 use crate::settings;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
+use crate::state::promises::Promises;
 use crate::state::writers::{self, Target};
 use crate::state::{change_log, lane_heads, last_writers, preload};
 use crate::view::cost::Costs;
@@ -67,6 +68,7 @@ pub struct Database {
     offences: SpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
     refused_keys: SpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
     refusals: SpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
+    pub promises: SpinLock<Promises>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
     /// Flag for late rows of tracked tables.
@@ -294,6 +296,7 @@ unsafe extern "C-unwind" fn startup() {
                     offences: SpinLock::new(Mailbox::EMPTY),
                     refused_keys: SpinLock::new(Mailbox::EMPTY),
                     refusals: SpinLock::new(Mailbox::EMPTY),
+                    promises: SpinLock::new(Promises::default()),
                     late: DeferredFlag::unknown(),
                     late_rows: DeferredFlag::unknown(),
                     staged: DeferredFlag::unknown(),
@@ -449,6 +452,7 @@ pub fn release_database(oid: pg_sys::Oid) {
         slot.refused_keys.lock().take();
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
+        *slot.promises.lock() = Promises::default();
         slot.late.reset();
         slot.late_rows.reset();
         slot.staged.reset();

@@ -54,6 +54,10 @@ pub struct Transaction {
     waiting: BTreeSet<DeferredWork>,
     /// True if a row was inserted with an id.
     pub gave_ids: bool,
+    /// True if the caller may take events for stored that another transaction has committed.
+    pub confirms_held: bool,
+    /// True if the commit counts among the [`crate::state::promises`].
+    pub is_promise: bool,
     /// Database that this transaction drops.
     pub dropped_database: Option<pg_sys::Oid>,
     /// Database whose extension this transaction has created or dropped.
@@ -133,6 +137,8 @@ thread_local! {
             drawn: None,
             waiting: BTreeSet::new(),
             gave_ids: false,
+confirms_held: false,
+is_promise: false,
             dropped_database: None,
             extension_changed: None,
             in_session: false,
@@ -391,8 +397,11 @@ fn session_rolled_back() {
     }
 }
 
-/// Records that the transaction's deferred work is now visible, or was rolled back.
+/// Records that the transaction's promise and deferred work are now visible, or were rolled back.
 fn no_longer_open(ended: &Transaction) {
+    if let Some(database) = ended.is_promise.then(shared::database_if_any).flatten() {
+        database.promises.lock().end();
+    }
     // Transactions that did not use gundb must not claim a slot for the database.
     if ended.waiting.is_empty() {
         return;

@@ -5,7 +5,7 @@
 //! Unsafe: signal handlers and latches.
 
 use crate::error::Result;
-use crate::pg::boundary;
+use crate::pg::{boundary, guc};
 use core::ffi::{c_int, c_long};
 use pgrx::pg_sys;
 #[cfg(not(feature = "pg18"))]
@@ -26,7 +26,6 @@ unsafe extern "C-unwind" {
         wait_event: u32,
     ) -> c_int;
     fn ResetLatch(latch: *mut pg_sys::Latch);
-    fn ProcessConfigFile(context: pg_sys::GucContext::Type);
     fn SignalHandlerForConfigReload(signal: c_int);
     fn pgstat_report_stat(force: bool) -> c_long;
 }
@@ -114,12 +113,5 @@ pub fn wait(time: Option<Duration>, descriptor: Option<RawFd>) -> Result<bool> {
         Err(_) if is_stopped() => return Ok(false),
         checked => checked?,
     }
-    // SAFETY: a flag that a signal handler sets; no code depends on the settings at this point.
-    unsafe {
-        if (&raw const pg_sys::ConfigReloadPending).read_volatile() != 0 {
-            (&raw mut pg_sys::ConfigReloadPending).write_volatile(0);
-            boundary::try_pg(|| ProcessConfigFile(pg_sys::GucContext::PGC_SIGHUP))?;
-        }
-    }
-    Ok(true)
+    guc::reload_if_asked().map(|()| true)
 }

@@ -9,7 +9,7 @@ use crate::forget::log::Database;
 use crate::forget::{arrival, members, referring};
 use crate::log::run;
 use crate::pg::attempt::{LockTimeout, attempt};
-use crate::replication::keyring;
+use crate::replication::{durability, keyring};
 use crate::settings;
 use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
@@ -174,6 +174,9 @@ fn acknowledge(situation: &UpkeepInput, run: Option<Run>, with_events: bool) -> 
     let with_events = with_events && !(catalog::keeps_signatures()? && keyring::read(has_lost_secret)?);
     let due_ms = due.orders_ms.into_iter().chain(due.events_ms.filter(|_| with_events)).min();
     if due_ms.is_some_and(|due_ms| due_ms <= situation.now_ms) {
+        if !durability::standbys_answer()? {
+            return Ok(Some(situation.now_ms + NOT_YET_MS));
+        }
         members::acknowledge(&statement)?;
     }
     Ok(due_ms.filter(|due_ms| *due_ms > situation.now_ms).into_iter().chain(situation.next_look(&requests)).min())

@@ -7,7 +7,7 @@ use crate::catalog::{self, StreamTable};
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
-use crate::replication::keyring;
+use crate::replication::{durability, keyring};
 use crate::retention::cutting::Cutting;
 use crate::retention::dropping::{self, Deleted};
 use crate::state::place::{Standing, standing};
@@ -148,6 +148,9 @@ fn acknowledge(log: &Database, members: &Members, settings: &Settings) -> Result
     let situation = members::situation()?;
     let due_ms = retention::acknowledgement_due(log, members, settings, &situation)?;
     if due_ms.is_some_and(|due_ms| due_ms <= situation.now_ms) {
+        if !durability::standbys_answer()? {
+            return Ok(Some(AFTER_FAILED_STEP.as_millis() as u64));
+        }
         let promises = retention::promises(log, members, settings, situation.now_ms)?;
         members::acknowledge(&members.statement(&members::requests(log, members)?).with_promises(promises))?;
     }
