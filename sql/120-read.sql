@@ -29,6 +29,12 @@ CREATE FUNCTION gundb.stream_regclass(stream text) RETURNS regclass
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_stream_regclass';
 COMMENT ON FUNCTION gundb.stream_regclass(text) IS 'Returns the table of a stream. Error GD008 if there is none.';
 
+CREATE FUNCTION gundb.open_table("table" regclass) RETURNS regclass
+    LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_open_table';
+COMMENT ON FUNCTION gundb.open_table(regclass) IS
+    'Locks a table that a function is about to read, and returns it. Error 40001 if the table was rewritten after the '
+    'caller''s snapshot was taken, so that it would look empty.';
+
 CREATE FUNCTION gundb.stream_rows(stream text) RETURNS bigint
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_stream_rows';
 COMMENT ON FUNCTION gundb.stream_rows(text) IS

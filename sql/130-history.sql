@@ -17,7 +17,7 @@ BEGIN
            FROM (SELECT DISTINCT ON (id) site, lane, seq, hlc, id, type, data, meta
                    FROM ONLY %2$s WHERE key = $1 ORDER BY id, hlc, site, lane, seq) e
           ORDER BY e.hlc, e.site, e.lane, e.seq',
-        stream, gundb.stream_regclass(stream)) USING key;
+        stream, gundb.open_table(gundb.stream_regclass(stream))) USING key;
 END
 $$;
 COMMENT ON FUNCTION gundb.history(text, text) IS

@@ -12,7 +12,7 @@ BEGIN
     IF stream IS NULL OR key IS NULL THEN
         RAISE EXCEPTION 'arguments "stream" and "key" must not be null' USING ERRCODE = '22004';
     END IF;
-    EXECUTE format('SELECT count(DISTINCT id) FROM ONLY %s WHERE key = $1', gundb.stream_regclass(stream))
+    EXECUTE format('SELECT count(DISTINCT id) FROM ONLY %s WHERE key = $1', gundb.open_table(gundb.stream_regclass(stream)))
        INTO version USING key;
     RETURN version;
 END

@@ -37,8 +37,8 @@ BEGIN
                             ORDER BY i.indimmediate DESC, i.indisprimary DESC LIMIT 1) i,
                           generate_series(0, i.indnkeyatts - 1) place, pg_attribute a
                     WHERE a.attrelid = k.conrelid AND a.attnum = i.indkey[place]),
-                  k.conname, n.names, k.confrelid, n.list, k.conrelid::regclass, k.confrelid::regclass, n.is_parent,
-                  n.parent_names, n.has_clashed)
+                  k.conname, n.names, k.confrelid, n.list, gundb.open_table(k.conrelid), gundb.open_table(k.confrelid),
+                  n.is_parent, n.parent_names, n.has_clashed)
       INTO query
       FROM pg_constraint k,
            LATERAL (SELECT string_agg(c.attname, ', ' ORDER BY u.place) AS names,

@@ -81,7 +81,7 @@ BEGIN
           WHERE e.id IN (SELECT r.id FROM ONLY %2$s r GROUP BY r.id HAVING count(*) > 1)
           GROUP BY e.id
          HAVING count(DISTINCT (e.type, e.key, e.data::text, (e.meta - ''actor'' - ''gundb.forgotten'')::text)) > 1',
-        stream, gundb.stream_regclass(stream));
+        stream, gundb.open_table(gundb.stream_regclass(stream)));
 END
 $$;
 COMMENT ON FUNCTION gundb.id_conflicts(text) IS

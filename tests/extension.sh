@@ -7,9 +7,10 @@
 # `test` is the dev profile with the dependencies that the tests use, so these are compiled once. The other profiles
 # have only the features that are shipped.
 #
-# The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric
-# order. In an upgrade script, sql/gundb--A--B.sql, the line "-- include FILE" is replaced by such a file, and "--
-# replace FILE" by a file whose functions and views exist already. DESTDIR is supported for packagers.
+# The install script gundb--VERSION.sql is the concatenation of sql/[0-9]*.sql in numeric order. In an upgrade script,
+# sql/gundb--A--B.sql, the line "-- include FILE" is replaced by such a file, and "-- replace FILE" by a file whose
+# functions and views exist already. A name after FILE selects one function with its comment. DESTDIR is supported for
+# packagers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022
@@ -24,10 +25,13 @@ write_scripts() {
     local upgrade
     for upgrade in sql/gundb--*--*.sql; do
         awk '$1 == "--" && ($2 == "include" || $2 == "replace") {
+                 is_selected = !$4
                  while ((getline line <("sql/" $3)) > 0) {
+                     if ($4 && line ~ /^(CREATE|ALTER|COMMENT|SELECT|DO|--) /) is_selected = index(line, " FUNCTION gundb." $4 "(")
                      if ($2 == "replace") if (line ~ /^CREATE (FUNCTION|VIEW)/) sub(/^CREATE/, "CREATE OR REPLACE", line)
-                     print line
+                     if (is_selected) print line
                  }
+                 close("sql/" $3)
                  next
              } { print }' \
             "$upgrade" | install -m 644 /dev/stdin "$1/${upgrade##*/}"

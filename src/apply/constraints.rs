@@ -49,7 +49,7 @@ fn check_lane(open: &OpenStream, site: &SiteId, lane: Lane, seqs: core::ops::Ran
     spi::as_table_owner(open.stream.table, || {
         // SAFETY: the table is open, and the slot holds one of its rows; no pointers into the check's memory are kept.
         unsafe {
-            let mut scan = Scan::begin(relation, open.stream.primary_key, Visibility::Latest);
+            let mut scan = Scan::begin(relation, open.stream.primary_key, Visibility::Latest)?;
             for seq in seqs {
                 let row = scan.find(site, lane, seq).ok_or_else(|| internal("a stored event is missing"))?;
                 for trigger in triggers.iter_mut() {

@@ -133,7 +133,7 @@ impl LocalState {
                 }
                 let opened = Table(relation);
                 let stream = stream::of_relation(relation)?;
-                let scan = RefCell::new(Scan::begin(relation, stream.primary_key, Visibility::Latest));
+                let scan = RefCell::new(Scan::begin(relation, stream.primary_key, Visibility::Latest)?);
                 streams.insert(table.stream, Some(Rc::new(OpenStream { scan, stream, table: opened })));
             }
         }

@@ -9,7 +9,7 @@ use crate::catalog::own_table;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::fixed;
-use crate::pg::scan;
+use crate::pg::{rewrite, scan};
 use gundb_core::SiteId;
 use pgrx::pg_sys::{self, Datum, Oid, ScanKeyData};
 
@@ -79,6 +79,7 @@ pub unsafe fn each_with_tid<const N: usize>(
         // The table's lock comes first, since REINDEX CONCURRENTLY gives the name to another index.
         let index = own_table(index)?;
         let (snapshot, count, keys) = (pg_sys::GetActiveSnapshot(), conditions.len() as i32, conditions.as_mut_ptr());
+        rewrite::check(table, snapshot)?;
         let scan =
             try_pg(|| systable_beginscan(relation, index.unwrap_or_default(), index.is_some(), snapshot, count, keys))?;
         while !try_pg(|| systable_getnext(scan))?.is_null() {

@@ -284,7 +284,9 @@ pub fn queue_commit_trigger() -> Result<()> {
 /// Returns whether any of these tables has an enabled trigger that is not gundb's.
 pub fn have_user_triggers(tables: impl Iterator<Item = Oid>) -> Result<bool> {
     let statement = "SELECT FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid
-                      WHERE t.tgrelid = ANY ($1) AND t.tgenabled <> 'D' AND p.pronamespace <> 'gundb'::regnamespace";
+                      WHERE t.tgrelid = ANY ($1) AND t.tgenabled <> 'D' AND p.pronamespace <> 'gundb'::regnamespace
+                        -- The trigger of pg_repack only inserts into a table of its own.
+                        AND (p.probin LIKE '%pg_repack' AND p.prosrc = 'repack_trigger') IS NOT TRUE";
     let args = [arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))];
     spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Latest, 1)?.is_empty()))
 }

@@ -276,7 +276,7 @@ fn check_dependencies(clock: &Clock) -> Result<()> {
                 let relation = pg_sys::try_relation_open(stream.table, pg_sys::AccessShareLock as i32);
                 !relation.is_null() && {
                     let known = crate::state::stream::of_relation(relation)?;
-                    let head = Scan::begin(relation, known.primary_key, Visibility::Latest).head(&dot.site, dot.lane);
+                    let head = Scan::begin(relation, known.primary_key, Visibility::Latest)?.head(&dot.site, dot.lane);
                     pg_sys::relation_close(relation, pg_sys::NoLock as i32);
                     head.is_some_and(|head| head.seq >= dot.seq)
                 }

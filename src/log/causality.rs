@@ -18,7 +18,7 @@ pub fn with_scan<T>(table: &StreamTable, f: impl FnOnce(&mut Scan) -> T) -> Resu
     // SAFETY: the relation is open for as long as the scan.
     unsafe {
         let relation = pg_sys::relation_open(table.table, pg_sys::AccessShareLock as i32);
-        let value = f(&mut Scan::begin(relation, primary_key(relation)?, Visibility::Snapshot));
+        let value = f(&mut Scan::begin(relation, primary_key(relation)?, Visibility::Snapshot)?);
         pg_sys::relation_close(relation, pg_sys::NoLock as i32);
         Ok(value)
     }

@@ -9,6 +9,7 @@ use crate::log::query::Query;
 use crate::log::read::{Found, PageEnd};
 use crate::log::{closed, heads, read, run};
 use crate::pg::call::{Call, ret};
+use crate::pg::rewrite;
 use crate::pg::scan::Visibility;
 use crate::pg::{boundary, limit, spi};
 use crate::state::shared;
@@ -28,11 +29,9 @@ fn position(start: Option<&str>, after: Option<Clock>, stream: Option<&str>) -> 
     match start {
         None | Some("beginning") => Ok(Clock::new()),
         Some("end") => {
-            let mut clock = Clock::new();
-            for table in read::streams(stream)? {
-                clock = clock.join(&heads::clock(Some(&table), Visibility::Snapshot)?);
-            }
-            Ok(clock)
+            let streams = read::streams(stream)?;
+            let join = |clock: Clock, table| Ok(clock.join(&heads::clock(Some(table), Visibility::Snapshot)?));
+            rewrite::after_rewrites(streams.iter().map(|of| of.table), || streams.iter().try_fold(Clock::new(), join))
         }
         Some(other) => Err(Error::new(state::INVALID_PARAMETER, format!("invalid value for \"start\": \"{other}\""))
             .hint("Use 'beginning' or 'end'. To start elsewhere, pass a clock: after => '...'.")

@@ -141,7 +141,7 @@ impl Reader {
                 return Ok(Ok(None));
             }
             // Do not load the streams' definitions: if there are many, that would take the most time.
-            let value = read(&mut Scan::begin(relation, relation::primary_key(relation)?, self.at));
+            let value = read(&mut Scan::begin(relation, relation::primary_key(relation)?, self.at)?);
             let is_guarded = self.horizon.is_some() && stream::is_guarded(relation)?;
             pg_sys::relation_close(relation, LOCK);
             Ok(Ok(Some((value, is_guarded))))
@@ -190,6 +190,12 @@ pub fn clock(only: Option<&StreamTable>, at: Visibility) -> Result<Clock> {
         }
         None => with_all(|tables| Reader::new(at, session_deadline()).clock(tables)?.or_else(error_for_peer)),
     }
+}
+
+/// Returns the clock of all streams in the active snapshot from their indexes alone, without any cache.
+pub fn clock_from_indexes() -> Result<Clock> {
+    let reader = Reader { at: Visibility::Snapshot, deadline: session_deadline(), horizon: None, is_unlocked: false };
+    reader.read_clock(&catalog::streams()?)?.or_else(error_for_peer)
 }
 
 /// Returns the clock of all streams, which are these, in the active snapshot.

@@ -39,12 +39,15 @@ pub unsafe fn hold(
     let lane = take(stream, database, run)?;
     last_writers::note(stream.table)?;
     let generation = unsafe { stream::is_guarded(relation)? }.then(lane_heads::generation);
-    let read = || match unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane) } {
-        Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain, generation },
-        None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane), generation },
+    let read = || -> Result<HeldLane> {
+        Ok(match unsafe { Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(site, lane) } {
+            Some(head) => HeldLane { lane, seq: head.seq, chain: head.chain, generation },
+            None => HeldLane { lane, seq: 0, chain: Chain::genesis(*site, stream.id, lane), generation },
+        })
     };
     let cached = lane_heads::take(stream.table, lane).filter(|cached| cached.generation == generation);
-    let held = cached.inspect(|cached| debug_assert_eq!(*cached, read(), "stale head of a lane")).unwrap_or_else(read);
+    debug_assert!(cached.is_none() || cached == Some(read()?), "stale head of a lane");
+    let held = cached.map_or_else(read, Ok)?;
     transaction::with(|t| t.hold(stream.table, held));
     Ok(held)
 }

@@ -35,7 +35,7 @@ pub fn scan(query: &Query, table: Oid, lane: &LaneKey, seqs: RangeInclusive<u64>
         let descriptor = (*relation).rd_att;
         let count = (*descriptor).natts as usize;
         let (mut values, mut nulls) = (vec![Datum::null(); count], vec![true; count]);
-        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot);
+        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?;
         scan.copy_rows(&lane.site, lane.lane, seqs, |tuple| {
             heap_deform_tuple(tuple, descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
             let mut row = Selected::of_tuple(tuple);

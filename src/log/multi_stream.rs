@@ -41,7 +41,7 @@ fn parts(site: &SiteId, xact: Hlc, written: Vec<(pg_sys::Oid, Lane, u64)>) -> Re
                 continue;
             }
             let stream = stream::of_relation(relation)?;
-            let head = Scan::begin(relation, stream.primary_key, Visibility::Latest).head(site, lane);
+            let head = Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(site, lane);
             pg_sys::relation_close(relation, pg_sys::NoLock as i32);
             if let Some(head) = head.filter(|head| head.seq > after && head.xact == xact) {
                 greatest = greatest.max(head.hlc);

@@ -13,6 +13,7 @@ use crate::log::transactions::{Fetched, Transaction, Transactions, reached};
 use crate::log::{copies, heads, upcast};
 use crate::pg::call::ret;
 use crate::pg::datum::{self, VarlenaBuffer};
+use crate::pg::rewrite;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, Spi, arg};
 use crate::sql_function;
@@ -81,6 +82,10 @@ pub struct PageEnd {
 /// Passes a page of events to `emit`: a consumer's due events, then unread ones. All of it is seen through the active
 /// snapshot.
 pub fn page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<PageEnd> {
+    rewrite::after_rewrites(query.streams.iter().map(|stream| stream.table), || read_page(query, emit))
+}
+
+fn read_page(query: &Query, emit: impl FnMut(&Found) -> Result<()>) -> Result<PageEnd> {
     let names = query.streams.iter().map(|stream| ret::text(&stream.name)).collect();
     let upcasts = query.streams.iter().map(|of| stream::upcasts(of.table, &of.name)).collect::<Result<_>>()?;
     let (clock, outcome) = (EncodedClock::new(query.after.clone()), Outcome::default());
@@ -371,4 +376,12 @@ sql_function! {
 sql_function! {
     /// `stream_regclass(stream)`
     fn gundb_stream_regclass(call) { Ok(Datum::from(catalog::table_of(call.required(call.text(0), "stream")?)?)) }
+}
+
+sql_function! {
+    /// `open_table(table)`
+    fn gundb_open_table(call) {
+        let table = call.required(call.arg(0), "table")?;
+        rewrite::lock_and_check((table.value() as u32).into()).map(|()| table)
+    }
 }

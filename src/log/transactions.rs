@@ -195,7 +195,7 @@ impl<'a> Transactions<'a> {
             let LaneKey { stream, lane, .. } = cursor.key;
             // SAFETY: the relation is open for as long as the scan.
             let end = with_table(self.query.streams[cursor.stream].table, |relation| unsafe {
-                let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot);
+                let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?;
                 let after_span = span.and_then(|span| Hlc::from_bits(span.to_bits() + 1)).unwrap_or(Hlc::MAX);
                 Ok(match known {
                     Some(row) => scan.transaction_end(&site, lane, row.dot.seq),

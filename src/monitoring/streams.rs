@@ -122,7 +122,7 @@ fn rows(table: &StreamTable, since: Hlc) -> Result<Rows> {
         if relation.is_null() {
             return Ok(rows);
         }
-        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot);
+        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?;
         for (site, lane, seq) in lanes {
             rows.since += seq - scan.last_before(&site, lane, since).map_or(0, |before| before.seq);
         }

@@ -6,6 +6,8 @@
 //! The hooks call the next one without a Rust guard in between: errors must pass them with all their fields, as if they
 //! were not there. So nothing in them may need dropping, or panic.
 
+use crate::error::Result;
+use crate::pg::{boundary, rewrite};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 
@@ -21,6 +23,8 @@ thread_local! {
     static INNERMOST: Cell<*const Running> = const { Cell::new(core::ptr::null()) };
     /// True if any of the running plans changes rows.
     static IS_WRITING: Cell<bool> = const { Cell::new(false) };
+    /// The plan from which gundb is running a statement of its own, if it is.
+    static OWN_CALLER: Cell<Option<*const Running>> = const { Cell::new(None) };
 }
 
 // Unguarded bindings: pgrx's guard would strip fields from the errors that pass.
@@ -94,9 +98,21 @@ pub fn is_changing(table: Oid) -> bool {
     }
 }
 
+/// Runs a statement of gundb's own, which is checked for [rewritten tables](rewrite). Those of its triggers are not.
+pub fn own_statement<T: Copy>(run: impl FnOnce() -> T) -> Result<T> {
+    let before = OWN_CALLER.replace(Some(INNERMOST.get()));
+    let outcome = boundary::try_pg(run);
+    OWN_CALLER.set(before);
+    outcome
+}
+
 macro_rules! within {
     ($query:ident, is_finishing: $is_finishing:literal, $call:expr) => {{
         let outer = mark();
+        if !$is_finishing && OWN_CALLER.get() == Some(outer.0) {
+            // SAFETY: the executor's own statement; this frame has nothing to drop.
+            unsafe { boundary::entry(|| rewrite::check_statement(&*$query)) };
+        }
         // SAFETY: the executor's own plan.
         let plan = unsafe { &*(*$query).plannedstmt };
         let has_changed_all = $is_finishing && !plan.hasModifyingCTE;

@@ -11,7 +11,7 @@
 //! | `subtransaction`, `attempt` | work that can be rolled back; work that may fail |
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
-//! | `snapshot` | the transactions that a snapshot shows |
+//! | `snapshot`, `rewrite` | the transactions that a snapshot shows; tables that it is too old for |
 //! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
 
@@ -32,6 +32,7 @@ pub mod limit;
 pub mod planner;
 pub mod random;
 pub mod relation;
+pub mod rewrite;
 pub mod scan;
 pub mod sequence;
 pub mod shared_array;

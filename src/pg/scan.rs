@@ -10,7 +10,7 @@
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{bytes_of, fixed, free, stored_hlc, stored_lane, text_of, to_stored, uuid_bytes, varlena};
-use crate::pg::head_hints;
+use crate::pg::{head_hints, rewrite};
 use gundb_core::fold::EventPosition;
 use gundb_core::{Chain, Hlc, Lane, Run, SiteId, page};
 use pgrx::itemptr::item_pointer_get_both;
@@ -148,7 +148,7 @@ unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility,
             }
             EventScan::Id { index, ref id } => (index, vec![equals_id(id)], None),
             EventScan::Ids { index, ids } => {
-                let mut scan = IndexWalk::begin(relation, index, at, 1);
+                let mut scan = IndexWalk::begin(relation, index, at, 1)?;
                 for id in ids {
                     if scan.walk(&mut [equals_id(id)], found)?.is_break() {
                         break;
@@ -158,7 +158,7 @@ unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility,
                 return Ok(());
             }
         };
-        let mut scan = IndexWalk::begin(relation, index, at, keys.len());
+        let mut scan = IndexWalk::begin(relation, index, at, keys.len())?;
         if matches!(which, EventScan::KeyBefore { .. }) {
             scan.direction = pg_sys::ScanDirection::BackwardScanDirection;
         }
@@ -182,7 +182,7 @@ unsafe fn walk_table(relation: pg_sys::Relation, at: Visibility, found: Found) -
         else {
             return Err(internal("the table's access method cannot scan"));
         };
-        let mut rows = RowReader::new(relation, at);
+        let mut rows = RowReader::new(relation, at)?;
         let scan = begin(relation, rows.snapshot, 0, core::ptr::null_mut(), core::ptr::null_mut(), options);
         while next(scan, pg_sys::ScanDirection::ForwardScanDirection, rows.slot) && rows.pass(found)?.is_continue() {}
         end(scan);
@@ -201,11 +201,11 @@ struct RowReader {
 }
 
 impl RowReader {
-    unsafe fn new(relation: pg_sys::Relation, at: Visibility) -> RowReader {
+    unsafe fn new(relation: pg_sys::Relation, at: Visibility) -> Result<RowReader> {
         unsafe {
-            let (snapshot, _own) = snapshot(at);
+            let (snapshot, _own) = open(relation, at)?;
             let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
-            RowReader { snapshot, _own, slot, memory: PgMemoryContexts::new("gundb events") }
+            Ok(RowReader { snapshot, _own, slot, memory: PgMemoryContexts::new("gundb events") })
         }
     }
 
@@ -223,13 +223,17 @@ impl RowReader {
     }
 }
 
-/// Returns the snapshot for a visibility, and a value that must live as long as the snapshot is used.
-unsafe fn snapshot(at: Visibility) -> (pg_sys::Snapshot, Box<pg_sys::SnapshotData>) {
+/// Opens a stream for reading: every scan begins here. Returns the snapshot for a visibility, and a value that must live
+/// as long as the snapshot is used. Fails if the snapshot is [too old](rewrite) for the table.
+unsafe fn open(relation: pg_sys::Relation, at: Visibility) -> Result<(pg_sys::Snapshot, Box<pg_sys::SnapshotData>)> {
     let mut own =
         Box::new(pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_SELF, ..Default::default() });
     match at {
-        Visibility::Latest => (&raw mut *own, own),
-        Visibility::Snapshot => (unsafe { pg_sys::GetActiveSnapshot() }, own),
+        Visibility::Latest => Ok((&raw mut *own, own)),
+        Visibility::Snapshot => unsafe {
+            let active = pg_sys::GetActiveSnapshot();
+            rewrite::check((*relation).rd_id, active).map(|()| (active, own))
+        },
     }
 }
 
@@ -248,20 +252,25 @@ impl IndexWalk {
     /// # Safety
     /// `relation` is a stream table, and `index` one of its indexes. The table, the current memory context, the active
     /// snapshot and the subtransaction last until [`IndexWalk::end`] or an error.
-    pub unsafe fn begin(relation: pg_sys::Relation, index: pg_sys::Oid, at: Visibility, keys: usize) -> IndexWalk {
+    pub unsafe fn begin(
+        relation: pg_sys::Relation,
+        index: pg_sys::Oid,
+        at: Visibility,
+        keys: usize,
+    ) -> Result<IndexWalk> {
         unsafe {
-            let rows = RowReader::new(relation, at);
+            let rows = RowReader::new(relation, at)?;
             let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
             #[cfg(not(feature = "pg18"))]
             let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, keys as i32, 0);
             #[cfg(feature = "pg18")]
             let scan = pg_sys::index_beginscan(relation, index, rows.snapshot, core::ptr::null_mut(), keys as i32, 0);
-            IndexWalk {
+            Ok(IndexWalk {
                 scan,
                 rows,
                 memory: pg_sys::CurrentMemoryContext,
                 direction: pg_sys::ScanDirection::ForwardScanDirection,
-            }
+            })
         }
     }
 
@@ -374,12 +383,12 @@ pub struct Scan {
 impl Scan {
     /// # Safety
     /// `relation` is a stream table, open for as long as the value lives, and `index` its primary key.
-    pub unsafe fn begin(relation: pg_sys::Relation, index: pg_sys::Oid, at: Visibility) -> Scan {
+    pub unsafe fn begin(relation: pg_sys::Relation, index: pg_sys::Oid, at: Visibility) -> Result<Scan> {
         unsafe {
-            let (snapshot, own) = snapshot(at);
+            let (snapshot, own) = open(relation, at)?;
             let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
             let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
-            Scan { relation, index, slot, snapshot, _own: own }
+            Ok(Scan { relation, index, slot, snapshot, _own: own })
         }
     }
 

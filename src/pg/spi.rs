@@ -6,6 +6,7 @@
 use crate::error::{Failure, Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::{array, bytes_of, fixed, text_of, varlena};
+use crate::pg::executor::own_statement;
 use crate::pg::guc::{GucGuard, ReplicaRole};
 use core::ffi::{c_char, c_int, c_long};
 use gundb_core::{Chain, Clock, Hlc, Lane};
@@ -190,7 +191,7 @@ impl Spi {
         let nulls = args.iter().map(|a| if a.value.is_none() { b'n' } else { b' ' }).collect::<Vec<_>>();
         let (values, nulls) = (values.as_mut_ptr(), nulls.as_ptr().cast());
         // SAFETY: a kept plan, with as many values as it was prepared for; they outlive the call.
-        let code = try_pg(|| unsafe {
+        let code = own_statement(|| unsafe {
             match mode {
                 Mode::Latest => {
                     let none = core::ptr::null_mut();
@@ -222,7 +223,7 @@ impl Spi {
         // between, transaction abort cleans up.
         let portal = try_pg(|| unsafe { SPI_cursor_open(core::ptr::null(), plan, values, nulls, mode == Mode::Read) })?;
         loop {
-            try_pg(|| unsafe { SPI_cursor_fetch(portal, true, ROWS_AT_ONCE) })?;
+            own_statement(|| unsafe { SPI_cursor_fetch(portal, true, ROWS_AT_ONCE) })?;
             let rows = Self::rows(0, sql)?;
             rows.iter().try_for_each(&mut found)?;
             let end = rows.is_empty();
@@ -246,7 +247,7 @@ impl Spi {
         let text = c_string(sql)?;
         let source = text.as_ptr();
         // SAFETY: a NUL-terminated string that outlives the call.
-        let code = try_pg(|| unsafe { SPI_execute(source, mode == Mode::Read, 0) })?;
+        let code = own_statement(|| unsafe { SPI_execute(source, mode == Mode::Read, 0) })?;
         Self::rows(code, sql)
     }
 

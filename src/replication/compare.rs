@@ -60,7 +60,7 @@ pub fn inventory(configuration: &LinkConfiguration) -> Result<Inventory> {
                 }
             }
         }
-        Ok(Inventory { clock: heads::clock(None, Visibility::Snapshot)?, streams, views })
+        Ok(Inventory { clock: heads::clock_from_indexes()?, streams, views })
     })
 }
 
@@ -94,7 +94,7 @@ fn chains(table: &StreamTable, dots: &[Dot]) -> Result<Option<Vec<(Dot, Chain)>>
         if relation.is_null() {
             return Ok(None);
         }
-        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot);
+        let mut scan = Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?;
         let chain = |dot: &Dot| Some((*dot, scan.event(&dot.site, dot.lane, dot.seq)?.chain));
         let chains = dots.iter().map(chain).collect();
         drop(scan);

@@ -5,6 +5,7 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::call::{Call, RowSet, ret};
+use crate::pg::rewrite;
 use crate::pg::{advisory, boundary, datum};
 use crate::replication::keyring;
 use crate::replication::session::{failure, malformed};
@@ -33,7 +34,8 @@ sql_function! {
     /// `export_bundle(streams, since)`
     fn gundb_export_bundle(call) {
         let rows = call.values();
-        put(&mut export(call, 0)?, &rows, u64::MAX, Ok)?;
+        let tables = catalog::streams()?.into_iter().map(|stream| stream.table);
+        rewrite::after_rewrites(tables, || put(&mut export(call, 0)?, &rows, u64::MAX, Ok))?;
         Ok(rows.done())
     }
 }

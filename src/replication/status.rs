@@ -215,7 +215,7 @@ fn stamp_of(table: &StreamTable, site: &SiteId, lane: Lane, seq: u64) -> Result<
             return Ok(None);
         }
         let event =
-            Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot).event_from(site, lane, seq);
+            Scan::begin(relation, relation::primary_key(relation)?, Visibility::Snapshot)?.event_from(site, lane, seq);
         pg_sys::relation_close(relation, pg_sys::NoLock as i32);
         Ok(event.map(|event| event.hlc))
     }

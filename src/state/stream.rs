@@ -104,6 +104,7 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
         |all| if relation == Oid::INVALID { all.clear() } else { drop(all.remove(&relation.to_u32())) },
     );
     head_cache::invalidate(relation);
+    crate::pg::rewrite::table_changed();
     crate::view::table_changed(relation);
     catalog::clear_stream_cache();
     if catalog::depends_on(relation) {

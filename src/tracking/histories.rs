@@ -104,7 +104,7 @@ impl Histories<'_> {
         }
         let _reset = Reset(&self.open_scan);
         // SAFETY: the relation is open, and the scan does not outlive this call.
-        self.open_scan.set(Some(unsafe { IndexWalk::begin(self.relation, self.by_key, self.at, 1) }));
+        self.open_scan.set(Some(unsafe { IndexWalk::begin(self.relation, self.by_key, self.at, 1)? }));
         f().inspect(|_| self.open_scan.take().into_iter().for_each(IndexWalk::end))
     }
 

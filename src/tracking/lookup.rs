@@ -6,6 +6,7 @@ use crate::error::{Result, internal};
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::find_key;
+use crate::pg::rewrite;
 use crate::pg::scan;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::merge::Input;
@@ -48,6 +49,7 @@ pub fn with_lookup<T>(tracked: &Tracked, f: impl FnOnce(&mut Lookup) -> Result<T
             pg_sys::ScanKeyData { sk_collation: *(*index).rd_indcollation.add(at), ..condition }
         };
         let (conditions, snapshot) = ((0..tracked.key.len()).map(condition).collect(), pg_sys::GetActiveSnapshot());
+        rewrite::check(tracked.table, snapshot)?;
         #[cfg(not(feature = "pg18"))]
         let scan = pg_sys::index_beginscan(relation, index, snapshot, tracked.key.len() as i32, 0);
         #[cfg(feature = "pg18")]

@@ -5,6 +5,7 @@
 use crate::catalog::RowEvent;
 use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
+use crate::pg::rewrite;
 use crate::pg::spi;
 use crate::settings;
 use crate::tracking::begin::Snapshot;
@@ -46,6 +47,7 @@ pub unsafe fn each(
     let mut memory = PgMemoryContexts::new("gundb rows of a table");
     // SAFETY: opened and closed here; a row's values live until the next one is read.
     unsafe {
+        rewrite::check((*relation).rd_id, snapshot)?;
         let methods = &*(*relation).rd_tableam;
         let (Some(begin), Some(next), Some(end)) = (methods.scan_begin, methods.scan_getnextslot, methods.scan_end)
         else {

@@ -203,7 +203,7 @@ impl<'a> AsOf<'a> {
     /// `relation` is the stream's open table.
     unsafe fn refuse_before_window(&self, relation: pg_sys::Relation) -> Result<()> {
         let Some(since) = self.view.upcasts.since else { return Ok(()) };
-        let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot) };
+        let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot)? };
         let is_read =
             |last: Dot| unsafe { scan.event(&last.site, last.lane, last.seq) }.is_some_and(|one| one.hlc >= since);
         // Carried rows are written long after the moment for which they stand.

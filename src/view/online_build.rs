@@ -295,7 +295,8 @@ pub fn views_changed(table: Oid) -> Result<()> {
     with_stream(table, |relation, stream| {
         for (lane, _) in transaction::with(|t| t.unviewed(table)) {
             // SAFETY: the relation is open.
-            let head = unsafe { scan::Scan::begin(relation, stream.primary_key, Visibility::Latest).head(&site, lane) };
+            let head =
+                unsafe { scan::Scan::begin(relation, stream.primary_key, Visibility::Latest)?.head(&site, lane) };
             if let Some(head) = head {
                 transaction::with(|t| t.view(table, lane, head.seq));
             }

@@ -107,7 +107,7 @@ impl Reducer {
             let base = pg_sys::FunctionCallInfoBaseData { flinfo: info, nargs: 2, ..Default::default() };
             let frame = Box::new(Frame { info: base, arguments: Default::default() });
             let call_memory = PgMemoryContexts::new("gundb call of a reducer");
-            let events = Scan::begin(relation, stream.primary_key, Visibility::Latest);
+            let events = Scan::begin(relation, stream.primary_key, Visibility::Latest)?;
             let (subtransaction, state, upcasts) = (None, None, view.upcasts.clone());
             Ok(Reducer { refusal, frame, descriptor, subtransaction, events, upcasts, state, memory, call_memory })
         }

@@ -71,7 +71,7 @@ pub unsafe fn bring_in(
     }
     // SAFETY: the caller's promise.
     let since = unsafe {
-        let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest);
+        let mut scan = Scan::begin(relation, stream.primary_key, Visibility::Latest)?;
         lanes.iter().filter_map(|(site, lane, after)| Some(scan.event(site, *lane, after + 1)?.hlc)).min()
     };
     let after = lanes.iter().map(|&(site, lane, after)| ((site, lane), after)).collect();
