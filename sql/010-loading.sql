@@ -19,5 +19,3 @@ COMMENT ON FUNCTION gundb.check_loading() IS
     'the command that corrects this.';
 
 SELECT gundb.check_loading();
-
-GRANT USAGE ON SCHEMA gundb TO PUBLIC;

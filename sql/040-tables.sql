@@ -112,5 +112,3 @@ CREATE SEQUENCE gundb.hlc_mark AS bigint MINVALUE -9223372036854775808 START WIT
 COMMENT ON SEQUENCE gundb.hlc_mark IS
     'Upper limit of the timestamps that this site has issued. The server sets its clock by it when it starts.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.hlc_mark', '');
--- pg_dump reads it.
-GRANT SELECT ON SEQUENCE gundb.hlc_mark TO PUBLIC;

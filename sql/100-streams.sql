@@ -27,7 +27,6 @@ CREATE VIEW gundb.stream_table AS
      -- The casts prevent an index scan on inhparent, which without statistics would be repeated for each trigger.
      WHERE i.inhparent::pg_catalog.int8 = 'gundb.event'::pg_catalog.regclass::pg_catalog.int8;
 COMMENT ON VIEW gundb.stream_table IS 'Streams and their tables in this database.';
-GRANT SELECT ON gundb.stream_table TO PUBLIC;
 
 CREATE FUNCTION gundb.create_stream(name text, as_table text DEFAULT NULL, closed boolean DEFAULT false) RETURNS regclass
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_create_stream';
@@ -105,8 +104,3 @@ CREATE VIEW gundb.event_type AS
       FROM gundb.definitions() d WHERE d.type = 'EventDefined' AND d.data->>'version' ~ '^[0-9]{1,9}$'
      ORDER BY d.key, d.data->>'type', (d.data->>'version')::integer DESC, d.hlc DESC, d.site DESC, d.lane DESC, d.seq DESC;
 COMMENT ON VIEW gundb.event_type IS 'Defined event types, each in its newest version.';
-GRANT SELECT ON gundb.event_type TO PUBLIC;
-
-REVOKE ALL ON FUNCTION gundb.create_stream(text, text, boolean), gundb.drop_stream(text), gundb.detach_stream(text),
-    gundb.define_event(text, text, jsonb, integer, regprocedure), gundb.set_site_name(text), gundb.stamp(), gundb.guard()
-    FROM PUBLIC;

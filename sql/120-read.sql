@@ -2,8 +2,6 @@
 -- gundb: reading
 -- ====================================================================================================================
 
-GRANT SELECT ON gundb.span TO PUBLIC;
-
 CREATE FUNCTION gundb.read(
     stream text DEFAULT NULL, after gundb.clock DEFAULT '{}', max integer DEFAULT 1000, types text[] DEFAULT NULL,
     key text DEFAULT NULL
@@ -71,7 +69,6 @@ CREATE VIEW gundb.stream AS
       LEFT JOIN gundb.declared_streams() d ON d.name = t.name
      CROSS JOIN LATERAL gundb.stream_figures(t.name, t.relid) f;
 COMMENT ON VIEW gundb.stream IS 'Streams in this database, with their size.';
-GRANT SELECT ON gundb.stream TO PUBLIC;
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Consumers
@@ -117,7 +114,6 @@ CREATE VIEW gundb.consumer AS
     SELECT c.*, coalesce(o.reverted, 'include') AS reverted
       FROM gundb.consumers() c LEFT JOIN gundb.consumer_options() o USING (name);
 COMMENT ON VIEW gundb.consumer IS 'Consumers, with their position and lag.';
-GRANT SELECT ON gundb.consumer TO PUBLIC;
 
 CREATE FUNCTION gundb.create_consumer(
     name text, stream text DEFAULT NULL, types text[] DEFAULT NULL, start text DEFAULT 'beginning',

@@ -69,7 +69,6 @@ COMMENT ON COLUMN gundb.parked.tries IS 'How often gundb.park was called for the
 COMMENT ON COLUMN gundb.parked.since IS 'When it was first parked.';
 COMMENT ON COLUMN gundb.parked.retry_at IS 'When it is due; NULL if it waits for gundb.unpark, or behind another event.';
 COMMENT ON COLUMN gundb.parked.behind IS 'For a revert: id of the parked event that it reverts, and follows.';
-GRANT SELECT ON gundb.parked TO PUBLIC;
 
 CREATE FUNCTION gundb.watch_consumer(name text, overdue interval) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_watch_consumer';

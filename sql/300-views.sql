@@ -8,7 +8,6 @@
 CREATE SEQUENCE gundb.view_number AS integer;
 COMMENT ON SEQUENCE gundb.view_number IS 'Numbers for views, by which gundb''s other tables refer to them.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.view_number', '');
-GRANT SELECT ON SEQUENCE gundb.view_number TO PUBLIC;
 
 CREATE TABLE gundb.view_definition (
     relation regclass NOT NULL PRIMARY KEY,
@@ -183,7 +182,3 @@ CREATE FUNCTION gundb.view_microseconds(view regclass) RETURNS double precision
 COMMENT ON FUNCTION gundb.view_microseconds(regclass) IS
     'Returns how many microseconds it takes to update a view for an event of its stream: the average since the server '
     'started, or NULL if there is none.';
-
-REVOKE ALL ON FUNCTION gundb.maintain(), gundb.guard_view(),
-    gundb.create_view(text, text, json, text, text[], text, text[], boolean),
-    gundb.create_reducer_view(text, text, regprocedure, jsonb, text) FROM PUBLIC;

@@ -12,7 +12,6 @@ CREATE VIEW gundb.view AS
            CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
-GRANT SELECT ON gundb.view TO PUBLIC;
 
 COMMENT ON COLUMN gundb.view.view IS 'Table of the view.';
 COMMENT ON COLUMN gundb.view.stream IS 'Stream whose events the view shows.';

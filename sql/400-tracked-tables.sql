@@ -28,5 +28,3 @@ CREATE FUNCTION gundb.untrack_table("table" regclass) RETURNS void
 COMMENT ON FUNCTION gundb.untrack_table(regclass) IS
     'Stops tracking a table, which stays as it is. Its history stays too; gundb.drop_stream drops it. Only the table''s '
     'owner may do this.';
-
-REVOKE ALL ON FUNCTION gundb.track_table(regclass, text), gundb.untrack_table(regclass) FROM PUBLIC;

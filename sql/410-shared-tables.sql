@@ -33,7 +33,6 @@ COMMENT ON COLUMN gundb.tracked_table.sum IS 'Columns in which whatever any site
 COMMENT ON COLUMN gundb.tracked_table.exclude IS 'Columns that stay each site''s own.';
 COMMENT ON COLUMN gundb.tracked_table.begun_at IS
     'Site that tracked it first. NULL if a version before 0.3.2 did: run gundb.track_table again to share it.';
-GRANT SELECT ON gundb.tracked_table TO PUBLIC;
 
 CREATE TABLE gundb.table_late (
     relation regclass    NOT NULL,
@@ -86,7 +85,6 @@ COMMENT ON COLUMN gundb.key_block.sequence IS 'The sequence.';
 COMMENT ON COLUMN gundb.key_block.first_key IS 'First key of the block; 0 while this site waits for one.';
 COMMENT ON COLUMN gundb.key_block.last_key IS 'Last key of the block.';
 COMMENT ON COLUMN gundb.key_block.keys_left IS 'Keys that are left in it; NULL if the caller may not read the sequence.';
-GRANT SELECT ON gundb.key_block TO PUBLIC;
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Conflicts
@@ -102,7 +100,3 @@ COMMENT ON FUNCTION gundb.table_conflicts(regclass, text) IS
 CREATE FUNCTION gundb.table_problems() RETURNS TABLE (status text, message text, what_to_do text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 1 AS 'MODULE_PATHNAME', 'gundb_table_problems';
 COMMENT ON FUNCTION gundb.table_problems() IS 'Part of gundb.health: returns what is wrong with tracked tables.';
-
-REVOKE ALL ON FUNCTION gundb.track_table_with(regclass, text[], text[], boolean, text), gundb.once(text, text),
-    gundb.table_problems() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.table_problems() TO pg_monitor;

@@ -61,5 +61,3 @@ ALTER TABLE gundb.table_waiting REPLICA IDENTITY FULL;
 -- In another database, the number of a dropped table could be that of any table.
 SELECT pg_catalog.pg_extension_config_dump('gundb.table_waiting',
     'WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = relation)');
-
-REVOKE ALL ON FUNCTION gundb.track_schema(text, text[], boolean, boolean, boolean, boolean, text[], jsonb) FROM PUBLIC;

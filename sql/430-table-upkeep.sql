@@ -15,7 +15,6 @@ CREATE FUNCTION gundb.write_events() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_write_events';
 COMMENT ON FUNCTION gundb.write_events() IS
     'Trigger function of gundb.commit_request. Writes the changes of tracked tables as events.';
-REVOKE ALL ON FUNCTION gundb.write_events() FROM PUBLIC;
 
 CREATE CONSTRAINT TRIGGER write_events AFTER INSERT ON gundb.commit_request DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW EXECUTE FUNCTION gundb.write_events();

@@ -125,7 +125,6 @@ COMMENT ON VIEW gundb.conflict IS
     'Conflicts between sites, in all views, tracked tables and streams that the caller may read completely. It looks '
     'at all ids of these streams each time. For less, call gundb.conflicts(view), gundb.delete_conflicts(view), '
     'gundb.table_conflicts(table), gundb.orphans(table) or gundb.id_conflicts(stream).';
-GRANT SELECT ON gundb.conflict TO PUBLIC;
 
 -- --------------------------------------------------------------------------------------------------------------------
 -- Reverts

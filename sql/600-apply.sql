@@ -150,5 +150,3 @@ COMMENT ON FUNCTION gundb.restamp(boolean) IS
     'rebuilds the views concerned, and holds the events in memory. Error 55000 if a connected peer has accepted such '
     'events; with force they are appended again all the same, and count once. Returns how many events were appended '
     'again, and how many events of other sites wait for their time.';
-REVOKE ALL ON FUNCTION gundb.accept_pending(gundb.dot), gundb.accept_pending_until(timestamptz),
-    gundb.dismiss_pending(uuid, boolean), gundb.restamp_events(), gundb.restamp(boolean) FROM PUBLIC;

@@ -147,7 +147,6 @@ COMMENT ON VIEW gundb.pending IS
     'Events that wait or were refused, and why. Members of pg_monitor and the extension''s owner see all of them, '
     'others those of their own views. gundb.retry_pending() tries again; gundb.accept_pending() accepts events from '
     'the future.';
-GRANT SELECT ON gundb.pending TO PUBLIC;
 
 -- Unlogged: a crash empties it, and a standby cannot read it.
 CREATE UNLOGGED TABLE gundb.peer_state (
@@ -541,19 +540,3 @@ ALTER TABLE gundb.view_pending REPLICA IDENTITY FULL;
 ALTER TABLE gundb.view_late REPLICA IDENTITY FULL;
 ALTER TABLE gundb.reverting REPLICA IDENTITY FULL;
 ALTER TABLE gundb.peering REPLICA IDENTITY FULL;
-
-REVOKE ALL ON FUNCTION gundb.add_peer(text, text, text[], text[], text, jsonb),
-    gundb.alter_peer(text, text, text[], text[], text, jsonb), gundb.drop_peer(text), gundb.pause_peer(text, text),
-    gundb.resume_peer(text), gundb.set_peer_secret(text, text), gundb.sync_now(text, interval),
-    gundb.grant_peer(name, text[], text[], text), gundb.revoke_peer(name), gundb.new_identity(text),
-    gundb.export_bundle(text[], gundb.clock), gundb.import_bundle(bytea), gundb.peer_states(), gundb.peer_lag(),
-    gundb.known_peers(), gundb.lag_figures(), gundb.name_if_known(uuid),
-    gundb.clock_figures(), gundb.compare(text, interval), gundb.served_peers(), gundb.session_greet(text),
-    gundb.note_peer(text, text, text, boolean, bigint, bigint, double precision, bytea), gundb.known_streams(),
-    gundb.courier_export(text, bytea, gundb.clock, bigint), gundb.courier_import(text, bytea), gundb.grant_daemon(name)
-    FROM PUBLIC;
-GRANT SELECT ON gundb.peer_status, gundb.lag TO pg_monitor;
-GRANT EXECUTE ON FUNCTION gundb.peer_states(), gundb.peer_lag(), gundb.clock_figures(), gundb.known_peers(),
-    gundb.lag_figures(), gundb.name_if_known(uuid) TO pg_monitor;
-REVOKE ALL ON FUNCTION gundb.take_over(), gundb.standing() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.standing() TO pg_monitor;

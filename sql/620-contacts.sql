@@ -28,7 +28,6 @@ CREATE TABLE gundb.expected_contact (
 COMMENT ON TABLE gundb.expected_contact IS
     'The intervals that gundb.expect_contact has set. since: when the first was set for the name.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.expected_contact', '');
-GRANT SELECT ON gundb.expected_contact TO pg_monitor;
 
 CREATE FUNCTION gundb.expect_contact(name text, within interval) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_expect_contact';
@@ -37,7 +36,6 @@ COMMENT ON FUNCTION gundb.expect_contact(text, interval) IS
     'one that gundb.invite has invited. within: from a second to a hundred years. NULL restores the default: 5 minutes '
     'for a PostgreSQL site that lacks events, 30 days by courier, else a day; and a minute for a peer that this site '
     'fails to reach.';
-REVOKE ALL ON FUNCTION gundb.expect_contact(text, interval) FROM PUBLIC;
 
 ALTER TABLE gundb.peer_state ADD COLUMN is_gap boolean NOT NULL DEFAULT false;
 COMMENT ON COLUMN gundb.peer_state.is_gap IS

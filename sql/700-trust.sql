@@ -178,11 +178,3 @@ COMMENT ON FUNCTION gundb.courier_reopen(text, bytea) IS
     'Returns the message in a parcel that this site has made for a peer. state: current, outdated if it has other '
     'keys than the present ones, foreign if this site cannot open it, or damaged. For roles that may call '
     'gundb.session_greet.';
-
-REVOKE ALL ON FUNCTION gundb.invite(text, text, text[], text[], text, interval), gundb.join(text, text),
-    gundb.recovery_code(), gundb.site_key(), gundb.revoke_site(text, boolean), gundb.revocations(),
-    gundb.revoked_events(text), gundb.restore_revoked(text, timestamptz, uuid[]), gundb.judge_keys(),
-    gundb.export_sealed_bundle(text, text[], gundb.clock), gundb.import_sealed_bundle(text, bytea)
-    FROM PUBLIC;
-GRANT SELECT ON gundb.revocation TO pg_monitor;
-GRANT EXECUTE ON FUNCTION gundb.revocations(), gundb.judge_keys() TO pg_monitor;

@@ -18,5 +18,3 @@ CREATE FUNCTION gundb.give_up_events() RETURNS bigint
 COMMENT ON FUNCTION gundb.give_up_events() IS
     'After a restore, does without the events of this site that peers have shown and that it lacks, and returns their '
     'number. Devices are sent events again, so first repeat the revocations and orders to forget that are lost.';
-
-REVOKE ALL ON FUNCTION gundb.take_back_events(text), gundb.give_up_events() FROM PUBLIC;

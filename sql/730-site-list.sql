@@ -15,7 +15,6 @@ CREATE VIEW gundb.site AS
            known.fingerprint
       FROM own FULL JOIN gundb.known_sites() known USING (site);
 COMMENT ON VIEW gundb.site IS 'Sites that are known here, including this one.';
-GRANT SELECT ON gundb.site TO PUBLIC;
 
 COMMENT ON COLUMN gundb.site.site IS 'UUID of the site.';
 COMMENT ON COLUMN gundb.site.name IS 'Name of the site, or the first eight digits of its UUID if it has none.';

@@ -25,4 +25,3 @@ COMMENT ON FUNCTION gundb.accept_key(text, text) IS
     'Lets a new key sign the events of a site that has lost its old one: here, and at the sites that this one has '
     'invited. name: the site''s name or UUID. key: the result of gundb.site_key() there. Whoever has that key can '
     'write in the site''s name, so get it from the site itself. Events that were refused come again within a minute.';
-REVOKE ALL ON FUNCTION gundb.accept_key(text, text) FROM PUBLIC;

@@ -121,7 +121,6 @@ COMMENT ON COLUMN gundb.forgotten.state IS
     'retired: nobody waits for it.';
 COMMENT ON COLUMN gundb.forgotten.reason IS 'Explanation of the state.';
 COMMENT ON COLUMN gundb.forgotten.acknowledged IS 'Time of the site''s last acknowledgement; NULL for this site.';
-GRANT SELECT ON gundb.forgotten TO PUBLIC;
 
 CREATE FUNCTION gundb.retire_site(name text) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_retire_site';
@@ -138,6 +137,3 @@ COMMENT ON FUNCTION gundb.acknowledge() IS
 CREATE FUNCTION gundb.judge_members(name text, OUT status text, OUT message text, OUT what_to_do text)
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_judge_members';
 COMMENT ON FUNCTION gundb.judge_members(text) IS 'Part of gundb.health: runs the check forgotten or history.';
-
-REVOKE ALL ON FUNCTION gundb.retire_site(text), gundb.acknowledge(), gundb.judge_members(text) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.judge_members(text) TO pg_monitor;

@@ -61,8 +61,6 @@ COMMENT ON FUNCTION gundb.accept_gap(text) IS
     'Gives up the events of a stream that this site lacks and a peer has dropped, so that the later ones can come. '
     'They are never fetched afterwards. Returns the time before which events may be missing. Error 55000 if the '
     'check retention of gundb.health reports no such events.';
-REVOKE ALL ON FUNCTION gundb.set_retention(text, interval, text, boolean), gundb.accept_gap(text),
-    gundb.close_history(regclass, interval) FROM PUBLIC;
 
 CREATE FUNCTION gundb.retention_rows()
     RETURNS TABLE (stream text, keep_ms bigint, kept_by text, since gundb.hlc, held_up_by text,
@@ -87,16 +85,11 @@ COMMENT ON COLUMN gundb.retention.held_up_by IS 'Why events are still here that 
 COMMENT ON COLUMN gundb.retention.closed_after IS 'Age from which on the events of a tracked table are final.';
 COMMENT ON COLUMN gundb.retention.closed_by IS 'The site that writes the cuts of that table.';
 COMMENT ON COLUMN gundb.retention.last_cut IS 'The table''s rows need no event from before this time.';
-GRANT SELECT ON gundb.retention TO PUBLIC;
 
 CREATE FUNCTION gundb.judge_retention(OUT status text, OUT message text, OUT what_to_do text)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_judge_retention';
 COMMENT ON FUNCTION gundb.judge_retention() IS 'Returns the check retention of gundb.health.';
-REVOKE ALL ON FUNCTION gundb.judge_retention() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.judge_retention() TO pg_monitor;
 
 CREATE FUNCTION gundb.disk_free() RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_disk_free';
 COMMENT ON FUNCTION gundb.disk_free() IS 'Returns the free bytes on the disk of this database''s default tablespace.';
-REVOKE ALL ON FUNCTION gundb.disk_free() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.disk_free() TO pg_monitor;

@@ -56,7 +56,3 @@ COMMENT ON FUNCTION gundb.status() IS
     'Returns the state of gundb in this database: whether the worker is running, the version of the loaded library, '
     'the current run, the hybrid logical clock and how far it is ahead of the system clock, the lowest lane number '
     'that is free, and whether a restore is in progress. gundb.health interprets it.';
-
-REVOKE ALL ON FUNCTION gundb.reset(), gundb.uninstall(boolean), gundb.begin_restore(), gundb.end_restore(),
-    gundb.grant_admin(name), gundb.status() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.status() TO pg_monitor;

@@ -267,6 +267,3 @@ CREATE FUNCTION gundb.suspect_views() RETURNS SETOF gundb.view_suspect
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_own_rows';
 COMMENT ON FUNCTION gundb.suspect_views() IS
     'Returns the rows of gundb.view_suspect. Error 55P03, with the pid, while another session locks it.';
-
-REVOKE ALL ON FUNCTION gundb.health_checks(), gundb.check_health(text), gundb.adoptions(), gundb.suspect_views() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.health_checks(), gundb.check_health(text), gundb.adoptions(), gundb.suspect_views() TO pg_monitor;

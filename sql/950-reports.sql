@@ -43,7 +43,3 @@ COMMENT ON COLUMN gundb.site_status.reported IS 'When it made its last report; N
 COMMENT ON COLUMN gundb.site_status.lacks IS 'Number of events that waited for it at the site in through; NULL if that is not known.';
 COMMENT ON COLUMN gundb.site_status.software IS 'Its version of gundb.';
 COMMENT ON COLUMN gundb.site_status.disk_free IS 'Free bytes on its disk, as of its last report.';
-
-REVOKE ALL ON FUNCTION gundb.site_states() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.site_states() TO pg_monitor;
-GRANT SELECT ON gundb.site_status TO pg_monitor;

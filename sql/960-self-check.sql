@@ -51,7 +51,6 @@ COMMENT ON COLUMN gundb.difference.problem IS
 COMMENT ON COLUMN gundb.difference."column" IS 'The column whose value differs; NULL for the other problems.';
 COMMENT ON COLUMN gundb.difference.value_here IS 'The value that the row has.';
 COMMENT ON COLUMN gundb.difference.value_by_events IS 'The value that the events give.';
-GRANT SELECT ON gundb.difference TO PUBLIC;
 
 CREATE FUNCTION gundb.mend("table" regclass, theirs boolean DEFAULT false) RETURNS bigint
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_mend';
@@ -64,5 +63,3 @@ COMMENT ON FUNCTION gundb.mend(regclass, boolean) IS
 CREATE FUNCTION gundb.judge_self_check(OUT status text, OUT message text, OUT what_to_do text)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_judge_self_check';
 COMMENT ON FUNCTION gundb.judge_self_check() IS 'Part of gundb.health: runs the check self_check.';
-REVOKE ALL ON FUNCTION gundb.judge_self_check() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.judge_self_check() TO pg_monitor;

@@ -17,5 +17,3 @@ CREATE FUNCTION gundb.ignored_events() RETURNS SETOF gundb.ignored_event
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_own_rows';
 COMMENT ON FUNCTION gundb.ignored_events() IS
     'Returns the rows of gundb.ignored_event. Error 55P03, with the pid, while another session locks it.';
-REVOKE ALL ON FUNCTION gundb.ignored_events() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION gundb.ignored_events() TO pg_monitor;

@@ -20,3 +20,5 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 -- replace 630-flush.sql
 
 -- replace 930-health.sql
+
+-- include 995-privileges.sql

@@ -10,18 +10,24 @@ const POLICY: &str = "gundb_hidden";
 
 /// Takes away all privileges on a table but its owner's, such as those of ALTER DEFAULT PRIVILEGES.
 pub fn revoke_all(table: Oid) -> Result<()> {
-    let statement =
+    revoke(&table_label(table)?, "SELECT relacl, relowner FROM pg_class WHERE oid = $1", arg::oid(table))
+}
+
+/// Like [`revoke_all`], for a schema whose name needs no quotes.
+pub fn revoke_all_on_schema(name: &str) -> Result<()> {
+    revoke(&format!("SCHEMA {name}"), "SELECT nspacl, nspowner FROM pg_namespace WHERE nspname = $1", arg::text(name))
+}
+
+/// Revokes on an object whose privileges and owner a query returns.
+fn revoke(object: &str, query: &str, key: spi::Arg) -> Result<()> {
+    let statement = format!(
         "SELECT string_agg(DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END, ', ')
-                       FROM pg_class c, aclexplode(c.relacl) a WHERE c.oid = $1 AND a.grantee <> c.relowner";
-    let label = table_label(table)?;
+           FROM ({query}) o (acl, owner), aclexplode(o.acl) a WHERE a.grantee <> o.owner"
+    );
     as_owner(|| {
-        spi::connect(|spi| {
-            match spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?.first().and_then(|row| row.text(1)) {
-                Some(roles) => {
-                    spi.run_once(&format!("REVOKE ALL ON {label} FROM {roles} CASCADE"), Mode::Write).map(drop)
-                }
-                None => Ok(()),
-            }
+        spi::connect(|spi| match spi.run(&statement, &[key], Mode::Latest, 1)?.first().and_then(|row| row.text(1)) {
+            Some(roles) => spi.run_once(&format!("REVOKE ALL ON {object} FROM {roles} CASCADE"), Mode::Write).map(drop),
+            None => Ok(()),
         })
     })
 }

@@ -3,6 +3,7 @@
 use crate::catalog::own_table;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Spi, arg, as_owner};
+use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
 
 /// Schema and name of a stream's table.
@@ -160,7 +161,7 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
     refuse_long_name(&place.table)?;
     let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));
     let (stream, on_hlc) = (quote_literal(name), format!("CREATE INDEX ON {table} (hlc)"));
-    as_owner(|| {
+    let created = as_owner(|| {
         spi::connect(|spi| {
             for statement in [
                 format!("CREATE TABLE {table} () INHERITS (gundb.event)"),
@@ -193,7 +194,12 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
             comment_columns(spi, &table)?;
             hand_over(spi, &table, caller)
         })
-    })
+    })?;
+    // Default privileges are meant for the tables that people make.
+    if kind == StreamKind::History || name == SYSTEM_STREAM {
+        super::revoke_all(created)?;
+    }
+    Ok(created)
 }
 
 /// Gives a stream's columns the comments of gundb.event, which a child table does not inherit.

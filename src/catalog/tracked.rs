@@ -69,6 +69,7 @@ pub fn ensure_tracked_schema() -> Result<()> {
     spi::as_owner(|| {
         spi::connect(|spi| {
             spi.run_once(&format!("CREATE SCHEMA {SCHEMA}"), Mode::Write)?;
+            super::revoke_all_on_schema(SCHEMA)?;
             spi.run_once(&format!("GRANT USAGE ON SCHEMA {SCHEMA} TO PUBLIC"), Mode::Write)?;
             let comment =
                 "COMMENT ON SCHEMA tracked IS 'Histories of tracked tables: a stream for each (gundb.track_table)'";

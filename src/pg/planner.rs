@@ -9,7 +9,6 @@
 
 use crate::pg::boundary;
 use core::ffi::{c_char, c_int, c_void};
-use core::ptr::null_mut;
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
 
 /// Oid of the language C, for which pgrx has no constant.
@@ -50,14 +49,18 @@ unsafe extern "C-unwind" fn plan(
 ) -> *mut PlannedStmt {
     // SAFETY: the planner may change its query; an error unwinds frames that have nothing to drop.
     unsafe {
-        visit(query.cast(), null_mut());
-        match PREVIOUS {
+        let mut calls_setval = false;
+        visit(query.cast(), (&raw mut calls_setval).cast());
+        let planned = match PREVIOUS {
             Some(previous) => previous(query, text, options, args),
             None => standard_planner(query, text, options, args),
-        }
+        };
+        (*planned).dependsOnRole |= calls_setval;
+        planned
     }
 }
 
+/// Redirects the calls below a node. `context` is a flag that is set if there are any.
 unsafe extern "C-unwind" fn visit(node: *mut Node, context: *mut c_void) -> bool {
     const SETVAL: [u32; 2] = [pg_sys::F_SETVAL_REGCLASS_INT8, pg_sys::F_SETVAL_REGCLASS_INT8_BOOL];
     // SAFETY: each node is read as what its tag says.
@@ -66,6 +69,7 @@ unsafe extern "C-unwind" fn visit(node: *mut Node, context: *mut c_void) -> bool
             None => return false,
             Some(NodeTag::T_Query) => return query_tree_walker(node.cast(), visit, context, 0),
             Some(NodeTag::T_FuncExpr) if SETVAL.contains(&(*node.cast::<pg_sys::FuncExpr>()).funcid.to_u32()) => {
+                *context.cast::<bool>() = true;
                 boundary::entry(|| {
                     redirect(&mut *node.cast());
                     Ok(())
@@ -77,14 +81,34 @@ unsafe extern "C-unwind" fn visit(node: *mut Node, context: *mut c_void) -> bool
     }
 }
 
-/// Makes a call of `setval` one of `gundb.setval`, if this database has that function.
+/// Makes a call of `setval` one of `gundb.setval`, if this database has that function. The executor checks only
+/// the right to the substitute, so a role that lacks one of the two rights keeps its call.
 unsafe fn redirect(call: &mut pg_sys::FuncExpr) {
-    let Some(substitute) = substitute() else { return };
+    let Some(substitute) = substitute().filter(|substitute| [call.funcid, *substitute].into_iter().all(may_execute))
+    else {
+        return;
+    };
     if call.funcid.to_u32() == pg_sys::F_SETVAL_REGCLASS_INT8 {
         // SAFETY: the call's own list of arguments.
         call.args = unsafe { pg_sys::lappend(call.args, pg_sys::makeBoolConst(true, false).cast()) };
     }
     call.funcid = substitute;
+}
+
+fn may_execute(function: Oid) -> bool {
+    // SAFETY: catalog cache lookups.
+    unsafe {
+        #[cfg(feature = "pg15")]
+        let answer = pg_sys::pg_proc_aclcheck(function, pg_sys::GetUserId(), pg_sys::ACL_EXECUTE);
+        #[cfg(not(feature = "pg15"))]
+        let answer = pg_sys::object_aclcheck(
+            pg_sys::ProcedureRelationId,
+            function,
+            pg_sys::GetUserId(),
+            pg_sys::ACL_EXECUTE.into(),
+        );
+        answer == pg_sys::AclResult::ACLCHECK_OK
+    }
 }
 
 /// Returns `gundb.setval`. Without the extension anybody could have taken that name, but only a superuser for a

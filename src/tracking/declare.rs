@@ -370,7 +370,6 @@ fn create_stream(table: Oid, name: &str) -> Result<Oid> {
     catalog::ensure_tracked_schema()?;
     let stream_table =
         as_table_owner(table, || catalog::create_stream_table(name, &place, catalog::StreamKind::History))?;
-    catalog::revoke_all(stream_table)?;
     catalog::declare_stream(name, false)?;
     let comes_back = catalog::take_stream(name)?;
     transaction::with(|t| t.peers_changed |= comes_back);
