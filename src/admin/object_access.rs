@@ -56,7 +56,8 @@ unsafe extern "C-unwind" fn object_access(
         if access == pg_sys::ObjectAccessType::OAT_POST_ALTER && class == INHERITS && !drop_permission::is_allowed() {
             boundary::entry(|| refuse_no_inherit(object));
         }
-        if class == pg_sys::TriggerRelationId {
+        let extension = || boundary::entry(|| Ok(catalog::extension_oid()));
+        if class == pg_sys::TriggerRelationId && extension().is_some() {
             lane_heads::trigger_changed();
             boundary::entry(|| change_log::note(&[Change::Anything]));
             // A trigger makes a restored table a stream, which peers must send again.
@@ -81,7 +82,7 @@ unsafe extern "C-unwind" fn object_access(
                 boundary::entry(|| refuse_index(object));
             }
             // After commit, the worker checks whether it is still wanted.
-            pg_sys::ExtensionRelationId => {
+            pg_sys::ExtensionRelationId if extension() == Some(object) => {
                 transaction::with(|t| t.extension_changed = Some(pg_sys::MyDatabaseId));
             }
             // The slot is released at commit, since the statement can still fail, and other sessions may be connected

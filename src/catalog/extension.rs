@@ -59,10 +59,19 @@ pub fn extension() -> Result<Extension> {
     })
 }
 
+/// Returns the oid of the extension as of now, if this database has it. Runs no statement, so any hook may ask.
+pub fn extension_oid() -> Option<Oid> {
+    // SAFETY: a catalog lookup; with `missing_ok` a missing extension raises no error.
+    Some(unsafe { pg_sys::get_extension_oid(c"gundb".as_ptr(), true) }).filter(|oid| *oid != Oid::INVALID)
+}
+
 /// Returns the extension in this database, if it is installed.
 pub fn find_extension() -> Result<Option<Extension>> {
     if let Some(known) = EXTENSION.get() {
         return Ok(Some(known));
+    }
+    if extension_oid().is_none() {
+        return Ok(None);
     }
     let found = spi::connect(|spi| {
         let rows = spi.run(

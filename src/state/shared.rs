@@ -49,6 +49,8 @@ pub struct Database {
     extension_changed: AtomicBool,
     /// True if the database needs a worker.
     wanted: AtomicBool,
+    /// True if the database has lost the extension, so that another database may take the slot.
+    is_abandoned: AtomicBool,
     /// Number of statements that need the worker to stay away.
     held_off: AtomicU32,
     /// True while rows may be inserted with their coordinates; ends with the first append.
@@ -284,6 +286,7 @@ unsafe extern "C-unwind" fn startup() {
                     worker_called: AtomicBool::new(false),
                     extension_changed: AtomicBool::new(false),
                     wanted: AtomicBool::new(false),
+                    is_abandoned: AtomicBool::new(false),
                     held_off: AtomicU32::new(0),
                     restoring: AtomicBool::new(false),
                     keys_fresh: SpinLock::new((0, 0)),
@@ -335,12 +338,13 @@ fn slots(memory: &'static Memory) -> &'static [Database] {
 
 /// Returns the slot of this backend's database, after claiming one if necessary.
 pub fn database_if_any() -> Option<&'static Database> {
-    if let Some(mine) = MINE.0.get() {
+    // SAFETY: set before any SQL can run in this backend.
+    let oid = unsafe { pg_sys::MyDatabaseId }.to_u32();
+    let is_abandoned = |slot: &Database| slot.is_abandoned.load(Ordering::Acquire);
+    if let Some(mine) = MINE.0.get().filter(|mine| !is_abandoned(mine) && mine.oid.load(Ordering::Relaxed) == oid) {
         return Some(mine);
     }
     let memory = memory()?;
-    // SAFETY: set before any SQL can run in this backend.
-    let oid = unsafe { pg_sys::MyDatabaseId }.to_u32();
     if oid == 0 {
         return None;
     }
@@ -351,9 +355,15 @@ pub fn database_if_any() -> Option<&'static Database> {
         let found = all
             .iter()
             .find(|slot| slot.oid.load(Ordering::Relaxed) == oid)
-            .or_else(|| all.iter().find(|slot| slot.oid.load(Ordering::Relaxed) == 0));
+            .or_else(|| all.iter().find(|slot| slot.oid.load(Ordering::Relaxed) == 0))
+            .or_else(|| {
+                let slot = all.iter().find(|slot| is_abandoned(slot) && slot.worker_pid() == 0)?;
+                release_database(slot.oid.load(Ordering::Relaxed).into());
+                Some(slot)
+            });
         if let Some(slot) = found {
             slot.oid.store(oid, Ordering::Relaxed);
+            slot.is_abandoned.store(false, Ordering::Release);
         }
         pg_sys::LWLockRelease(memory.lock);
         found
@@ -395,9 +405,10 @@ pub fn want(oid: pg_sys::Oid) {
     }
 }
 
-/// Records that the database needs no worker.
+/// Records that the database needs no worker, and no slot until it uses gundb again.
 pub fn leave(oid: pg_sys::Oid) {
     if let Some(slot) = database_by_oid(oid) {
+        slot.is_abandoned.store(true, Ordering::Release);
         slot.wanted.store(false, Ordering::Release);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! | event | reaction |
 //! |---|---|
-//! | the server starts, or is promoted | starts a worker for every database; those without the extension exit at once |
+//! | the server starts, or is promoted | starts workers for two databases at a time; those without the extension exit at once |
 //! | CREATE EXTENSION commits | starts that database's worker |
 //! | DROP EXTENSION commits | none: the worker exits by itself |
 //! | DROP DATABASE or similar runs | starts no worker there until the statement has ended (see `utility`) |
@@ -30,6 +30,10 @@ use std::time::{Duration, Instant};
 
 /// Longest pause before a worker is started again.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// Maximum workers that look for the extension at the same time. The other slots stay free for others.
+const LOOKING_MAX: usize = 2;
+/// Longest wait for the slot of such a worker before the next attempt.
+const SLOT_WAIT: Duration = Duration::from_millis(100);
 
 fn fixed<const N: usize>(text: &str) -> [c_char; N] {
     let mut out = [0; N];
@@ -108,6 +112,22 @@ struct Workers {
     by_database: BTreeMap<u32, ManagedWorker>,
     /// True if the log says that no slot is free; logged again only after a worker could start.
     told_full: bool,
+    /// Databases in which no worker has looked for the extension yet.
+    unseen: Vec<Oid>,
+}
+
+impl Workers {
+    fn add(&mut self, database: Oid) {
+        self.by_database.entry(database.to_u32()).or_insert_with(|| ManagedWorker::to_start(Instant::now()));
+    }
+
+    /// Returns the workers of databases that are not known to have the extension.
+    fn looking(&self) -> impl Iterator<Item = &ManagedWorker> {
+        self.by_database
+            .iter()
+            .filter(|(database, _)| !shared::is_wanted((**database).into()))
+            .map(|(_, worker)| worker)
+    }
 }
 
 /// The launcher's main function.
@@ -137,14 +157,16 @@ fn run() -> Result<()> {
         shared.set_latch(pg_sys::MyLatch);
         pg_sys::on_shmem_exit(Some(leave), Datum::null());
     }
-    let mut workers = Workers::default();
-    let mut databases = databases()?;
+    let mut workers = Workers { unseen: databases()?, ..Workers::default() };
     loop {
-        databases.extend(shared::wanted());
-        for database in databases.drain(..) {
-            workers.by_database.entry(database.to_u32()).or_insert_with(|| ManagedWorker::to_start(Instant::now()));
-        }
+        shared::wanted().into_iter().for_each(|database| workers.add(database));
         let pause = start_due(&mut workers)?;
+        if workers.looking().count() < LOOKING_MAX
+            && let Some(database) = workers.unseen.pop()
+        {
+            workers.add(database);
+            continue;
+        }
         if !event_loop::wait(pause, None)? {
             return Ok(());
         }
@@ -182,8 +204,8 @@ fn start_due(workers: &mut Workers) -> Result<Option<Duration>> {
         } else if is_held_off {
             // The launcher is woken when the statement ends.
         } else if worker.next <= now {
-            start(workers, oid)?;
-            wake = Some(now);
+            let next = start(workers, oid)?;
+            wake = Some(wake.map_or(next, |wake| wake.min(next)));
         } else {
             wake = Some(wake.map_or(worker.next, |wake| wake.min(worker.next)));
         }
@@ -191,8 +213,8 @@ fn start_due(workers: &mut Workers) -> Result<Option<Duration>> {
     Ok(wake.map(|wake| wake.saturating_duration_since(now)))
 }
 
-/// Starts a worker, or postpones that if no slot is free.
-fn start(workers: &mut Workers, database: Oid) -> Result<()> {
+/// Starts a worker, or postpones that if no slot is free. Returns the time to look at it again.
+fn start(workers: &mut Workers, database: Oid) -> Result<Instant> {
     let mut description = description(&format!("gundb worker: database {}", database.to_u32()), "gundb_worker_main");
     description.bgw_restart_time = pg_sys::BGW_NEVER_RESTART;
     description.bgw_main_arg = Datum::from(database);
@@ -201,6 +223,11 @@ fn start(workers: &mut Workers, database: Oid) -> Result<()> {
     let mut handle = core::ptr::null_mut();
     // SAFETY: PostgreSQL copies the description; the handle lives in this process until it ends.
     let is_registered = unsafe { pg_sys::RegisterDynamicBackgroundWorker(&mut description, &mut handle) };
+    let now = Instant::now();
+    if !is_registered && workers.looking().any(|worker| worker.runs) {
+        // That worker's slot is free in a moment, and its end wakes the launcher.
+        return Ok(now + SLOT_WAIT);
+    }
     if !is_registered && !workers.told_full {
         report(
             PgLogLevel::LOG,
@@ -215,7 +242,6 @@ fn start(workers: &mut Workers, database: Oid) -> Result<()> {
         )?;
     }
     workers.told_full = !is_registered;
-    let now = Instant::now();
     if let Some(worker) = workers.by_database.get_mut(&database.to_u32()) {
         worker.started = now;
         if is_registered {
@@ -224,7 +250,7 @@ fn start(workers: &mut Workers, database: Oid) -> Result<()> {
             worker.next = now + worker.backoff.failed(Duration::ZERO, PAUSE_MAX);
         }
     }
-    Ok(())
+    Ok(now)
 }
 
 /// Returns the databases that accept connections.

@@ -123,7 +123,7 @@ fn run(database: Oid) -> Result<()> {
     let mine = shared::database()?;
     // SAFETY: this process's own latch and id.
     let is_only_one = unsafe {
-        pg_sys::on_shmem_exit(Some(leave), Datum::null());
+        pg_sys::on_shmem_exit(Some(leave), database.into());
         mine.claim_worker(pg_sys::MyLatch, pg_sys::MyProcPid as u32)
     };
     if !is_only_one {
@@ -159,6 +159,7 @@ fn is_wanted(database: Oid) -> Result<bool> {
         is_here = transaction(is_at_home)?;
     }
     if is_here {
+        shared::database()?;
         shared::want(database);
     }
     Ok(is_here)
@@ -238,8 +239,8 @@ fn log(message: String) -> Result<()> {
     boundary::report(PgLogLevel::LOG, Error::new(state::COMPLETED, message))
 }
 
-unsafe extern "C-unwind" fn leave(_code: i32, _arg: Datum) {
-    if let Some(mine) = shared::database_if_any() {
+unsafe extern "C-unwind" fn leave(_code: i32, database: Datum) {
+    if let Some(mine) = shared::database_by_oid(Oid::from(database.value() as u32)) {
         // SAFETY: this process's id.
         mine.release_worker(unsafe { pg_sys::MyProcPid } as u32);
     }
