@@ -25,6 +25,7 @@ use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
 use crate::pg::executor::elements;
+use crate::replication::session;
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, stream, transaction};
 use crate::tracking::ddl;
@@ -82,6 +83,9 @@ unsafe extern "C-unwind" fn process_utility(
         }
         if commits_prepared(node) {
             boundary::entry(transaction::commit_prepared);
+        }
+        if discards_all(node) {
+            boundary::entry(session::client_left);
         }
         let tracked =
             boundary::entry(|| ddl::before(node, context == pg_sys::ProcessUtilityContext::PROCESS_UTILITY_SUBCOMMAND));
@@ -239,6 +243,16 @@ unsafe fn loaded(node: *const pg_sys::Node) -> Result<()> {
     }
     transaction::with(|t| t.peers_changed = true);
     Ok(())
+}
+
+/// Returns whether a statement is DISCARD ALL.
+unsafe fn discards_all(node: *const pg_sys::Node) -> bool {
+    // SAFETY: a node of the parser's making, or null.
+    unsafe {
+        !node.is_null()
+            && (*node).type_ == pg_sys::NodeTag::T_DiscardStmt
+            && (*node.cast::<pg_sys::DiscardStmt>()).target == pg_sys::DiscardMode::DISCARD_ALL
+    }
 }
 
 /// Returns whether a statement is a DROP TRIGGER.

@@ -366,6 +366,13 @@ pub fn supersede(name: &str, role: &str, site_name: &str) -> Result<()> {
     .map(drop)
 }
 
+/// Records that the sessions of this backend have ended.
+pub fn end_own_sessions() -> Result<()> {
+    let statement = "UPDATE gundb.peer_state SET state = 'gone', since = pg_catalog.clock_timestamp(), pid = NULL
+                      WHERE pid = pg_catalog.pg_backend_pid()";
+    changed_state(statement, &[]).map(drop)
+}
+
 /// Resumes a connecting site that was paused for protocol violations. Returns whether it was paused.
 pub fn resume_inbound_peer(site: &InboundPeer) -> Result<bool> {
     changed_state(

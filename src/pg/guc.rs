@@ -23,6 +23,22 @@ pub fn reload_if_asked() -> Result<()> {
     }
 }
 
+/// Sets a parameter as a superuser's SET does.
+pub fn set_for_session(name: &CStr, value: &CStr) {
+    set(name, value, pg_sys::GucContext::PGC_SUSET, pg_sys::GucAction::GUC_ACTION_SET);
+}
+
+/// Sets a parameter as SET LOCAL does.
+pub fn set_for_transaction(name: &CStr, value: &CStr) {
+    set(name, value, pg_sys::GucContext::PGC_USERSET, pg_sys::GucAction::GUC_ACTION_LOCAL);
+}
+
+fn set(name: &CStr, value: &CStr, context: pg_sys::GucContext::Type, action: pg_sys::GucAction::Type) {
+    let source = pg_sys::GucSource::PGC_S_SESSION;
+    // SAFETY: NUL-terminated strings, which are copied.
+    unsafe { pg_sys::set_config_option(name.as_ptr(), value.as_ptr(), context, source, action, true, 0, false) };
+}
+
 /// Restores the previous value of the parameter when it drops, also while an error unwinds.
 pub struct GucGuard(i32);
 
@@ -37,21 +53,10 @@ impl GucGuard {
     }
 
     fn set(name: &CStr, value: &CStr, context: pg_sys::GucContext::Type) -> GucGuard {
-        // SAFETY: NUL-terminated strings, copied; the nest level is closed when the value drops.
-        unsafe {
-            let guard = GucGuard(pg_sys::NewGUCNestLevel());
-            pg_sys::set_config_option(
-                name.as_ptr(),
-                value.as_ptr(),
-                context,
-                pg_sys::GucSource::PGC_S_SESSION,
-                pg_sys::GucAction::GUC_ACTION_SAVE,
-                true,
-                0,
-                false,
-            );
-            guard
-        }
+        // SAFETY: the nest level is closed when the value drops.
+        let guard = GucGuard(unsafe { pg_sys::NewGUCNestLevel() });
+        set(name, value, context, pg_sys::GucAction::GUC_ACTION_SAVE);
+        guard
     }
 }
 

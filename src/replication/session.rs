@@ -12,7 +12,7 @@ use crate::catalog::{self, Grant, PeerStatusUpdate};
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::run;
 use crate::pg::call::Call;
-use crate::pg::spi::as_owner;
+use crate::pg::spi::{as_owner, with_latest_snapshot};
 use crate::pg::{boundary, datum};
 use crate::replication::gateway::{self, ReportedStatus};
 use crate::replication::listening::Listening;
@@ -92,6 +92,16 @@ pub fn discard() {
     SESSION.take();
     GREETING.take();
     ACCEPTOR.take();
+}
+
+/// Runs before DISCARD ALL, by which a pool says that its client has left. The backend lives on.
+pub fn client_left() -> Result<()> {
+    if !settings::is_exchanging() {
+        return Ok(());
+    }
+    discard();
+    settings::unpin();
+    with_latest_snapshot(|| catalog::find_extension()?.map_or(Ok(()), |_| catalog::end_own_sessions()))
 }
 
 /// Returns whether the session user has a grant. Raises an error if it has none, and no invited site could need none.
@@ -435,7 +445,7 @@ fn greet<T>(
 ) -> Result<T> {
     discard();
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
-    settings::pin();
+    settings::pin_all_transactions();
     let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
     let configuration = as_owner(|| {
         catalog::ensure_system_table()?;

@@ -1,13 +1,13 @@
 //! Settings enforced in processes that exchange events: connections of peers, and the worker.
-//!
-//! Unsafe: settings.
 
+use crate::error::Result;
+use crate::pg::guc;
+use crate::state::transaction;
 use core::ffi::CStr;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use pgrx::pg_sys;
 
 /// Settings that might have harmful values for the database or the role.
-const PINNED: [(&CStr, &CStr); 13] = [
+const PINNED: [(&CStr, &CStr); 12] = [
     (c"statement_timeout", c"0"),
     (c"lock_timeout", c"0"),
     // This process is to be the victim of a deadlock with DDL, because it retries or is called again.
@@ -17,8 +17,6 @@ const PINNED: [(&CStr, &CStr); 13] = [
     (c"default_transaction_read_only", c"off"),
     (c"default_transaction_isolation", c"read committed"),
     (c"session_replication_role", c"origin"),
-    // Events lost in a crash are sent again, because the next hello says what this site holds.
-    (c"synchronous_commit", c"off"),
     // Detects the death of a peer's machine within 25 s, even on an idle connection. Until then its session looks alive
     // to a copy that is to replace it.
     (c"tcp_keepalives_idle", c"10"),
@@ -40,22 +38,29 @@ pub fn is_exchanging() -> bool {
     IS_EXCHANGING.load(Relaxed)
 }
 
-/// Applies these settings for the lifetime of the process.
+/// Applies these settings for the connection of a site that has dialled in.
 pub fn pin() {
     IS_EXCHANGING.store(true, Relaxed);
-    for (name, value) in PINNED.iter().chain(PINNED_LATER) {
-        // SAFETY: constants; each setting is known to every version from 15 on.
-        unsafe {
-            pg_sys::set_config_option(
-                name.as_ptr(),
-                value.as_ptr(),
-                pg_sys::GucContext::PGC_SUSET,
-                pg_sys::GucSource::PGC_S_SESSION,
-                pg_sys::GucAction::GUC_ACTION_SET,
-                true,
-                0,
-                false,
-            );
-        }
+    PINNED.iter().chain(PINNED_LATER).for_each(|(name, value)| guc::set_for_session(name, value));
+}
+
+/// Like [`pin`], for the worker and the connections of `gundb run`. None of their commits waits for the disk: events
+/// lost in a crash are sent again, because the next hello says what this site holds.
+pub fn pin_all_transactions() {
+    pin();
+    guc::set_for_session(c"synchronous_commit", c"off");
+}
+
+/// Keeps the commit of a session's call from waiting. A site before 0.5.0 may dial in through a transaction pool, whose
+/// other clients must not inherit that.
+pub fn before_commit() -> Result<()> {
+    if transaction::with(|t| t.in_session) {
+        guc::set_for_transaction(c"synchronous_commit", c"off");
     }
+    Ok(())
+}
+
+/// Makes this process an ordinary one again, when a pool resets its settings.
+pub fn unpin() {
+    IS_EXCHANGING.store(false, Relaxed);
 }

@@ -106,7 +106,7 @@ fn run(database: Oid) -> Result<()> {
     // worker.
     unsafe {
         pg_sys::BackgroundWorkerInitializeConnectionByOid(database, Oid::INVALID, 0);
-        replication::settings::pin();
+        replication::settings::pin_all_transactions();
         for (name, value) in OWN_SETTINGS {
             pg_sys::SetConfigOption(
                 name.as_ptr(),

@@ -104,6 +104,12 @@ pub enum Fault {
     /// The server is a standby.
     #[error("the peer's server is a standby, which accepts no writes")]
     ReadOnly,
+    /// A pooler shares the server's connections among its clients.
+    #[error("{place} is a connection pool in transaction mode, which cannot carry a session of gundb")]
+    TransactionPool {
+        /// Host and port.
+        place: String,
+    },
     /// The peer's server is starting, stopping or full.
     #[error("the peer's server is not ready: {said}")]
     NotReady {
@@ -182,6 +188,7 @@ impl Fault {
             | Fault::NoDatabase { .. }
             | Fault::NoExtension { .. }
             | Fault::Older { .. }
+            | Fault::TransactionPool { .. }
             | Fault::NotGranted { .. }
             | Fault::Unknown { .. }
             | Fault::Unwelcome { .. }
@@ -219,6 +226,9 @@ impl Fault {
             Fault::Denied { user, said } if user.starts_with("gundb_") && said.contains("not permitted to log in") => {
                 "This site has probably been revoked there, or its code withdrawn. Ask the peer's administrator, who \
                  finds revoked sites in gundb.revocation."
+            }
+            Fault::TransactionPool { .. } => {
+                "Connect to PostgreSQL directly, or give this role pool_mode = session in PgBouncer."
             }
             Fault::NoExtension { .. } => "Run CREATE EXTENSION gundb; in that database.",
             Fault::Older { .. } => "Install a newer release there, then run ALTER EXTENSION gundb UPDATE;",

@@ -107,11 +107,11 @@ impl Join {
         let connection = Connection::dial(url, None)?;
         peer.map(|(_, address)| peer::prepare_here(address)).transpose()?;
         // The worker must not see the peer without the retentions.
-        connection.run("BEGIN")?;
+        connection.begin()?;
         connection
             .row("SELECT gundb.join($1, $2)", &[Value::Text(&code.reveal()), Value::Maybe(self.address.as_deref())])?;
         retentions.iter().try_for_each(|new| connection.set_retention(new).map(drop))?;
-        connection.run("COMMIT")?;
+        connection.commit()?;
         let Some((Invite { inviter_name: name, .. }, address)) = peer else { return Ok(None) };
         if !address.starts_with("postgres") {
             let (mut outcome, names) = (None, [name.clone()]);

@@ -94,5 +94,7 @@ pub async fn server_sent(messages: Result<Messages<Event>, Refusal>, keep_alive:
         };
         Some((event, messages))
     });
-    Ok(Sse::new(stream::iter(first).chain(rest).map(Ok::<_, Infallible>)).into_response())
+    let events = Sse::new(stream::iter(first).chain(rest).map(Ok::<_, Infallible>));
+    // nginx would collect the messages until its buffer is full.
+    Ok(([("x-accel-buffering", "no")], events).into_response())
 }

@@ -13,7 +13,7 @@ use crate::peers::{config, nudge, peer};
 use crate::progress::Progress;
 use crate::site::Site;
 use crate::site::forgetting::Forgetting;
-use crate::site::postgres::connection::Connection;
+use crate::site::postgres::connection::{Connection, Limits};
 use crate::site::trust::Trust;
 use crate::store::Edge;
 use crate::web::source::Source;
@@ -63,7 +63,7 @@ fn counted(statement: &Statement, number: u64) -> Option<String> {
 fn at_database(statement: &Statement, connection: &Connection) -> Result<Outcome> {
     let reads_all = matches!(statement, Statement::SelfCheck | Statement::Mend { .. } | Statement::Forget { .. });
     let limit = if reads_all { "5min" } else { "30s" };
-    connection.run(&format!("SET statement_timeout = '{limit}'; SET lock_timeout = '5s'"))?;
+    connection.limits.set(Limits { is_read_only: false, statement_timeout: Some(limit), lock_timeout: Some("5s") });
     let value = connection.script(&statement.sql())?;
     let mut outcome = Outcome { notes: connection.warnings(), ..Outcome::default() };
     match (statement, value) {

@@ -6,6 +6,8 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
@@ -20,6 +22,7 @@ const HEADER: usize = 5;
 pub struct Bounded<S> {
     stream: S,
     state: State,
+    announced_pid: Arc<AtomicI32>,
 }
 
 enum State {
@@ -31,6 +34,8 @@ enum State {
     Header { bytes: [u8; HEADER], have: usize, is_first: bool },
     /// Bytes of the current message that are still to come.
     Body { left: usize },
+    /// Within the process id, with which the body of BackendKeyData begins.
+    Pid { pid_left: usize, left: usize },
 }
 
 impl State {
@@ -40,7 +45,16 @@ impl State {
 impl<S> Bounded<S> {
     /// Wraps a stream. `asks_for_tls` says whether the server's first byte answers a request for TLS.
     pub fn new(stream: S, asks_for_tls: bool) -> Bounded<S> {
-        Bounded { stream, state: if asks_for_tls { State::AskedForTls } else { State::FIRST } }
+        Bounded {
+            stream,
+            state: if asks_for_tls { State::AskedForTls } else { State::FIRST },
+            announced_pid: Arc::default(),
+        }
+    }
+
+    /// Returns the place of the process id that the server announces at the login. tokio-postgres keeps it private.
+    pub(super) fn announced_pid(&self) -> Arc<AtomicI32> {
+        Arc::clone(&self.announced_pid)
     }
 
     /// Checks received bytes.
@@ -69,7 +83,7 @@ impl<S> Bounded<S> {
                     *have += 1;
                     bytes = rest;
                     if *have == HEADER {
-                        let [_, length @ ..] = *header;
+                        let [kind, length @ ..] = *header;
                         let length = u32::from_be_bytes(length);
                         if !(4..=MESSAGE_BYTES_MAX).contains(&length) {
                             let why = format!(
@@ -77,7 +91,18 @@ impl<S> Bounded<S> {
                             );
                             return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                         }
-                        self.state = State::Body { left: length as usize - 4 };
+                        self.state = match length as usize - 4 {
+                            left @ 4.. if kind == b'K' => State::Pid { pid_left: 4, left: left - 4 },
+                            left => State::Body { left },
+                        };
+                    }
+                }
+                State::Pid { pid_left, left } => {
+                    self.announced_pid.store(self.announced_pid.load(Relaxed) << 8 | i32::from(*first), Relaxed);
+                    bytes = rest;
+                    *pid_left -= 1;
+                    if *pid_left == 0 {
+                        self.state = State::Body { left: *left };
                     }
                 }
                 State::Body { left } => {
@@ -143,14 +168,15 @@ impl<S: TlsStream + Unpin> TlsStream for Bounded<S> {
 /// A TLS connector whose streams limit the length of messages.
 pub struct BoundedTls<T>(pub T);
 
-impl<T: TlsConnect<S>, S> TlsConnect<S> for BoundedTls<T> {
+impl<T: TlsConnect<Bounded<S>>, S> TlsConnect<Bounded<S>> for BoundedTls<T> {
     type Stream = Bounded<T::Stream>;
     type Error = T::Error;
-    type Future = futures_util::future::MapOk<T::Future, fn(T::Stream) -> Bounded<T::Stream>>;
+    type Future = futures_util::future::MapOk<T::Future, Box<dyn FnOnce(T::Stream) -> Bounded<T::Stream> + Send>>;
 
-    fn connect(self, stream: S) -> Self::Future {
+    fn connect(self, stream: Bounded<S>) -> Self::Future {
         use futures_util::TryFutureExt;
-        self.0.connect(stream).map_ok(|stream| Bounded { stream, state: State::FIRST })
+        let announced_pid = stream.announced_pid();
+        self.0.connect(stream).map_ok(Box::new(|stream| Bounded { stream, state: State::FIRST, announced_pid }))
     }
 }
 

@@ -2,8 +2,8 @@
 //!
 //! Invariants: calls are sent in the order in which their futures are first polled, and answered in that order, so
 //! several may be in flight. Each call is a transaction of its own. Settings of the role or the database on the server
-//! do not affect a session. Other connections, such as those of the command line, fix only the settings that decide how
-//! values are printed.
+//! do not affect a session. Nothing is set on a connection that may be shared: sessions refuse a transaction pool
+//! first, and other connections, such as those of the command line, set nothing here.
 
 use crate::fault::Fault;
 use crate::postgres::bounded::{Bounded, BoundedTls};
@@ -14,12 +14,13 @@ use crate::postgres::url::{Host, Keepalive, SslMode, Target};
 use crate::session::{self, Function};
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::Notify;
-use tokio::task::JoinHandle;
+use tokio::task::{AbortHandle, JoinHandle};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::{MakeTlsConnect, NoTls, TlsConnect, TlsStream};
 use tokio_postgres::types::Type;
@@ -35,7 +36,10 @@ pub fn pushed_by(pid: i32) -> String {
 }
 
 /// Settings for the format of values, and for notices.
-const SPELLING: [(&str, &str); 6] = [
+pub const SPELLING: [(&str, &str); 9] = [
+    ("standard_conforming_strings", "on"),
+    ("array_nulls", "on"),
+    ("quote_all_identifiers", "off"),
     ("client_min_messages", "warning"),
     ("bytea_output", "hex"),
     ("DateStyle", "ISO, YMD"),
@@ -83,6 +87,8 @@ pub struct Connected {
     pub warnings: Arc<Mutex<Vec<String>>>,
     /// Task that reads and writes the connection. Returns the reason for the connection's end.
     pub connection: JoinHandle<Result<(), tokio_postgres::Error>>,
+    /// True if a pooler stands before the server. It announces a process id of its own making.
+    pub is_pooled: bool,
     /// Prepared statements of a session; empty for other connections.
     statements: Vec<Statement>,
 }
@@ -206,7 +212,6 @@ struct Dial<'a> {
     target: &'a Target,
     host: &'a Host,
     password: Option<&'a str>,
-    purpose: Purpose,
 }
 
 async fn dial_host(target: &Target, host: &Host, secret: Option<&str>, purpose: Purpose) -> Result<Connected, Fault> {
@@ -219,7 +224,44 @@ async fn dial_host(target: &Target, host: &Host, secret: Option<&str>, purpose: 
     };
     // As in libpq, an unusable password file matters only if the server asks for a password.
     let missed = |fault| if matches!(fault, Fault::PasswordMissing { .. }) { unusable.unwrap_or(fault) } else { fault };
-    dial_with(&Dial { target, host, password: password.as_deref(), purpose }).await.map_err(missed)
+    let dial = Dial { target, host, password: password.as_deref() };
+    let mut connected = dial_with(&dial).await.map_err(missed)?;
+    if purpose == Purpose::Session {
+        if connected.is_pooled && shares_backends(&connected.client, &dial).await? {
+            return Err(Fault::TransactionPool { place: place(host) });
+        }
+        connected.statements = prepare_session(&connected.client, target).await?;
+    }
+    Ok(connected)
+}
+
+/// Returns true if a pool gives a client's backend to others between transactions. Then either a second client gets
+/// that backend, or the first gets another one.
+async fn shares_backends(client: &Client, dial: &Dial<'_>) -> Result<bool, Fault> {
+    const ROUNDS: usize = 3;
+    let target = dial.target;
+    let pid = backend_pid(client, target).await?;
+    // A full pool in session mode refuses the second client, or makes it wait.
+    let second = tokio::time::timeout(target.connect_timeout / 3, dial_with(dial)).await.ok().and_then(Result::ok);
+    for _ in 0..ROUNDS {
+        if let Some(second) = &second
+            && backend_pid(&second.client, target).await? == pid
+        {
+            return Ok(true);
+        }
+        if backend_pid(client, target).await? != pid {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+async fn backend_pid(client: &Client, target: &Target) -> Result<Option<i32>, Fault> {
+    let answers = client.simple_query("SELECT pg_catalog.pg_backend_pid()").await;
+    Ok(answers.map_err(|error| Fault::of_session(error, target))?.iter().find_map(|answer| match answer {
+        SimpleQueryMessage::Row(row) => row.try_get(0).ok()??.parse().ok(),
+        _ => None,
+    }))
 }
 
 async fn dial_with(dial: &Dial<'_>) -> Result<Connected, Fault> {
@@ -227,7 +269,7 @@ async fn dial_with(dial: &Dial<'_>) -> Result<Connected, Fault> {
     if host.is_socket() {
         let path = format!("{}/.s.PGSQL.{}", host.name, host.port);
         let stream = UnixStream::connect(path).await.map_err(|error| unconnected(host, &error))?;
-        return settled(Bounded::new(stream, false), NoTls, SslMode::Disable, dial).await;
+        return log_in(Bounded::new(stream, false), NoTls, SslMode::Disable, dial).await;
     }
     match target.tls.mode {
         SslMode::Disable => protected(dial, SslMode::Disable).await,
@@ -250,13 +292,13 @@ async fn protected(dial: &Dial<'_>, mode: SslMode) -> Result<Connected, Fault> {
     let Dial { target, host, .. } = *dial;
     if mode == SslMode::Disable {
         let stream = Bounded::new(connected(target, host).await?, false);
-        return settled(stream, NoTls, mode, dial).await;
+        return log_in(stream, NoTls, mode, dial).await;
     }
     let mut connector = tls::connector(&target.tls)?;
     let tls = <MakeRustlsConnect as MakeTlsConnect<Bounded<TcpStream>>>::make_tls_connect(&mut connector, &host.name);
     let tls = tls.map_err(|error| Fault::Tls { host: host.name.clone(), why: error.to_string() })?;
     let stream = Bounded::new(connected(target, host).await?, true);
-    settled(stream, BoundedTls(tls), mode, dial).await
+    log_in(stream, BoundedTls(tls), mode, dial).await
 }
 
 /// Opens a TCP connection to the first address that accepts one.
@@ -313,14 +355,15 @@ fn unconnected(host: &Host, error: &io::Error) -> Fault {
     }
 }
 
-/// Logs in, and fixes the settings for the purpose.
-async fn settled<S, T>(stream: S, tls: T, mode: SslMode, dial: &Dial<'_>) -> Result<Connected, Fault>
+/// Logs in, and finds out which backend answers.
+async fn log_in<S, T>(stream: Bounded<S>, tls: T, mode: SslMode, dial: &Dial<'_>) -> Result<Connected, Fault>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    T: TlsConnect<S>,
+    T: TlsConnect<Bounded<S>>,
     T::Stream: TlsStream + Unpin + Send + 'static,
 {
-    let Dial { target, host, password, purpose } = *dial;
+    let Dial { target, host, password } = *dial;
+    let announced_pid = stream.announced_pid();
     let mut config = Config::new();
     config.user(&target.user).dbname(&target.database).application_name(&target.application_name);
     config.ssl_mode(match mode {
@@ -343,18 +386,26 @@ where
     };
     let warnings = Arc::default();
     let connection = tokio::spawn(drive(connection, notifiers, Arc::clone(&warnings)));
-    let answers = client.simple_query(&settings(purpose)).await.map_err(|error| Fault::of_session(error, target))?;
-    let pid = answers.iter().rev().find_map(|answer| match answer {
-        SimpleQueryMessage::Row(row) => row.try_get("pid").ok()??.parse().ok(),
-        _ => None,
-    });
+    // If the attempt is given up, the connection must not stay in a pool's queue.
+    let mut unfinished = AbortOnDrop(Some(connection.abort_handle()));
+    let pid = backend_pid(&client, target).await?;
+    unfinished.0 = None;
     echo.get_or_init(|| pid.map(pushed_by));
-    let statements = if purpose == Purpose::Session { prepared(&client, target).await? } else { Vec::new() };
-    Ok(Connected { client, news, peers, sync_now, warnings, connection, statements })
+    let is_pooled = pid.is_some_and(|pid| pid != announced_pid.load(Relaxed));
+    Ok(Connected { client, news, peers, sync_now, warnings, connection, is_pooled, statements: Vec::new() })
 }
 
-/// Prepares a session's statements.
-async fn prepared(client: &Client, target: &Target) -> Result<Vec<Statement>, Fault> {
+struct AbortOnDrop(Option<AbortHandle>);
+
+impl Drop for AbortOnDrop {
+    fn drop(&mut self) {
+        self.0.iter().for_each(AbortHandle::abort);
+    }
+}
+
+/// Fixes a session's settings, and prepares its statements.
+async fn prepare_session(client: &Client, target: &Target) -> Result<Vec<Statement>, Fault> {
+    client.batch_execute(&settings()).await.map_err(|error| Fault::of_session(error, target))?;
     let mut statements = Vec::with_capacity(PREPARED.len());
     for function in PREPARED {
         match client.prepare_typed(statement(function), &[Type::BYTEA]).await {
@@ -368,20 +419,13 @@ async fn prepared(client: &Client, target: &Target) -> Result<Vec<Statement>, Fa
     Ok(statements)
 }
 
-/// Returns SQL that fixes the settings known to the server. For a session it also contains LISTEN, which fails on a
-/// standby, and selects the backend's `pid`.
-fn settings(purpose: Purpose) -> String {
-    let pinned: &[(&str, &str)] = if purpose == Purpose::Session { &PINNED } else { &[] };
-    let values = SPELLING.iter().chain(pinned).map(|(name, value)| format!("('{name}', '{value}')"));
-    let listen = if purpose == Purpose::Session {
-        format!("LISTEN {CHANNEL}; SELECT pg_catalog.pg_backend_pid() AS pid")
-    } else {
-        String::new()
-    };
+/// Returns SQL that fixes the settings known to the server. It also contains LISTEN, which fails on a standby.
+fn settings() -> String {
+    let values = SPELLING.iter().chain(&PINNED).map(|(name, value)| format!("('{name}', '{value}')"));
     format!(
         "SELECT pg_catalog.set_config(s.name, s.value, false) FROM (VALUES {}) AS s (name, value)
           WHERE pg_catalog.current_setting(s.name, true) IS NOT NULL;
-         {listen}",
+         LISTEN {CHANNEL}",
         values.collect::<Vec<_>>().join(", ")
     )
 }

@@ -1,12 +1,16 @@
 //! SQL statements, with parameters and results as text. So values are printed exactly as by PostgreSQL.
+//!
+//! Invariant: settings last for one transaction, since a pool may give the connection to an application afterwards.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use gundb_transport::postgres::link::Connected;
+use futures_util::future::join;
+use futures_util::{FutureExt, StreamExt};
+use gundb_transport::postgres::link::{Connected, SPELLING};
 use gundb_transport::postgres::{Target, UrlError};
 use tokio::runtime::Runtime;
 use tokio_postgres::SimpleQueryMessage;
@@ -22,6 +26,17 @@ pub struct Connection {
     target: Target,
     runtime: Runtime,
     connected: Connected,
+    pub limits: Cell<Limits>,
+    /// True between [`Connection::begin`] and the end of that transaction.
+    is_in_transaction: Cell<bool>,
+}
+
+/// Limits of the transactions that begin from now on. None keeps the role's setting.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Limits {
+    pub is_read_only: bool,
+    pub statement_timeout: Option<&'static str>,
+    pub lock_timeout: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -58,7 +73,7 @@ impl Connection {
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let connected = runtime.block_on(Connected::dial(&target)).map_err(fault::of_dialling)?;
-        Ok(Connection { target, runtime, connected })
+        Ok(Connection { target, runtime, connected, limits: Cell::default(), is_in_transaction: Cell::new(false) })
     }
 
     pub fn database(&self) -> &str {
@@ -71,7 +86,39 @@ impl Connection {
         found.first().map(|row| row.text(0).map(str::to_owned)).transpose()
     }
 
-    /// Runs a statement without parameters or result.
+    /// Returns the statements that give a transaction its settings.
+    fn settings(&self) -> String {
+        let Limits { is_read_only, statement_timeout, lock_timeout } = self.limits.get();
+        let limits = [
+            ("transaction_read_only", is_read_only.then_some("on")),
+            ("statement_timeout", statement_timeout),
+            ("lock_timeout", lock_timeout),
+        ];
+        let all = SPELLING.into_iter().chain(limits.into_iter().filter_map(|(name, value)| Some((name, value?))));
+        all.map(|(name, value)| format!("SET LOCAL {name} = '{value}';")).collect()
+    }
+
+    pub fn begin(&self) -> Result<()> {
+        self.is_in_transaction.set(true);
+        self.run(&format!("BEGIN;{}", self.settings()))
+    }
+
+    pub fn commit(&self) -> Result<()> {
+        self.is_in_transaction.set(false);
+        self.run("COMMIT")
+    }
+
+    pub fn roll_back(&self) -> Result<()> {
+        self.is_in_transaction.set(false);
+        self.run("ROLLBACK")
+    }
+
+    /// Subscribes to a channel, given as a quoted name. Behind a pool, [`Connection::await_news`] only pauses.
+    pub fn listen(&self, channel: &str) -> Result<()> {
+        if self.connected.is_pooled { Ok(()) } else { self.run(&format!("LISTEN {channel}")) }
+    }
+
+    /// Runs a statement without parameters or result, and without settings of its own.
     pub fn run(&self, statement: &str) -> Result<()> {
         let ran = self.runtime.block_on(self.connected.client.batch_execute(statement));
         ran.map_err(|error| fault::of_statement(error, &self.target))
@@ -79,7 +126,7 @@ impl Connection {
 
     /// Runs statements without parameters. Returns the first value that they select.
     pub fn script(&self, statements: &str) -> Result<Option<String>> {
-        let ran = self.runtime.block_on(self.connected.client.simple_query(statements));
+        let ran = self.runtime.block_on(self.connected.client.simple_query(&(self.settings() + statements)));
         let value = ran.map_err(|error| fault::of_statement(error, &self.target))?.into_iter().find_map(|message| {
             let SimpleQueryMessage::Row(row) = message else { return None };
             row.try_get(0).ok()?.map(str::to_owned)
@@ -89,12 +136,12 @@ impl Connection {
 
     /// Runs statements in a transaction, which is rolled back if they fail.
     pub fn transaction<T>(&self, statements: impl FnOnce() -> Result<T>) -> Result<T> {
-        self.run("BEGIN")?;
+        self.begin()?;
         match statements() {
-            Ok(value) => self.run("COMMIT").map(|()| value),
+            Ok(value) => self.commit().map(|()| value),
             Err(error) => {
                 // Return the original error, not one of the rollback.
-                let _ = self.run("ROLLBACK");
+                let _ = self.roll_back();
                 Err(error)
             }
         }
@@ -107,27 +154,36 @@ impl Connection {
         values: &[Value<'_>],
         mut found: impl FnMut(Record) -> Result<()>,
     ) -> Result<()> {
-        let failed = |error| fault::of_statement(error, &self.target);
-        let values = values.iter().map(|value| (value.as_sql(), value.sql_type()));
-        let begun = self.runtime.block_on(self.connected.client.query_typed_raw(statement, values));
-        let mut rows = std::pin::pin!(begun.map_err(failed)?);
-        // The callback may use the connection again, so call it outside the runtime.
-        while let Some(row) = self.runtime.block_on(rows.next()) {
-            found(Record(row.map_err(failed)?))?;
-        }
-        Ok(())
+        self.query(statement, values, &mut found).map(drop)
     }
 
     /// Runs a statement without result rows. Returns the number of rows that it wrote.
     pub fn affected(&self, statement: &str, values: &[Value<'_>]) -> Result<u64> {
+        self.query(statement, values, &mut |_| Ok(()))
+    }
+
+    /// Runs a statement, in a transaction of its own unless one is open. Returns the number of its rows.
+    fn query(&self, statement: &str, values: &[Value<'_>], found: &mut dyn FnMut(Record) -> Result<()>) -> Result<u64> {
         let failed = |error| fault::of_statement(error, &self.target);
+        let client = &self.connected.client;
+        let is_alone = !self.is_in_transaction.get();
+        let if_alone = async |statements: &str| if is_alone { client.batch_execute(statements).await } else { Ok(()) };
+        let begin = format!("BEGIN;{}", self.settings());
         let values = values.iter().map(|value| (value.as_sql(), value.sql_type()));
-        let ran = async {
-            let mut rows = std::pin::pin!(self.connected.client.query_typed_raw(statement, values).await?);
-            while rows.next().await.transpose()?.is_some() {}
-            Ok(rows.rows_affected().unwrap_or_default())
-        };
-        self.runtime.block_on(ran).map_err(failed)
+        // A request is sent when it is first polled. So all three take one round trip, and the server does not wait for
+        // the callback with its locks held.
+        let mut begun = std::pin::pin!(join(if_alone(&begin), client.query_typed_raw(statement, values)));
+        let mut committed = std::pin::pin!(if_alone("COMMIT"));
+        let begun_at_once = begun.as_mut().now_or_never();
+        let committed_at_once = committed.as_mut().now_or_never();
+        let (begun, rows) = begun_at_once.unwrap_or_else(|| self.runtime.block_on(begun));
+        let mut rows = std::pin::pin!(begun.and(rows).map_err(failed)?);
+        // The callback may use the connection again, so call it outside the runtime.
+        while let Some(row) = self.runtime.block_on(rows.next()) {
+            found(Record(row.map_err(failed)?))?;
+        }
+        committed_at_once.unwrap_or_else(|| self.runtime.block_on(committed)).map_err(failed)?;
+        Ok(rows.rows_affected().unwrap_or_default())
     }
 
     /// Returns all rows of a statement. Only for small results.

@@ -138,7 +138,7 @@ pub fn first_refused(connection: &Connection, events: &[New]) -> Option<usize> {
         connection.run("SAVEPOINT attempt")?;
         append(connection, events, None).map_err(|why| connection.run("ROLLBACK TO attempt").err().unwrap_or(why))
     };
-    connection.run("BEGIN").ok()?;
+    connection.begin().ok()?;
     while refused - taken > 1 {
         let middle = taken + (refused - taken) / 2;
         match attempt(&events[taken..middle]) {
@@ -148,7 +148,7 @@ pub fn first_refused(connection: &Connection, events: &[New]) -> Option<usize> {
     }
     // If the events are only refused at commit, none of them is at fault by itself.
     let is_refused = attempt(&events[taken..refused]).is_err();
-    connection.run("ROLLBACK").ok()?;
+    connection.roll_back().ok()?;
     is_refused.then_some(taken)
 }
 
@@ -217,7 +217,7 @@ pub fn read(
 
 /// Subscribes to notifications about a stream.
 pub fn listen(connection: &Connection, stream: &str) -> Result<()> {
-    connection.run(&format!("LISTEN {}", quoted(&format!("gundb_{stream}"))))
+    connection.listen(&quoted(&format!("gundb_{stream}")))
 }
 
 pub fn consume(
@@ -229,7 +229,7 @@ pub fn consume(
 ) -> Result<Next> {
     // Keep the transaction open until the events are processed. If the connection ends before, the position is rolled
     // back.
-    connection.run("BEGIN")?;
+    connection.begin()?;
     let name = Value::Text(consumer);
     let known = connection.rows("SELECT c.stream FROM gundb.consumer c WHERE c.name = $1", &[name])?;
     match known.first() {

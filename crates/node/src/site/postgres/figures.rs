@@ -8,7 +8,7 @@ use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
-use crate::site::postgres::connection::{Connection, Record, Value, parsed};
+use crate::site::postgres::connection::{Connection, Limits, Record, Value, parsed};
 use crate::site::{Figures, KnownSite, Pending};
 use crate::store::{Dismissal, Restamped};
 
@@ -91,9 +91,9 @@ pub fn health(connection: &Connection) -> Result<Vec<Finding>> {
 /// Returns statistics about a database. Queries them in groups, so that a locked table hides only some of them.
 pub fn figures(connection: &Connection) -> Result<Figures> {
     // Limits the wait for locks that gundb's own functions do not check beforehand.
-    connection.run("SET lock_timeout = '100ms'")?;
+    let before = connection.limits.replace(Limits { lock_timeout: Some("100ms"), ..connection.limits.get() });
     let figures = all_figures(connection);
-    connection.run("RESET lock_timeout")?;
+    connection.limits.set(before);
     figures
 }
 

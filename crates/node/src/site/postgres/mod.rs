@@ -51,7 +51,7 @@ use crate::site::{
 };
 use crate::store::{Appended, Dismissal, New, Restamped};
 use crate::view::{Change, Definition, Row, View};
-use connection::{Connection, Record, Value};
+use connection::{Connection, Limits, Record, Value};
 
 pub struct Database {
     connection: Connection,
@@ -71,8 +71,8 @@ impl Database {
     /// waits for a lock longer than 1 s.
     pub fn open_to_read(url: &str, role: Option<&str>) -> Result<Database> {
         let database = Database::open_as(url, role)?;
-        let limits = "SET default_transaction_read_only = on; SET statement_timeout = '5s'; SET lock_timeout = '1s'";
-        database.connection.run(limits)?;
+        let limits = Limits { is_read_only: true, statement_timeout: Some("5s"), lock_timeout: Some("1s") };
+        database.connection.limits.set(limits);
         Ok(database)
     }
 
@@ -198,7 +198,7 @@ impl Site for Database {
 
     fn consumed(&self, _consumer: &str, _stream: &str, _next: &Next) -> Result<()> {
         // The position moves in the transaction that returned the events.
-        self.connection.run("COMMIT")
+        self.connection.commit()
     }
 
     fn id_of(&self, dot: &Dot) -> Result<Uuid> {
