@@ -421,6 +421,7 @@ lint-workflows:
 	tests/lint/workflows.sh
 
 lint-sql:
+	tests/lint/sql-literals.sh
 	tests/lint/pgspot.sh
 
 lint-dependencies:

@@ -28,6 +28,11 @@ DECLARE
     why text;
     hint text;
 BEGIN
+    IF pg_is_in_recovery() AND check_health.name IN ('worker', 'peers', 'skew', 'reports') THEN
+        status := 'OK';
+        message := 'Does not apply to a standby, which exchanges no events. Check this on the primary.';
+        RETURN;
+    END IF;
     CASE check_health.name
     WHEN 'worker' THEN
         SELECT CASE WHEN s.worker THEN 'OK' ELSE 'WARNING' END,

@@ -2,6 +2,7 @@
 
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode};
+use crate::pg::wal;
 use pgrx::pg_sys::{self, Oid};
 use std::cell::Cell;
 use std::ffi::CString;
@@ -133,6 +134,12 @@ pub fn own_table(name: &str) -> Result<Option<Oid>> {
         pg_sys::get_relname_relid(text.as_ptr(), schema)
     };
     Ok((table != Oid::INVALID).then_some(table))
+}
+
+/// Runs `read`, a query of gundb's unlogged tables, as the extension's owner. A standby cannot read them, so there they
+/// count as empty.
+pub(super) fn read_unlogged<T: Default>(read: impl FnOnce() -> Result<T>) -> Result<T> {
+    if wal::is_in_recovery() { Ok(T::default()) } else { spi::as_owner(read) }
 }
 
 /// Returns the role that owns the extension.

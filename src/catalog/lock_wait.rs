@@ -237,7 +237,7 @@ fn holders() -> Result<HashMap<u32, Holder>> {
                l.relation, l.pid, l.granted, x.gid,
                CASE WHEN NOT l.granted THEN pg_catalog.array_to_string(pg_catalog.pg_blocking_pids(l.pid), ', ') END,
                pg_catalog.date_trunc('second', a.xact_start)::text, a.state = 'active',
-               pg_catalog.left(pg_catalog.regexp_replace(a.query, '\\s+', ' ', 'g'), 200)
+               pg_catalog.left(pg_catalog.regexp_replace(a.query, '[[:space:]]+', ' ', 'g'), 200)
           FROM pg_catalog.pg_lock_status() l
           LEFT JOIN pg_catalog.pg_stat_get_activity(NULL) a ON a.pid = l.pid
           LEFT JOIN pg_catalog.pg_prepared_xact() x

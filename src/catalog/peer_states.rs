@@ -2,7 +2,7 @@
 
 use crate::catalog::argument::{clock_arg, text_array_arg};
 use crate::catalog::contacts::{keep_contact, keeps_contacts, peer_records};
-use crate::catalog::{extension, peer_clocks};
+use crate::catalog::{extension, peer_clocks, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -227,7 +227,7 @@ pub fn held_by_peers() -> Result<Vec<PeerProgress>> {
     );
     let invited = if super::keeps_keys()? { invited } else { "" };
     let more = if keeps_contacts()? { "s.holds_more" } else { "NULL::gundb.clock" };
-    as_owner(|| {
+    read_unlogged(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
@@ -277,7 +277,7 @@ fn with_latest_clocks(links: Vec<(i64, PeerProgress)>) -> Vec<PeerProgress> {
 
 /// Returns whether everything was exchanged with a peer at some time after `moment`, in microseconds since 2000.
 pub fn was_synced_after(name: &str, moment: i64) -> Result<bool> {
-    as_owner(|| {
+    read_unlogged(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
@@ -317,11 +317,7 @@ pub struct InboundPeer {
 
 /// Returns the connecting sites with this name or uuid, most recent contact first.
 pub fn inbound_peers(name: &str) -> Result<Vec<InboundPeer>> {
-    // SAFETY: reads a flag. An unlogged table cannot be read on a standby.
-    if unsafe { pg_sys::RecoveryInProgress() } {
-        return Ok(Vec::new());
-    }
-    as_owner(|| {
+    read_unlogged(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(

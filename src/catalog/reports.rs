@@ -1,7 +1,7 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
 use super::peers::{ask, change};
-use crate::catalog::{keeps_contacts, own_table};
+use crate::catalog::{keeps_contacts, own_table, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
@@ -26,7 +26,7 @@ pub fn reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
         Some(HeldReport { site, bytes: row.bytes(2)?, credentials: row.bytes(3)?, made_ms, is_verified: row.bool(5)? })
     };
     let args = [arg::uuid(first.as_bytes()), arg::uuid(last.as_bytes())];
-    ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect()))
+    read_unlogged(|| ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect())))
 }
 
 /// Stores reports, and removes those that are too old.

@@ -270,7 +270,7 @@ pub fn detach_table(table: Oid) -> Result<()> {
         let rows = spi.run(
             "SELECT i.indexrelid::pg_catalog.regclass::text FROM pg_catalog.pg_index i
               WHERE i.indrelid = $1 AND i.indexprs IS NOT NULL
-                AND pg_catalog.pg_get_indexdef(i.indexrelid) LIKE '%(lane)::bigint%'",
+                AND pg_catalog.pg_get_indexdef(i.indexrelid) ~ '[(].?lane.?[)]::bigint'",
             &[arg::oid(table)],
             Mode::Write,
             0,

@@ -161,7 +161,7 @@ pub fn tracked_tables() -> Result<Vec<(Oid, String)>> {
     spi::connect(|spi| {
         let rows = spi.run(
             "SELECT t.tgrelid, pg_catalog.convert_from(
-                        pg_catalog.substr(t.tgargs, 1, position('\\x00'::pg_catalog.bytea IN t.tgargs) - 1), 'UTF8')
+                        pg_catalog.substr(t.tgargs, 1, position(pg_catalog.decode('00', 'hex') IN t.tgargs) - 1), 'UTF8')
                FROM pg_catalog.pg_trigger t WHERE t.tgfoid = $1 AND t.tgnargs > 0",
             &[arg::oid(function)],
             Mode::Latest,

@@ -58,7 +58,8 @@ pub fn clear_column_bases(stream: &str) -> Result<()> {
 
 /// Returns the error with which the worker's last attempt at a table has failed.
 pub fn table_failure(table: Oid) -> Result<Option<String>> {
-    Ok(run("SELECT message FROM gundb.table_failure WHERE relation = $1", &[arg::oid(table)], |row| row.text(1))?.pop())
+    let statement = "SELECT message FROM gundb.table_failure WHERE relation = $1";
+    super::read_unlogged(|| Ok(run(statement, &[arg::oid(table)], |row| row.text(1))?.pop()))
 }
 
 /// Records the outcome of the worker's attempt at a table. Writes nothing if it is the same as before.

@@ -113,7 +113,7 @@ pub fn create_invited_role(role: &str, verifier: &str, device: &str) -> Result<b
     let statement = format!(
         "SELECT '{purpose}', (SELECT coalesce(pg_catalog.shobj_description(oid, 'pg_authid'), '') FROM pg_catalog.pg_roles
                                WHERE rolname = $1),
-                (SELECT expires::text FROM gundb.invitation WHERE name = $2)"
+                (SELECT pg_catalog.to_json(expires) #>> '{{}}' FROM gundb.invitation WHERE name = $2)"
     );
     let [purpose, present, expires] = ask(|spi| {
         let rows = spi.run(&statement, &[arg::text(role), arg::text(device)], Mode::Read, 1)?;

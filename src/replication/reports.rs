@@ -110,8 +110,7 @@ fn disk(path: &CStr) -> Option<Disk> {
 /// Returns the reports of other sites, or an error that says who locks them.
 fn held() -> Result<Vec<HeldReport>> {
     monitoring::ensure_readable(&["report"])?;
-    // SAFETY: reads a flag. A standby cannot read unlogged tables.
-    if unsafe { pg_sys::RecoveryInProgress() } { Ok(Vec::new()) } else { catalog::reports(None) }
+    catalog::reports(None)
 }
 
 /// Passes the arguments of [`survey`] to `f`. A database that is no site yet has the nil UUID.

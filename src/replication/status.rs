@@ -45,10 +45,6 @@ const LAG_TABLES: [&str; 6] = ["peer", "peer_grant", "peer_state", "trust_note",
 
 /// Returns the lags of all peers, without waiting long for a lock.
 fn lags_of_peers() -> Result<Vec<PeerLags>> {
-    // SAFETY: reads a flag. A standby does not know what peers hold.
-    if unsafe { pg_sys::RecoveryInProgress() } {
-        return Ok(Vec::new());
-    }
     let peers = catalog::held_by_peers()?;
     if peers.is_empty() {
         return Ok(Vec::new());

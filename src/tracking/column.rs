@@ -3,6 +3,7 @@
 //! Unsafe: catalog caches.
 
 use crate::pg::relation::attribute;
+use crate::tracking::pinned;
 use gundb_core::Json;
 use pgrx::pg_sys::{self, Oid};
 use std::ffi::CStr;
@@ -54,6 +55,8 @@ impl Column {
     pub fn of(attribute: &pg_sys::FormData_pg_attribute, name: String, property: String) -> Column {
         let (kind, place) = (attribute.atttypid, attribute.attnum as usize - 1);
         let (mut output, mut modifier, mut category) = (Oid::INVALID, attribute.atttypmod, 0);
+        // Sites compare the names of types.
+        let _pinned = pinned::Settings::pin();
         // SAFETY: catalog cache lookups; the name is a NUL-terminated copy.
         let (base, type_name) = unsafe {
             pg_sys::getTypeOutputInfo(kind, &mut output, &mut false);

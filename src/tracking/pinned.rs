@@ -18,6 +18,7 @@ pub struct Settings {
     bytea: core::ffi::c_int,
     timezone: *mut pg_sys::pg_tz,
     array_nulls: bool,
+    quotes_all: bool,
     xml: core::ffi::c_int,
 }
 
@@ -37,6 +38,7 @@ impl Settings {
                 bytea: bytea_output,
                 timezone: pg_sys::session_timezone,
                 array_nulls: pg_sys::Array_nulls,
+                quotes_all: pg_sys::quote_all_identifiers,
                 xml: xmloption,
             };
             pg_sys::DateStyle = pg_sys::USE_ISO_DATES as i32;
@@ -46,6 +48,7 @@ impl Settings {
             bytea_output = 1;
             pg_sys::session_timezone = UTC.with(|zone| *zone);
             pg_sys::Array_nulls = true;
+            pg_sys::quote_all_identifiers = false;
             xmloption = pg_sys::XmlOptionType::XMLOPTION_CONTENT as _;
             pinned
         }
@@ -62,6 +65,7 @@ impl Drop for Settings {
             bytea_output = self.bytea;
             pg_sys::session_timezone = self.timezone;
             pg_sys::Array_nulls = self.array_nulls;
+            pg_sys::quote_all_identifiers = self.quotes_all;
             xmloption = self.xml;
         }
     }
