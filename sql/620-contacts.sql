@@ -14,11 +14,17 @@ CREATE TABLE gundb.contact (
     PRIMARY KEY (name, role)
 );
 COMMENT ON TABLE gundb.contact IS
-    'The part of gundb.peer_state that survives a crash and a dump. last_contact may be ten minutes behind. To read it, '
+    'The part of gundb.peer_state that survives a crash and a dump. last_contact may be 25 minutes behind. To read it, '
     'query gundb.peer_status.';
 COMMENT ON COLUMN gundb.contact.hello_ms IS
     'Time in the last hello that a courier has brought, by the peer''s clock. Reading it again is no sign of life.';
 SELECT pg_catalog.pg_extension_config_dump('gundb.contact', '');
+
+CREATE FUNCTION gundb.sign_of_life(name text, role text, pid integer) RETURNS timestamptz
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_sign_of_life';
+COMMENT ON FUNCTION gundb.sign_of_life(text, text, integer) IS
+    'Returns the last contact for a row of gundb.peer_state from shared memory. While nothing else changes, the row is '
+    'written only every 15 minutes.';
 
 CREATE TABLE gundb.expected_contact (
     name   text        PRIMARY KEY,

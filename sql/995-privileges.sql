@@ -18,7 +18,7 @@ DECLARE
         guard, guard_view, import_bundle, import_sealed_bundle, invite, join, known_streams, maintain, new_identity,
         note_peer, once, pause_peer, recovery_code, reset, restamp, restamp_events, restore_revoked, resume_peer,
         retire_site, review_conflicts, revoke_peer, revoke_site, revoked_events, served_peers, session_greet,
-        set_peer_secret, set_retention, set_site_name, site_key, stamp, sync_now, take_back_events, take_over,
+        set_peer_secret, set_retention, set_site_name, sign_of_life, site_key, stamp, sync_now, take_back_events, take_over,
         track_schema, track_table, track_table_with, uninstall, untrack_table, write_events}';
     monitor_functions CONSTANT name[] := '{
         adoptions, check_health, clock_figures, disk_free, health_checks, ignored_events, judge_health, judge_keys,

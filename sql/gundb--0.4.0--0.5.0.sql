@@ -17,6 +17,11 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 500-past.sql id_conflicts
 
+-- include 620-contacts.sql sign_of_life
+COMMENT ON TABLE gundb.contact IS
+    'The part of gundb.peer_state that survives a crash and a dump. last_contact may be 25 minutes behind. To read it, '
+    'query gundb.peer_status.';
+
 -- replace 630-flush.sql
 
 -- replace 930-health.sql

@@ -2,7 +2,7 @@
 //! are expected (`gundb.expected_contact`).
 
 use super::peers::{ask, change};
-use crate::catalog::own_table;
+use crate::catalog::{has_function, own_table};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::sync::message::Hello;
@@ -12,18 +12,35 @@ pub fn keeps_contacts() -> Result<bool> {
     Ok(own_table("contact")?.is_some())
 }
 
+/// Returns false for an extension before 0.5.0, whose queries know only the table.
+pub(super) fn reads_signs_of_life() -> bool {
+    has_function(c"sign_of_life")
+}
+
+/// Returns the expression for the last contact of the peer in a row `s` of `gundb.peer_state`.
+fn last_contact() -> &'static str {
+    match reads_signs_of_life() {
+        true => {
+            "CASE WHEN s.last_contact IS NOT NULL THEN coalesce(gundb.sign_of_life(s.name, s.role, s.pid), s.last_contact) END"
+        }
+        false => "s.last_contact",
+    }
+}
+
 /// Returns `gundb.peer_state` for a FROM clause, completed by what a crash or a restore has taken from it.
-pub fn peer_records() -> Result<&'static str> {
-    let completed =
+pub fn peer_records() -> Result<String> {
+    let last_contact = last_contact();
+    let completed = format!(
         "(SELECT name, role, coalesce(s.site, c.site) AS site, coalesce(s.site_name, c.site_name) AS site_name,
                              coalesce(s.software, c.software) AS software,
                              coalesce(s.state, CASE WHEN role <> '' THEN 'gone' END) AS state,
                              coalesce(s.since, CASE WHEN role <> '' THEN c.last_contact END) AS since,
-                             coalesce(s.last_contact, c.last_contact) AS last_contact,
+                             coalesce({last_contact}, c.last_contact) AS last_contact,
                              s.lost, s.last_error, s.last_error_at, s.events_sent, s.bytes_sent, s.events_received,
                              s.bytes_received, s.round_trip_ms, s.skew_ms, s.pid, s.paused_since, s.paused_reason
-                        FROM gundb.peer_state s FULL JOIN gundb.contact c USING (name, role))";
-    Ok(if keeps_contacts()? { completed } else { "gundb.peer_state" })
+                        FROM gundb.peer_state s FULL JOIN gundb.contact c USING (name, role))"
+    );
+    Ok(if keeps_contacts()? { completed } else { "gundb.peer_state".to_owned() })
 }
 
 /// Copies a peer's last contact from `gundb.peer_state`, at most every ten minutes unless the peer has changed.
@@ -93,12 +110,15 @@ pub struct OpenSession {
 
 /// Returns the open sessions, except those of `gundb run`, which asks for signs of life itself.
 pub fn open_sessions() -> Result<Vec<OpenSession>> {
-    let statement = "SELECT p.name, abs(date_part('epoch', clock_timestamp() - s.last_contact) * 1000)::bigint,
+    let last_contact = last_contact();
+    let statement = &format!(
+        "SELECT p.name, abs(date_part('epoch', clock_timestamp() - {last_contact}) * 1000)::bigint,
                             (SELECT (date_part('epoch', min(e.within)) * 1000)::bigint FROM gundb.expected_contact e
                               WHERE e.name IN (s.name, s.site_name))
                        FROM gundb.peer_state s LEFT JOIN gundb.peer p ON p.name = s.name AND s.role = ''
                       WHERE s.state = 'connected' AND (s.role <> '' OR p.url LIKE 'postgres%')
-                        AND s.pid IN (SELECT a.pid FROM pg_stat_get_activity(NULL) a)";
+                        AND s.pid IN (SELECT a.pid FROM pg_stat_get_activity(NULL) a)"
+    );
     let session = |row: Row| {
         Some(OpenSession { dialled: row.text(1), silence_ms: millis(&row, 2)?, expected_ms: millis(&row, 3) })
     };

@@ -3,9 +3,9 @@
 use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode};
 use crate::pg::wal;
-use pgrx::pg_sys::{self, Oid};
+use pgrx::pg_sys::{self, Datum, Oid};
 use std::cell::Cell;
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 
 /// Constants of an installed extension.
 #[derive(Clone, Copy)]
@@ -134,6 +134,22 @@ pub fn own_table(name: &str) -> Result<Option<Oid>> {
         pg_sys::get_relname_relid(text.as_ptr(), schema)
     };
     Ok((table != Oid::INVALID).then_some(table))
+}
+
+/// Returns true if gundb has a function of this name; not before ALTER EXTENSION UPDATE, if it is new.
+pub fn has_function(name: &CStr) -> bool {
+    // SAFETY: catalog cache lookups; the list is released once it has been read.
+    unsafe {
+        let schema = pg_sys::get_namespace_oid(c"gundb".as_ptr(), true);
+        let cache = pg_sys::SysCacheIdentifier::PROCNAMEARGSNSP as i32;
+        let list = pg_sys::SearchSysCacheList(cache, 1, name.as_ptr().into(), Datum::null(), Datum::null());
+        let is_own = |member: &*mut pg_sys::CatCTup| {
+            (*pg_sys::GETSTRUCT(&raw mut (**member).tuple).cast::<pg_sys::FormData_pg_proc>()).pronamespace == schema
+        };
+        let exists = (*list).members.as_slice((*list).n_members as usize).iter().any(is_own);
+        pg_sys::ReleaseCatCacheList(list);
+        exists
+    }
 }
 
 /// Runs `read`, a query of gundb's unlogged tables, as the extension's owner. A standby cannot read them, so there they

@@ -43,6 +43,7 @@ mod secrets;
 mod self_check;
 mod shared_views;
 mod signatures;
+mod signs_of_life;
 mod staged;
 mod streams;
 mod tables;
@@ -102,6 +103,7 @@ pub use secrets::{
 pub use self_check::*;
 pub use shared_views::*;
 pub use signatures::*;
+pub use signs_of_life::*;
 pub use staged::*;
 pub use streams::*;
 pub use tables::*;

@@ -13,7 +13,7 @@ pub struct Monitored {
 impl Monitored {
     /// Returns the query with the peers that `gundb.peer_state` has lost in a crash or a restore.
     pub fn with_contacts(&self) -> Result<String> {
-        Ok(self.statement.replace("gundb.peer_state", peer_records()?))
+        Ok(self.statement.replace("gundb.peer_state", &peer_records()?))
     }
 
     /// Returns the query for only the first columns, under these names.

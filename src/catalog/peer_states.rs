@@ -85,8 +85,8 @@ impl PeerFilters {
     }
 }
 
-/// Updates the status of a peer.
-pub fn update_peer_status(note: &PeerStatusUpdate) -> Result<()> {
+/// Writes the status of a peer.
+pub(super) fn write_peer_status(note: &PeerStatusUpdate) -> Result<()> {
     let clock_type = extension()?.clock_type;
     let is_current = keeps_contacts()?;
     let large = note.holds.as_ref().filter(|holds| is_current && peer_clocks::is_large(holds));

@@ -5,11 +5,15 @@ use crate::catalog::{keeps_contacts, own_table, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
+use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
 use gundb_core::SiteId;
-use gundb_core::report::{Alert, HeldReport, KEPT_MS, Link};
+use gundb_core::report::{Alert, HeldReport, KEPT_MS, Link, Report};
 use pgrx::pg_sys;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
+
+/// Longest time for which the reports of a site whose condition stays the same are kept only in shared memory.
+const STORE_EVERY_MS: u64 = 3_600_000;
 
 /// Returns false for an extension before 0.3.4, which keeps no reports.
 pub fn keeps_reports() -> Result<bool> {
@@ -18,6 +22,15 @@ pub fn keeps_reports() -> Result<bool> {
 
 /// Returns the report of one site, or of all.
 pub fn reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
+    let refreshed = |stored: HeldReport| {
+        let Some(newer) = REPORTS.get((stored.site, stored.made_ms)) else { return stored };
+        let (bytes, credentials) = newer.bytes[..newer.end].split_at(newer.report_end);
+        HeldReport { bytes: bytes.to_vec(), credentials: credentials.to_vec(), made_ms: newer.made_ms, ..stored }
+    };
+    Ok(stored_reports(site)?.into_iter().map(refreshed).collect())
+}
+
+fn stored_reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
     let statement = "SELECT site, report, credentials, (date_part('epoch', made) * 1000)::bigint, is_verified
                        FROM gundb.report WHERE site BETWEEN $1 AND $2";
     let (first, last) = site.map_or((Uuid::nil(), Uuid::max()), |site| (site.0, site.0));
@@ -29,8 +42,38 @@ pub fn reports(site: Option<SiteId>) -> Result<Vec<HeldReport>> {
     read_unlogged(|| ask(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(of_row).collect())))
 }
 
+/// Keeps reports. Returns true if one of them tells of a change in its site's condition.
+pub fn put_reports(reports: &[HeldReport]) -> Result<bool> {
+    let condition =
+        |held: &HeldReport| (Report::decode(&held.bytes).map(|report| report.condition()), held.is_verified);
+    let mut has_changed = false;
+    let mut to_store = Vec::new();
+    for report in reports {
+        let alike = stored_reports(Some(report.site))?.pop().filter(|stored| condition(stored) == condition(report));
+        has_changed |= alike.is_none();
+        if !alike.is_some_and(|stored| refresh(&stored, report)) {
+            to_store.push(report);
+        }
+    }
+    if !to_store.is_empty() {
+        store_reports(&to_store)?;
+    }
+    Ok(has_changed)
+}
+
+/// Puts a report into shared memory, in the place of a stored one. Returns false if it must be stored instead.
+fn refresh(stored: &HeldReport, HeldReport { bytes: report, credentials, made_ms, .. }: &HeldReport) -> bool {
+    let end = report.len() + credentials.len();
+    if end > REPORT_BYTES_MAX || made_ms.abs_diff(stored.made_ms) > STORE_EVERY_MS {
+        return false;
+    }
+    let mut newer = unwritten::Report { made_ms: *made_ms, bytes: [0; _], report_end: report.len(), end };
+    newer.bytes[..end].copy_from_slice(&[report.as_slice(), credentials].concat());
+    REPORTS.put((stored.site, stored.made_ms), newer)
+}
+
 /// Stores reports, and removes those that are too old.
-pub fn put_reports(reports: &[HeldReport]) -> Result<()> {
+fn store_reports(reports: &[&HeldReport]) -> Result<()> {
     let statement = "INSERT INTO gundb.report VALUES ($1, $2, $3, to_timestamp($4 / 1000.0), $5)
                          ON CONFLICT (site) DO UPDATE SET report = $2, credentials = $3, made = excluded.made, is_verified = $5";
     let bytea = |bytes: &[u8]| arg::of(pg_sys::BYTEAOID, Some(varlena(bytes)));

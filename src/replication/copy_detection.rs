@@ -125,7 +125,12 @@ sql_function! {
         let Some((site, run)) = decode_question(call.required(call.bytes(0), "question")?) else {
             return Err(Error::new(state::INVALID_BINARY, "invalid question about a site's sessions").into());
         };
-        Ok(datum::varlena(&encode_answer(catalog::has_other_session(site, run)?)))
+        let is_open = catalog::has_other_session(site, run)?;
+        if is_open {
+            // An idle connection to a dead machine ends in time only if something is sent on it.
+            shared::database()?.ask_sync();
+        }
+        Ok(datum::varlena(&encode_answer(is_open)))
     }
 }
 

@@ -21,6 +21,8 @@ use std::rc::Rc;
 pub const CHANNEL: &CStr = c"gundb";
 /// Channel that tells peers which do not listen on [`CHANNEL`] of everything but new events.
 pub const PEERS_CHANNEL: &CStr = c"gundb.peers";
+/// Channel that tells the peers which get reports that one has changed.
+pub const REPORTS_CHANNEL: &CStr = c"reports.gundb";
 
 /// Maximum streams on whose channels a session listens. PostgreSQL compares each notification with all of them.
 const STREAMS_MAX: usize = 100;
@@ -50,13 +52,17 @@ pub struct Listening {
 
 impl Listening {
     /// Takes over the channels that the peer, or an earlier session of this connection, listens on.
-    pub fn begin(flow: Flow, bound: Vec<String>) -> Result<Listening> {
+    pub fn begin(flow: Flow, bound: Vec<String>, gets_reports: bool) -> Result<Listening> {
         let mut channels: BTreeSet<CString> = spi::connect(|spi| {
             let rows = spi.run("SELECT pg_listening_channels()", &[], Mode::Read, 0)?;
             Ok(rows.iter().filter_map(|row| CString::new(row.text(1)?).ok()).collect())
         })?;
         let is_narrowed = channels.contains(PEERS_CHANNEL);
         channels.retain(|channel| **channel == *CHANNEL || is_narrowed && channel.to_bytes().starts_with(b"gundb"));
+        if gets_reports && !channels.is_empty() {
+            // SAFETY: a constant.
+            try_pg(|| unsafe { Async_Listen(REPORTS_CHANNEL.as_ptr()) })?;
+        }
         Ok(Listening { flow, bound, channels, streams: None })
     }
 

@@ -13,6 +13,7 @@ use crate::pg::{spi, subtransaction};
 use crate::replication::keyring;
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
+use crate::state::{shared, transaction};
 use crate::trust::status;
 use crate::{catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
@@ -38,7 +39,16 @@ impl Reporter<Failure> for Database {
             let (alert, checks) = if_possible(self_check::results::for_report)?;
             Ok(Report { alerts: catalog::alerts()?.into_iter().chain(alert).collect(), checks, ..own })
         };
-        if_possible(|| site_and_name()?.map(|site| with_findings(own(site)?)).transpose())
+        let report = if_possible(|| site_and_name()?.map(|site| with_findings(own(site)?)).transpose())?;
+        let database = shared::database()?;
+        if let Some(condition) = report.as_ref().map(Report::condition) {
+            database.callers.lock().note_condition(condition);
+        }
+        if transaction::with(|t| t.in_session) {
+            let now_ms = run::now_ms();
+            database.callers.lock().asked_ms = Some(now_ms);
+        }
+        Ok(report)
     }
 
     fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>> {
@@ -46,7 +56,9 @@ impl Reporter<Failure> for Database {
     }
 
     fn keep_reports(&self, reports: &[HeldReport]) -> Result<()> {
-        if_possible(|| catalog::put_reports(reports))
+        let has_changed = if_possible(|| catalog::put_reports(reports))?;
+        shared::database()?.callers.lock().have_news |= has_changed;
+        Ok(())
     }
 
     fn known_keys(&self) -> Result<BTreeMap<SiteId, Key>> {
@@ -85,7 +97,17 @@ fn own((site, name): (SiteId, String)) -> Result<Report> {
     monitoring::ensure_readable(catalog::LINK_TABLES)?;
     let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
     let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
-    Ok(Report { site, name, software, now_ms: run::now_ms(), disk, alerts: Vec::new(), peers, checks: Vec::new() })
+    Ok(Report {
+        site,
+        name,
+        software,
+        now_ms: run::now_ms(),
+        disk,
+        alerts: Vec::new(),
+        peers,
+        checks: Vec::new(),
+        announces: true,
+    })
 }
 
 sql_function! {

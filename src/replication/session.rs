@@ -220,8 +220,9 @@ impl PeerSession {
             PeerKind::Gateway(name) => name.clone(),
         };
         let flow = Flow { push: mine.push.clone(), pull: theirs.pull.clone() };
-        let listening =
-            matches!(kind, PeerKind::Inbound(..)).then(|| Listening::begin(flow, bound.clone())).transpose()?;
+        let listening = matches!(kind, PeerKind::Inbound(..))
+            .then(|| Listening::begin(flow, bound.clone(), mine.accept == Accept::Any))
+            .transpose()?;
         let mut server = ServerSession::new(&buffer_owner, configuration, incoming::limits());
         server
             .begin(&mine, theirs.clone())
@@ -446,6 +447,7 @@ fn greet<T>(
     discard();
     let peer = gateway::peer(call.required(call.text(0), "peer")?)?;
     settings::pin_all_transactions();
+    shared::database()?.note_caller();
     let (generation, removals) = (shared::database()?.peers_generation(), shared::database()?.removals());
     let configuration = as_owner(|| {
         catalog::ensure_system_table()?;
@@ -467,6 +469,7 @@ fn greet<T>(
 /// `begin` returns with it.
 fn start<T>(call: Call, begin: impl FnOnce(&[u8]) -> Result<(Option<PeerSession>, T)>) -> Result<T> {
     settings::pin();
+    shared::database()?.note_caller();
     monitoring::ensure_exchangeable()?;
     let (session, value) = begin(given(call, "hello")?)?;
     transaction::with(|t| t.in_session = true);

@@ -17,10 +17,10 @@ const PINNED: [(&CStr, &CStr); 12] = [
     (c"default_transaction_read_only", c"off"),
     (c"default_transaction_isolation", c"read committed"),
     (c"session_replication_role", c"origin"),
-    // Detects the death of a peer's machine within 25 s, even on an idle connection. Until then its session looks alive
-    // to a copy that is to replace it.
-    (c"tcp_keepalives_idle", c"10"),
-    (c"tcp_keepalives_interval", c"5"),
+    // Detects the death of a peer's machine within 25 s of sending anything. A peer that lives pings each minute, so
+    // these probes cost its line nothing.
+    (c"tcp_keepalives_idle", c"75"),
+    (c"tcp_keepalives_interval", c"10"),
     (c"tcp_keepalives_count", c"3"),
     (c"tcp_user_timeout", c"25000"),
 ];

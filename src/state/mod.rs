@@ -3,7 +3,7 @@
 //! | file | lifetime |
 //! |---|---|
 //! | `shared`, `mailbox`, `writers`, `preload` | from start to stop of the server, in shared memory |
-//! | `lane_heads`, `last_writers`, `change_log`, `promises` | the same |
+//! | `lane_heads`, `last_writers`, `change_log`, `promises`, `callers`, `unwritten` | the same |
 //! | `transaction`, `changes`, `event_cache` | a transaction |
 //! | `appending`, `drop_permission` | a statement |
 //! | `stream` | until a stream's table changes |
@@ -13,6 +13,7 @@
 //! | `deferred` | flags that say whether deferred work may exist |
 
 pub mod appending;
+pub mod callers;
 pub mod change_log;
 pub mod changes;
 pub mod deferred;
@@ -29,4 +30,5 @@ pub mod promises;
 pub mod shared;
 pub mod stream;
 pub mod transaction;
+pub mod unwritten;
 pub mod writers;

@@ -9,11 +9,12 @@
 use crate::error::{Error, Result, state};
 use crate::pg::spinlock::SpinLock;
 use crate::settings;
+use crate::state::callers::Callers;
 use crate::state::deferred::{DeferredFlag, DeferredWork};
 use crate::state::mailbox::{Mailbox, ShortText};
 use crate::state::promises::Promises;
 use crate::state::writers::{self, Target};
-use crate::state::{change_log, lane_heads, last_writers, preload};
+use crate::state::{change_log, lane_heads, last_writers, preload, unwritten};
 use crate::view::cost::Costs;
 use gundb_core::epochs::EpochNumbers;
 use gundb_core::{Hlc, SiteId};
@@ -21,7 +22,7 @@ use gundb_trust::Key;
 use pgrx::pg_sys;
 use pgrx::prelude::*;
 use std::ffi::CStr;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering, fence};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicPtr, AtomicU32, Ordering, fence};
 use uuid::Uuid;
 
 /// Maximum streams in the list for the worker; beyond that it checks all streams. A busy worker looks every 20 ms, so
@@ -65,11 +66,14 @@ pub struct Database {
     syncs_asked: AtomicU32,
     /// The same, counted before a request reads the clock.
     syncs_begun: AtomicU32,
+    /// Time of the last such request.
+    last_sync_asked: AtomicI64,
     comparisons: SpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
     flushes: SpinLock<Mailbox<ShortText<63>, COMPARISONS_MAX>>,
     offences: SpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
     refused_keys: SpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
     refusals: SpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
+    pub callers: SpinLock<Callers>,
     pub promises: SpinLock<Promises>,
     /// Flag for deferred view updates.
     late: DeferredFlag,
@@ -250,7 +254,7 @@ unsafe extern "C-unwind" fn request() {
         if let Some(previous) = PREVIOUS_REQUEST {
             previous();
         }
-        let arrays = writers::bytes() + lane_heads::bytes() + last_writers::bytes();
+        let arrays = writers::bytes() + lane_heads::bytes() + last_writers::bytes() + unwritten::bytes();
         pg_sys::RequestAddinShmemSpace(bytes(settings::max_databases()) + arrays);
         pg_sys::RequestNamedLWLockTranche(NAME.as_ptr(), 1);
         change_log::request();
@@ -294,11 +298,13 @@ unsafe extern "C-unwind" fn startup() {
                     removals: AtomicU32::new(0),
                     syncs_asked: AtomicU32::new(0),
                     syncs_begun: AtomicU32::new(0),
+                    last_sync_asked: AtomicI64::new(0),
                     comparisons: SpinLock::new(Mailbox::EMPTY),
                     flushes: SpinLock::new(Mailbox::EMPTY),
                     offences: SpinLock::new(Mailbox::EMPTY),
                     refused_keys: SpinLock::new(Mailbox::EMPTY),
                     refusals: SpinLock::new(Mailbox::EMPTY),
+                    callers: SpinLock::new(Callers::default()),
                     promises: SpinLock::new(Promises::default()),
                     late: DeferredFlag::unknown(),
                     late_rows: DeferredFlag::unknown(),
@@ -313,6 +319,7 @@ unsafe extern "C-unwind" fn startup() {
         writers::attach();
         lane_heads::attach();
         last_writers::attach();
+        unwritten::attach();
         change_log::attach();
         let lock = &raw mut (*pg_sys::GetNamedLWLockTranche(NAME.as_ptr())).lock;
         *MEMORY.0.get() = Some(Memory { databases, count, lock, launcher, costs });
@@ -463,6 +470,7 @@ pub fn release_database(oid: pg_sys::Oid) {
         slot.refused_keys.lock().take();
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
+        *slot.callers.lock() = Callers::default();
         *slot.promises.lock() = Promises::default();
         slot.late.reset();
         slot.late_rows.reset();
@@ -715,9 +723,22 @@ impl Database {
         self.syncs_begun.fetch_add(1, Ordering::SeqCst);
         // SAFETY: reads the clock.
         let asked = unsafe { pg_sys::GetCurrentTimestamp() };
+        self.last_sync_asked.fetch_max(asked, Ordering::SeqCst);
         self.syncs_asked.fetch_add(1, Ordering::AcqRel);
         self.call_worker();
         asked
+    }
+
+    /// Tells the worker that another process serves a session.
+    pub fn note_caller(&self) {
+        let is_first = !core::mem::replace(&mut self.callers.lock().exist, true);
+        if is_first {
+            self.call_worker();
+        }
+    }
+
+    pub fn last_sync_asked(&self) -> i64 {
+        self.last_sync_asked.load(Ordering::SeqCst)
     }
 
     /// Returns the time, unless there are later requests than `taken`, which is from [`Database::syncs_asked`].

@@ -19,6 +19,7 @@
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
+//! | `callers` | duties for the sites that dial this one |
 //! | `probes` | signs of life of idle sessions |
 //! | `compare` | comparisons with a peer |
 //! | `copy_detection` | asking peers whether another copy of this site is running |
@@ -32,6 +33,7 @@
 //!
 //! Unsafe: background workers.
 
+mod callers;
 mod chore;
 mod compare;
 mod connection;
@@ -174,6 +176,7 @@ fn work(mine: &Database) -> Result<bool> {
     let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     let mut probes = probes::Probes::default();
+    let mut callers = callers::Callers::new(Instant::now());
     let mut waiting_tables = waiting_tables::WaitingTables::default();
     // Commits wake nobody while there is no worker, and the previous worker may have ended with unsent news.
     let (mut is_first, mut tell_at) = (true, Instant::now());
@@ -220,6 +223,7 @@ fn work(mine: &Database) -> Result<bool> {
         let tidy_in = tidy_in.min(retention.run_due()?);
         let revocations_in = revocations.run_due(mine)?;
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
+        let callers_in = callers.run_due(mine, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
@@ -228,7 +232,8 @@ fn work(mine: &Database) -> Result<bool> {
         let figures = event_loop::report_figures()?;
         let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
         let wakes = own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(orders_in), Some(tidy_in)]);
-        if !event_loop::wait(wakes.chain([tables_in, Some(probes_in)]).flatten().min(), peers.descriptor())? {
+        if !event_loop::wait(wakes.chain([tables_in, callers_in, Some(probes_in)]).flatten().min(), peers.descriptor())?
+        {
             return Ok(false);
         }
     }

@@ -8,7 +8,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::{self, try_pg};
-use crate::replication::listening::{CHANNEL, PEERS_CHANNEL, channel_of};
+use crate::replication::listening::{CHANNEL, PEERS_CHANNEL, REPORTS_CHANNEL, channel_of};
 use crate::worker::event_loop::uptime_ms;
 use crate::worker::transaction::transaction;
 use core::ffi::{CStr, c_char};
@@ -44,6 +44,11 @@ impl Notices {
     /// Adds a notification for all peers and for `gundb run`.
     pub fn add(&mut self, payload: &CStr) {
         self.unsent.extend([(CHANNEL.to_owned(), payload.to_owned()), (PEERS_CHANNEL.to_owned(), CString::default())]);
+    }
+
+    /// Adds a notification for the peers that get reports.
+    pub fn add_reports(&mut self) {
+        self.unsent.insert((REPORTS_CHANNEL.to_owned(), CString::default()));
     }
 
     /// Adds notifications of new events in these streams. `pushed_to` is the backend that has received them all.

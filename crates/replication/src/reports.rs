@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use gundb_core::SiteId;
 use gundb_core::bundle::SignedReport;
-use gundb_core::report::{HeldReport, KEPT_MS, REPEAT_MS, Report};
+use gundb_core::report::{HeldReport, KEPT_MS, REPEAT_MS, Report, probe_after_ms};
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_trust::Key;
 
@@ -16,6 +16,8 @@ use crate::Store;
 
 /// Interval at which the client of a session sends new reports, and asks for the server's.
 pub const EVERY_MS: u64 = 10_000;
+/// Interval at which it asks a server that announces its new reports. The call is a sign of life for both.
+pub const AT_REST_MS: u64 = REPEAT_MS / 3;
 /// Maximum reports and bytes in one message. The others go with the next.
 const REPORTS_MAX: usize = 1_000;
 const BYTES_MAX: usize = 512 << 10;
@@ -65,9 +67,16 @@ pub(crate) struct SentReports {
     others: BTreeMap<SiteId, Vec<u8>>,
     /// Beginning and length of the time in which it is told nothing.
     rest: Option<(u64, u64)>,
+    /// Time for which the peer need not be asked, by its last report.
+    patience_ms: u64,
 }
 
 impl SentReports {
+    /// Returns the time for which the peer need not be asked for reports, unless it says that it has news.
+    pub fn patience_ms(&self) -> u64 {
+        self.patience_ms
+    }
+
     /// Returns the reports that the peer lacks and takes, and counts them as sent.
     pub fn news<S: Store + ?Sized>(
         &mut self,
@@ -85,8 +94,9 @@ impl SentReports {
             bytes = report.encode().len();
             report.peers.retain(|_| peer.accept == Accept::Any);
             let substance = report.substance();
-            let is_known =
-                self.own.is_some_and(|(said, at_ms)| said == substance && now_ms.abs_diff(at_ms) < REPEAT_MS);
+            let is_known = self
+                .own
+                .is_some_and(|(said, at_ms)| said == substance && now_ms.abs_diff(at_ms) < REPEAT_MS - EVERY_MS / 2);
             if !is_known && let Some(keys) = store.own_keys()? {
                 let bytes = report.encode();
                 news.push(SignedReport { credentials: gundb_trust::report::sign(&keys, &bytes), bytes, age_ms: 0 });
@@ -127,6 +137,12 @@ impl SentReports {
             return Ok(());
         }
         let (now_ms, own) = (reporter.now_ms(), store.identity()?.site);
+        if let Some((report, _)) = reports.iter().find(|(report, _)| report.site == peer && report.announces) {
+            // Calling in time spares the peer its request for a sign of life, which costs a database a commit.
+            let links = report.peers.iter().filter(|link| link.site == Some(own.0));
+            let expected_ms = links.filter_map(|link| link.expected_ms).min();
+            self.patience_ms = probe_after_ms(expected_ms).saturating_sub(EVERY_MS).min(AT_REST_MS);
+        }
         let are_relayed = reports.iter().any(|(report, _)| report.site != peer);
         let held = reporter.held_reports((!are_relayed).then_some(peer))?;
         let held: BTreeMap<_, _> = held.iter().map(|one| (one.site, one)).collect();

@@ -54,6 +54,9 @@ pub struct Report {
     /// Digests of some of its tracked tables and views.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<Check>,
+    /// True if it tells the sites that dial it when it has new reports, so that they need to ask only seldom.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub announces: bool,
 }
 
 /// Size of a file system.
@@ -172,11 +175,19 @@ impl Report {
     /// Returns a hash of what a person or another site would act on. Figures that merely move do not count.
     pub fn substance(&self) -> [u8; 32] {
         let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, &alert.status)).collect();
-        let mut peers: Vec<_> =
-            self.peers.iter().map(|link| (&link.name, judge_peer(link), &link.error, link.is_skewed())).collect();
+        let mut peers: Vec<_> = self
+            .peers
+            .iter()
+            .map(|link| (&link.name, judge_peer(link), &link.error, link.is_skewed(), link.expected_ms))
+            .collect();
         peers.sort();
         let substance = (&self.name, &self.software, self.disk.map(Disk::status), alerts, peers, &self.checks);
         blake3::hash(format!("{substance:?}").as_bytes()).into()
+    }
+
+    /// Like [`Report::substance`], without the digests, which take turns at a site with many tables.
+    pub fn condition(&self) -> [u8; 32] {
+        Report { checks: Vec::new(), ..self.clone() }.substance()
     }
 
     /// Returns true if this report replaces one that was made at `earlier_ms` by the same author's clock. A report from

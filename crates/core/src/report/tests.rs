@@ -28,6 +28,7 @@ fn report(name: &str, peers: Vec<Link>) -> Report {
         alerts: Vec::new(),
         peers,
         checks: Vec::new(),
+        announces: false,
     }
 }
 

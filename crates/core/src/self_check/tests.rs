@@ -42,7 +42,17 @@ impl Table<'_> {
     fn report(self, site: u128) -> Report {
         let (site, name) = (SiteId(Uuid::from_u128(site)), format!("site {site}"));
         let (checks, software) = (Vec::from_iter(self.walk(&[], Vec::new()).0), String::new());
-        let report = Report { site, name, software, now_ms: NOW, disk: None, alerts: vec![], peers: vec![], checks };
+        let report = Report {
+            site,
+            name,
+            software,
+            now_ms: NOW,
+            disk: None,
+            alerts: vec![],
+            peers: vec![],
+            checks,
+            announces: false,
+        };
         Report::decode(&report.encode()).unwrap()
     }
 

@@ -97,6 +97,7 @@ impl Edge {
             alerts: Vec::new(),
             peers,
             checks: Vec::new(),
+            announces: false,
         }
     }
 

@@ -198,6 +198,7 @@ fn of_peers_alone(name: &str, peers: &[PeerStatus], now_ms: u64) -> Vec<SiteStat
         alerts: Vec::new(),
         peers: PeerStatus::links(peers, now_ms),
         checks: Vec::new(),
+        announces: false,
     };
     survey(&own, &[], &BTreeMap::new(), &BTreeSet::new())
 }

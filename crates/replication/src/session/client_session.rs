@@ -51,7 +51,14 @@ struct Reporting {
     due_ms: Option<u64>,
     /// The call that has not been answered.
     call: Option<CallId>,
+    /// Time of the last call.
+    called_ms: u64,
+    /// True if the server end may have new reports.
+    is_wanted: bool,
 }
+
+/// Time for which reports that the server end has announced let its events go first.
+const EVENTS_FIRST_MS: u64 = 500;
 
 #[derive(Debug)]
 struct Keys {
@@ -161,11 +168,13 @@ impl ClientSession {
 
     /// Notes that the server end has news.
     pub fn news_there(&mut self) {
+        self.reporting.is_wanted = true;
         self.client.news_there();
     }
 
     /// Exchanges reports at once.
     pub fn report_now(&mut self) {
+        self.reporting.is_wanted = true;
         self.reporting.due_ms = self.reporting.due_ms.and(Some(0));
     }
 
@@ -272,6 +281,10 @@ impl ClientSession {
 
     /// Returns the call that exchanges reports, if that is due.
     fn report<S: Store + ?Sized>(&mut self, store: &S, now_ms: u64) -> Result<Option<Next>, S::Error> {
+        let silence_ms = now_ms.abs_diff(self.reporting.called_ms);
+        if self.reporting.is_wanted && self.reporting.told.patience_ms() > 0 && silence_ms > reports::EVERY_MS {
+            self.reporting.due_ms = self.reporting.due_ms.min(Some(now_ms + EVENTS_FIRST_MS));
+        }
         if !self.reports_at().is_some_and(|at_ms| has_come(at_ms, reports::EVERY_MS, now_ms)) {
             return Ok(None);
         }
@@ -280,9 +293,13 @@ impl ClientSession {
         let beat_ms = self.spoke_as.map_or(0, |(site, _)| site.0.as_u64_pair().1 % reports::EVERY_MS);
         self.reporting.due_ms = Some(now_ms + reports::EVERY_MS - (now_ms + beat_ms) % reports::EVERY_MS);
         let news = self.reporting.told.news(store, self.origin.accept, peer)?;
-        if news.is_empty() && peer.accept != Accept::Any {
+        // The beat that is nearest to the end of the patience counts.
+        let asks = std::mem::take(&mut self.reporting.is_wanted)
+            || silence_ms + reports::EVERY_MS / 2 >= self.reporting.told.patience_ms();
+        if news.is_empty() && !(asks && peer.accept == Accept::Any) {
             return Ok(None);
         }
+        self.reporting.called_ms = now_ms;
         let call = *self.reporting.call.insert(self.client.call_aside());
         Ok(Some(Next::Call(call, Request::Pull(Some(self.guard.channel.seal(encode_reports(news)))))))
     }

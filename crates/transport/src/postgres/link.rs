@@ -8,11 +8,11 @@
 use crate::fault::Fault;
 use crate::postgres::bounded::{Bounded, BoundedTls};
 use crate::postgres::fault::SERVER;
+use crate::postgres::keepalive::Probing;
 use crate::postgres::passfile;
 use crate::postgres::tls;
-use crate::postgres::url::{Host, Keepalive, SslMode, Target};
+use crate::postgres::url::{Host, SslMode, Target};
 use crate::session::{self, Function};
-use socket2::{SockRef, TcpKeepalive};
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -91,6 +91,7 @@ pub struct Connected {
     pub is_pooled: bool,
     /// Prepared statements of a session; empty for other connections.
     statements: Vec<Statement>,
+    probing: Option<Probing>,
 }
 
 /// Purpose of a connection.
@@ -120,11 +121,13 @@ pub struct Session {
 pub struct Caller {
     pub(super) client: Client,
     statements: [Statement; 3],
+    probing: Option<Probing>,
     pub(super) target: Arc<Target>,
 }
 
 impl session::Caller for Caller {
     async fn call(&self, function: Function, argument: Option<Vec<u8>>) -> Result<Option<Vec<u8>>, Fault> {
+        let _awaited = self.probing.as_ref().map(Probing::await_answer);
         let answered = match self.statements.get(function as usize) {
             Some(statement) => self.client.query_one(statement, &[&argument]).await,
             // Parsed and run in one request: later calls would overtake one that waits for its statement.
@@ -157,12 +160,12 @@ impl Connected {
 impl Session {
     /// Connects to the first of the target's hosts that answers and accepts writes.
     pub async fn dial(target: &Arc<Target>, secret: Option<&str>) -> Result<Session, Fault> {
-        let Connected { client, news, peers, sync_now, connection, statements, .. } =
+        let Connected { client, news, peers, sync_now, connection, statements, probing, .. } =
             first(target, secret, Purpose::Session).await?;
         let statements = statements
             .try_into()
             .map_err(|_| Fault::InvalidResponse { server: SERVER, why: "a statement is missing".to_owned() })?;
-        let caller = Arc::new(Caller { client, statements, target: Arc::clone(target) });
+        let caller = Arc::new(Caller { client, statements, probing, target: Arc::clone(target) });
         Ok(Session { caller, news, peers, sync_now, connection })
     }
 }
@@ -291,18 +294,18 @@ async fn dial_with(dial: &Dial<'_>) -> Result<Connected, Fault> {
 async fn protected(dial: &Dial<'_>, mode: SslMode) -> Result<Connected, Fault> {
     let Dial { target, host, .. } = *dial;
     if mode == SslMode::Disable {
-        let stream = Bounded::new(connected(target, host).await?, false);
-        return log_in(stream, NoTls, mode, dial).await;
+        let (stream, probing) = connected(target, host).await?;
+        return Ok(Connected { probing, ..log_in(Bounded::new(stream, false), NoTls, mode, dial).await? });
     }
     let mut connector = tls::connector(&target.tls)?;
     let tls = <MakeRustlsConnect as MakeTlsConnect<Bounded<TcpStream>>>::make_tls_connect(&mut connector, &host.name);
     let tls = tls.map_err(|error| Fault::Tls { host: host.name.clone(), why: error.to_string() })?;
-    let stream = Bounded::new(connected(target, host).await?, true);
-    log_in(stream, BoundedTls(tls), mode, dial).await
+    let (stream, probing) = connected(target, host).await?;
+    Ok(Connected { probing, ..log_in(Bounded::new(stream, true), BoundedTls(tls), mode, dial).await? })
 }
 
 /// Opens a TCP connection to the first address that accepts one.
-async fn connected(target: &Target, host: &Host) -> Result<TcpStream, Fault> {
+async fn connected(target: &Target, host: &Host) -> Result<(TcpStream, Option<Probing>), Fault> {
     let unknown = |why: String| Fault::Host { host: host.name.clone(), why };
     let addresses: Vec<_> = match host.address {
         Some(address) => vec![(address, host.port).into()],
@@ -315,28 +318,13 @@ async fn connected(target: &Target, host: &Host) -> Result<TcpStream, Fault> {
     for address in addresses {
         match TcpStream::connect(address).await {
             Ok(stream) => {
-                watch(&stream, &target.keepalive).map_err(|error| unconnected(host, &error))?;
-                return Ok(stream);
+                let probing = Probing::begin(&stream, &target.keepalive).map_err(|error| unconnected(host, &error))?;
+                return Ok((stream, probing));
             }
             Err(error) => fault = unconnected(host, &error),
         }
     }
     Err(fault)
-}
-
-/// Sets timeouts with which the kernel detects a vanished peer.
-fn watch(stream: &TcpStream, keepalive: &Keepalive) -> io::Result<()> {
-    let socket = SockRef::from(stream);
-    socket.set_tcp_nodelay(true)?;
-    socket.set_tcp_user_timeout(Some(keepalive.user_timeout))?;
-    if keepalive.on {
-        let keepalive = TcpKeepalive::new()
-            .with_time(keepalive.idle)
-            .with_interval(keepalive.interval)
-            .with_retries(keepalive.count);
-        socket.set_tcp_keepalive(&keepalive)?;
-    }
-    Ok(())
 }
 
 fn place(host: &Host) -> String {
@@ -392,7 +380,17 @@ where
     unfinished.0 = None;
     echo.get_or_init(|| pid.map(pushed_by));
     let is_pooled = pid.is_some_and(|pid| pid != announced_pid.load(Relaxed));
-    Ok(Connected { client, news, peers, sync_now, warnings, connection, is_pooled, statements: Vec::new() })
+    Ok(Connected {
+        client,
+        news,
+        peers,
+        sync_now,
+        warnings,
+        connection,
+        is_pooled,
+        statements: Vec::new(),
+        probing: None,
+    })
 }
 
 struct AbortOnDrop(Option<AbortHandle>);

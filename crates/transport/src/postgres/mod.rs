@@ -7,6 +7,7 @@
 //! | [`tls`] | TLS with the meaning of libpq's `sslmode` |
 //! | [`certificate`] | names and validity of certificates that webpki does not accept |
 //! | [`link`] | one connection: dialling, settings, calls |
+//! | `keepalive` | the timeouts with which the kernel detects a vanished peer |
 //! | [`local_database`] | this site's own database, as used by `gundb run` |
 //! | [`bounded`] | a limit on the length of incoming messages |
 //! | `fault` | the meaning of a connection's errors |
@@ -15,6 +16,7 @@
 pub mod bounded;
 pub mod certificate;
 mod fault;
+mod keepalive;
 pub mod link;
 pub mod local_database;
 pub mod network;

@@ -1,0 +1,56 @@
+//! The worker's duties for the sites that dial this one. Their backends run only when they are called.
+
+use crate::error::Result;
+use crate::log::run;
+use crate::replication::store::Database;
+use crate::state::shared;
+use crate::worker::chore::chore;
+use crate::worker::notices::Notices;
+use gundb_replication::reports::{AT_REST_MS, EVERY_MS, Reporter};
+use std::time::{Duration, Instant};
+
+/// Pause between two looks at shared memory.
+const PAUSE: Duration = Duration::from_millis(EVERY_MS / 2);
+
+pub struct Callers {
+    due: Instant,
+    /// Time at which this site's report is made next, to see whether it has changed.
+    report_due: Instant,
+}
+
+impl Callers {
+    pub fn new(now: Instant) -> Callers {
+        Callers { due: now, report_due: now }
+    }
+
+    /// Does the work that is due. Returns the time until the next look; None at a site that nobody has dialled.
+    pub fn run_due(&mut self, mine: &shared::Database, notices: &mut Notices) -> Result<Option<Duration>> {
+        let now = Instant::now();
+        if now < self.due {
+            return Ok(Some(self.due - now));
+        }
+        let callers = *mine.callers.lock();
+        if !callers.exist {
+            return Ok(None);
+        }
+        if callers.asked_ms.is_some_and(|asked_ms| run::now_ms().abs_diff(asked_ms) < 4 * AT_REST_MS) {
+            self.announce_reports(mine, notices, now)?;
+        }
+        self.due = now + PAUSE;
+        Ok(Some(PAUSE))
+    }
+
+    /// Tells the callers if a report has changed, so that they need not keep asking.
+    fn announce_reports(&mut self, mine: &shared::Database, notices: &mut Notices, now: Instant) -> Result<()> {
+        if self.report_due <= now {
+            chore("make a report", || Database::default().own_report())?;
+            // A hub of hundreds spends at most a hundredth of its time on this.
+            self.report_due = now + (now.elapsed() * 100).clamp(2 * PAUSE, Duration::from_millis(AT_REST_MS));
+        }
+        let have_news = core::mem::take(&mut mine.callers.lock().have_news);
+        if have_news {
+            notices.add_reports();
+        }
+        Ok(())
+    }
+}
