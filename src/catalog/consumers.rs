@@ -44,14 +44,25 @@ pub fn create_consumer(name: &str, stream: Option<&str>, types: Option<&[String]
 
 /// Locks a consumer that the caller owns, after waiting for other transactions that use it.
 pub fn lock_consumer(name: &str) -> Result<Consumer> {
+    read_consumer(name, "FOR UPDATE")
+}
+
+/// Returns a consumer that the caller owns, without the lock and the transaction id that it takes.
+pub fn peek_consumer(name: &str) -> Result<Consumer> {
+    read_consumer(name, "")
+}
+
+fn read_consumer(name: &str, locking: &str) -> Result<Consumer> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     as_owner(|| {
         spi::connect(|spi| {
             let rows = spi.run(
-                "SELECT stream, types, position,
+                &format!(
+                    "SELECT stream, types, position,
                         coalesce(pg_catalog.pg_has_role($2, owner::oid, 'USAGE'), false)
-                   FROM gundb.consumer_state WHERE name = $1 FOR UPDATE",
+                   FROM gundb.consumer_state WHERE name = $1 {locking}"
+                ),
                 &[arg::text(name), arg::oid(caller)],
                 Mode::Write,
                 0,

@@ -125,6 +125,22 @@ pub fn open_sessions() -> Result<Vec<OpenSession>> {
     ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(session).collect()))
 }
 
+/// Ends the connections of peers and of `gundb run` once this database has no other client. They never leave by
+/// themselves, so a smart shutdown would wait for ever. Until then they still get the applications' last events.
+pub fn terminate_last_callers() -> Result<()> {
+    let statement = "
+        WITH client AS (
+            SELECT a.pid, a.pid IN (SELECT s.pid FROM gundb.peer_state s WHERE s.pid IS NOT NULL
+                                     UNION ALL
+                                    SELECT l.pid FROM pg_locks l
+                                     WHERE l.locktype = 'advisory' AND l.classid::bigint << 32 | l.objid::bigint = $1)
+                          -- A process id may have been given out again.
+                          AND (a.query = '' OR a.query ~ 'gundb[.]|pg_try_advisory_lock') AS is_caller
+              FROM pg_stat_activity a WHERE a.datname = current_database() AND a.backend_type = 'client backend')
+        SELECT pg_terminate_backend(pid) FROM client WHERE (SELECT bool_and(is_caller) FROM client)";
+    change(statement, &[arg::int8(gundb_transport::postgres::local_database::LOCK)]).map(drop)
+}
+
 /// Returns the shortest interval that was set for any site.
 pub fn shortest_expected_ms() -> Result<Option<u64>> {
     let statement = "SELECT (date_part('epoch', min(within)) * 1000)::bigint FROM gundb.expected_contact";

@@ -5,15 +5,15 @@
 //! that REASSIGN OWNED and DROP OWNED do not remove it. `pg_read_all_data` can read the options, so they are encrypted
 //! with the key in `gundb.storage_key`, which row security hides.
 //!
-//! Must hold: no password is part of a statement's text, because event triggers, pg_stat_statements and error contexts
-//! keep those texts. So the mapping is changed through PostgreSQL's C functions instead of ALTER USER MAPPING.
+//! Must hold: no secret is part of a statement's text or parameters, which event triggers, pg_stat_statements, pgaudit
+//! and error contexts keep. So the mapping is changed through PostgreSQL's C functions instead of by SQL.
 //!
 //! Unsafe: those functions, and the text of the running statement.
 
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
+use crate::pg::random;
 use crate::pg::spi::{self, Mode, arg, as_owner};
-use crate::pg::{datum, random};
 use core::ffi::{CStr, c_char, c_int};
 use gundb_trust::stored;
 use pgrx::pg_sys::{self, Oid};
@@ -121,8 +121,10 @@ fn store(server: Oid, name: &str, secret: Option<&str>) -> Result<()> {
 
 fn encrypt(secret: &str) -> Result<String> {
     if storage_key()?.is_none() {
-        let key = arg::of(pg_sys::BYTEAOID, Some(datum::varlena(&random::bytes::<32>()?)));
-        super::peers::change("INSERT INTO gundb.storage_key (key) VALUES ($1)", &[key])?;
+        // Three UUIDs have 366 bits from the server's source for keys.
+        let statement = "INSERT INTO gundb.storage_key (key)
+                         SELECT sha256(string_agg(uuid_send(gen_random_uuid()), '')) FROM generate_series(1, 3)";
+        super::peers::change(statement, &[])?;
     }
     let salt = random::bytes()?;
     storage_key()?

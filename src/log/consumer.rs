@@ -6,8 +6,8 @@
 
 use crate::error::{Error, Result, state};
 use crate::log::query::Query;
-use crate::log::read::{Found, PageEnd};
-use crate::log::{closed, heads, read, run};
+use crate::log::read::Found;
+use crate::log::{closed, heads, read};
 use crate::pg::call::{Call, ret};
 use crate::pg::rewrite;
 use crate::pg::scan::Visibility;
@@ -17,6 +17,7 @@ use crate::{catalog, sql_function};
 use gundb_core::{Clock, Dot, quantity};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum};
+use std::time::{Duration, Instant};
 
 /// Maximum sleep of a waiting consumer before it looks for events by itself, in case no worker wakes it.
 const LOOK_EVERY_MS: i64 = 1_000;
@@ -210,43 +211,85 @@ impl Request<'_> {
 
     /// Passes the next events to `emit`, and moves the consumer past them. Returns their number.
     fn consume(&self, mut emit: impl FnMut(&Found)) -> Result<u64> {
-        let Request { name, rows_max, mut wait_ms, splits } = *self;
+        let Request { name, rows_max, wait_ms, splits } = *self;
+        let wait = Duration::from_millis(if sees_new_events() { wait_ms.unsigned_abs() } else { 0 });
+        let mut waiting = Waiting { begun: Instant::now(), wait, has_warned: false };
+        if !wait.is_zero() && !catalog::has_parked(name)? {
+            await_events(name, &mut waiting)?;
+        }
         let consumer = catalog::lock_consumer(name)?;
         let parking = catalog::has_parked(name)?.then(|| name.to_owned());
         let query = Query { rows_max, splits, parking, ..query_of(name, consumer)? };
-        let sees_new = sees_new_events();
-        let waiters = shared::database()?.waiters();
         let mut found = 0;
-        let position = loop {
-            // Prepare to sleep before looking, so that no event between the look and the sleep is missed.
-            // SAFETY: a condition variable in shared memory; cancelled below, or by abort.
-            unsafe { pg_sys::ConditionVariablePrepareToSleep(waiters) };
-            let mut look = || -> Result<Clock> {
-                let PageEnd { position, is_last } = read::page(&query, |event| {
-                    found += 1;
-                    emit(event);
-                    Ok(())
-                })?;
-                if is_last {
-                    note_hidden(name, &query, &position)?;
-                }
-                Ok(position)
-            };
-            let position = if sees_new { spi::with_latest_snapshot(look)? } else { look()? };
-            if found > 0 || wait_ms <= 0 || !sees_new {
-                break position;
+        let mut position = query.after.clone();
+        waiting.until(name, || {
+            let end = read::page(&query, |event| {
+                found += 1;
+                emit(event);
+                Ok(())
+            })?;
+            position = end.position;
+            if end.is_last {
+                note_hidden(name, &query, &position)?;
             }
-            let started = run::now_ms();
-            let nap = wait_ms.min(LOOK_EVERY_MS);
-            spi::sleep(waiters, nap)?;
-            wait_ms -= (run::now_ms().saturating_sub(started) as i64).max(1);
-        };
-        // SAFETY: pairs with the preparation above.
-        unsafe { pg_sys::ConditionVariableCancelSleep() };
+            Ok(found > 0)
+        })?;
         if position != query.after {
             catalog::move_consumer(name, &position)?;
         }
         Ok(found)
+    }
+}
+
+/// Waits until a consumer has an event, before it is locked. The lock takes a transaction id, which would hold VACUUM
+/// back in all databases of the server.
+fn await_events(name: &str, waiting: &mut Waiting) -> Result<()> {
+    waiting.until(name, || {
+        let query =
+            Query { rows_max: 1, splits: true, skipping: None, ..query_of(name, catalog::peek_consumer(name)?)? };
+        let mut has_event = false;
+        read::page(&query, |_| {
+            has_event = true;
+            Ok(())
+        })?;
+        Ok(has_event)
+    })
+}
+
+/// The wait of one call for events.
+struct Waiting {
+    begun: Instant,
+    wait: Duration,
+    has_warned: bool,
+}
+
+impl Waiting {
+    /// Time after which the statement's snapshot, which no function can give up, is worth a warning.
+    const WARN_AFTER: Duration = Duration::from_secs(65);
+
+    /// Repeats a look at the events after each commit, until it succeeds or the time is over.
+    fn until(&mut self, name: &str, mut look: impl FnMut() -> Result<bool>) -> Result<()> {
+        let waiters = shared::database()?.waiters();
+        loop {
+            // Prepare to sleep before looking, so that no event between the look and the sleep is missed.
+            // SAFETY: a condition variable in shared memory; cancelled below, or by abort.
+            unsafe { pg_sys::ConditionVariablePrepareToSleep(waiters) };
+            let is_found = if sees_new_events() { spi::with_latest_snapshot(&mut look)? } else { look()? };
+            let left = self.wait.saturating_sub(self.begun.elapsed());
+            if is_found || left.is_zero() {
+                // SAFETY: pairs with the preparation above.
+                unsafe { pg_sys::ConditionVariableCancelSleep() };
+                return Ok(());
+            }
+            if self.begun.elapsed() > Self::WARN_AFTER && !core::mem::replace(&mut self.has_warned, true) {
+                let message = format!("the wait of consumer \"{name}\" holds VACUUM back in this database");
+                boundary::warning_with_hint(
+                    message,
+                    "Wait for at most a minute, and call again in a new transaction.",
+                )?;
+            }
+            spi::sleep(waiters, (left.as_millis() as i64).clamp(1, LOOK_EVERY_MS))?;
+        }
     }
 }
 

@@ -12,9 +12,11 @@
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot`, `rewrite` | the transactions that a snapshot shows; tables that it is too old for |
+//! | `activity` | the state of this process and of the server |
 //! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
 
+pub mod activity;
 pub mod advisory;
 pub mod aggregate;
 pub mod attempt;

@@ -1,7 +1,9 @@
 //! The worker's duties for the sites that dial this one. Their backends run only when they are called.
 
+use crate::catalog;
 use crate::error::Result;
 use crate::log::run;
+use crate::pg::activity;
 use crate::replication::store::Database;
 use crate::state::shared;
 use crate::worker::chore::chore;
@@ -35,6 +37,9 @@ impl Callers {
         }
         if callers.asked_ms.is_some_and(|asked_ms| run::now_ms().abs_diff(asked_ms) < 4 * AT_REST_MS) {
             self.announce_reports(mine, notices, now)?;
+        }
+        if activity::is_server_stopping() {
+            chore("end the sessions of peers", catalog::terminate_last_callers)?;
         }
         self.due = now + PAUSE;
         Ok(Some(PAUSE))

@@ -1,6 +1,7 @@
 //! Transactions of the worker whose failure is logged and stops nothing else.
 
 use crate::error::{Error, Result, state};
+use crate::pg::activity;
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::boundary::report;
 use crate::pg::guc::GucGuard;
@@ -8,6 +9,10 @@ use crate::worker::transaction::{TransactionError, transaction};
 use pgrx::PgLogLevel;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ffi::{CStr, CString};
+
+/// The worker's text in `pg_stat_activity` outside of chores.
+pub const EXCHANGING: &CStr = c"gundb: exchange and apply events";
 
 thread_local! {
     /// The last failure that was logged for each chore.
@@ -18,6 +23,7 @@ thread_local! {
 // benches/instructions.sh finds this function by its name.
 #[inline(never)]
 pub fn chore<T>(what: &str, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> {
+    activity::report_active(&CString::new(format!("gundb: {what}")).unwrap_or_default());
     let outcome = transaction(|| {
         let _limited = short_lock_timeout();
         // PostgreSQL cancels whichever process of a circle checks first. A user's session checks once, at a moment that
@@ -25,6 +31,7 @@ pub fn chore<T>(what: &str, f: impl FnOnce() -> Result<T>) -> Result<Option<T>> 
         let _yielding = GucGuard::privileged(c"deadlock_timeout", c"1ms");
         f()
     });
+    activity::report_active(EXCHANGING);
     let TransactionError { sqlstate, message } = match outcome {
         Ok(value) => return Ok(Some(value)),
         Err(error) if error.is_cancel() => return Err(error.into()),

@@ -5,7 +5,7 @@
 //! Unsafe: signal handlers and latches.
 
 use crate::error::Result;
-use crate::pg::{boundary, guc};
+use crate::pg::{activity, boundary, guc};
 use core::ffi::{c_int, c_long};
 use pgrx::pg_sys;
 #[cfg(not(feature = "pg18"))]
@@ -99,6 +99,7 @@ pub fn wait(time: Option<Duration>, descriptor: Option<RawFd>) -> Result<bool> {
     if is_stopped() {
         return Ok(false);
     }
+    activity::report_idle();
     // SAFETY: this process's own latch, between transactions.
     boundary::try_pg(|| unsafe {
         WaitLatchOrSocket(pg_sys::MyLatch, events as i32, descriptor, time_ms, pg_sys::PG_WAIT_EXTENSION);

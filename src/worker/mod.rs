@@ -59,7 +59,7 @@ mod waiting_tables;
 
 use crate::error::{Error, Result, state};
 use crate::log::run;
-use crate::pg::boundary;
+use crate::pg::{activity, boundary};
 use crate::state::shared::{self, Database};
 use crate::state::stream;
 use crate::{catalog, replication};
@@ -188,6 +188,7 @@ fn work(mine: &Database) -> Result<bool> {
                 return Ok(false);
             }
         }
+        activity::report_active(chore::EXCHANGING);
         let now = Instant::now();
         if is_first || mine.is_called() && now >= tell_at {
             let Some(News { streams, is_anew, pushed_to }) = transaction(|| collect_news(mine, is_first))? else {

@@ -15,7 +15,7 @@ use tokio_postgres::types::{FromSql, ToSql, Type};
 use tokio_postgres::{Row, RowStream};
 
 /// Key of the advisory lock that keeps other daemons away from the database: "gundb" in ASCII.
-const LOCK: i64 = 0x0067_756e_6462;
+pub const LOCK: i64 = 0x0067_756e_6462;
 
 /// A peer that the daemon serves.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,0 +1,29 @@
+//! The state of this process in `pg_stat_activity`, and that of the server.
+//!
+//! Unsafe: PostgreSQL's function for the state.
+
+use core::ffi::CStr;
+use pgrx::pg_sys::{self, BackendState};
+
+/// Shows this process as active, with a text in place of a query.
+pub fn report_active(what: &CStr) {
+    // SAFETY: PostgreSQL copies the text.
+    unsafe {
+        pg_sys::SetCurrentStatementStartTimestamp();
+        pg_sys::pgstat_report_activity(BackendState::STATE_RUNNING, what.as_ptr());
+    }
+}
+
+/// Shows this process as idle, with its last text.
+pub fn report_idle() {
+    // SAFETY: no text is allowed.
+    unsafe { pg_sys::pgstat_report_activity(BackendState::STATE_IDLE, core::ptr::null()) }
+}
+
+/// Returns true if a shutdown has begun. A smart one signals no process before all clients have left, but says so in the
+/// file that pg_ctl reads.
+pub fn is_server_stopping() -> bool {
+    const STATUS_LINE: usize = 7;
+    std::fs::read("postmaster.pid")
+        .is_ok_and(|file| file.split(|byte| *byte == b'\n').nth(STATUS_LINE) == Some(b"stopping"))
+}
