@@ -17,7 +17,8 @@ COMMENT ON FUNCTION gundb.track_schema(text, text[], boolean, boolean, boolean, 
     'those of gundb.why_local; NULL keeps this site''s list, or takes that of the first site. dry_run: changes nothing, '
     'and reads no rows. strict: fails, and tracks nothing, if any table is refused. begins: true makes this site the '
     'one that begins tables, false never does. theirs: as for gundb.track_table_with. tables: only these, even if they '
-    'are skipped or local. options: by table, as in {"product": {"sum": ["on_hand"]}}; also exclude, stream, and '
+    'are skipped or local. options: by table, as in {"product": {"sum": ["on_hand"]}}; also exclude, stream, '
+    'clash ("renumber" or "delete": the first step by which a row gives up a unique value), and '
     'sequence, which becomes the default of an integer key that has none.';
 
 CREATE FUNCTION gundb.why_local("table" text, columns text[] DEFAULT '{}') RETURNS text

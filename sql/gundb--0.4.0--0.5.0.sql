@@ -13,6 +13,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 140-version.sql
 
+-- replace 420-tracked-schemas.sql track_schema
+
 -- replace 450-clashes.sql orphans_by
 
 -- replace 500-past.sql id_conflicts

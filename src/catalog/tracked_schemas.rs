@@ -67,7 +67,7 @@ pub fn may_manage_schema(schema: &str) -> Result<Option<bool>> {
 pub fn unheard_peer() -> Result<Option<String>> {
     let statement = "SELECT p.name FROM gundb.peer p
                       WHERE NOT EXISTS (SELECT FROM gundb.peer_state s WHERE s.synced IS NOT NULL) ORDER BY 1 LIMIT 1";
-    Ok(as_owner(|| select(statement, &[], |row| row.text(1)))?.pop())
+    Ok(super::read_unlogged(|| select(statement, &[], |row| row.text(1)))?.pop())
 }
 
 /// Returns the entries in the server's table of locks, and the number for which it was made.

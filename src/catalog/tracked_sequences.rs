@@ -2,7 +2,7 @@
 
 use crate::catalog::tables::quote_identifier;
 use crate::catalog::{extension, table_label};
-use crate::error::{Result, internal};
+use crate::error::Result;
 use crate::pg::sequence;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::tracked::key_blocks::{Block, STOPPED};
@@ -69,6 +69,25 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
     })
 }
 
+/// Returns true if the integers at a position of a unique index count up without gaps, among all rows that agree in its
+/// other columns. Fewer than three in a row may be chance, so they must begin at 0 or 1, and do not suffice alone.
+pub fn runs_without_gaps(table: Oid, index: Oid, at: usize) -> Result<bool> {
+    let query = "
+        SELECT format('SELECT bool_and(last - first + 1 = n AND (n >= 3 OR first IN (0, 1))) AND max(n) >= 3
+                         FROM (SELECT min(%1$s)::numeric, max(%1$s), count(DISTINCT %1$s) FROM ONLY %2$s
+                                WHERE %1$s IS NOT NULL AND (%3$s) GROUP BY %4$s) s (first, last, n)',
+                      pg_get_indexdef($1, $2::integer, false), i.indrelid::regclass,
+                      coalesce(pg_get_expr(i.indpred, i.indrelid), 'true'),
+                      (SELECT string_agg(pg_get_indexdef($1, k, false), ', ') FROM generate_series(1, i.indnkeyatts) k WHERE k <> $2))
+          FROM pg_index i WHERE i.indexrelid = $1";
+    let count = |spi: &spi::Spi| {
+        let rows = spi.run(query, &[arg::oid(index), arg::int8(at as i64 + 1)], Mode::Latest, 1)?;
+        let Some(statement) = rows.first().and_then(|row| row.text(1)) else { return Ok(false) };
+        Ok(spi.run(&statement, &[], Mode::Latest, 1)?.first().and_then(|row| row.bool(1)) == Some(true))
+    };
+    spi::as_table_owner(table, || spi::without_forced_row_security(|| spi::connect(count)))
+}
+
 impl Sequence {
     /// Returns the last value, or the first if none was taken.
     pub fn position(&self) -> Result<i64> {
@@ -125,19 +144,33 @@ impl Sequence {
     }
 
     /// Sets the sequence as `setval` does, unless it is further already.
+    ///
+    /// Another session could pass the key between a look and `setval`, and its keys would then be given again. So the
+    /// sequence is set only while no other transaction uses it. Beside one, it is moved by drawing.
     pub fn advance(&self, key: i64, is_called: bool) -> Result<()> {
+        /// Maximum values to draw. For more, the other transactions are waited for.
+        const DRAWS_MAX: i64 = 1_000_000;
         let statement = format!("SELECT FROM {} WHERE (last_value, is_called) < ($1, $2)", self.label);
         let args = [arg::int8(key), arg::bool(is_called)];
-        let is_behind = spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()))?;
-        if is_behind { sequence::set(self.oid, key, is_called) } else { Ok(()) }
+        let is_behind = || spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()));
+        if !is_behind()? {
+            return Ok(());
+        }
+        let set = || if is_behind()? { sequence::set(self.oid, key, is_called) } else { Ok(()) };
+        // After this value, the next is one that may be given.
+        let enough = if is_called { key } else { key.saturating_sub(self.increment) };
+        let may_draw = self.increment > 0
+            && enough <= self.bounds.last - self.increment
+            && key.saturating_sub(self.position()?) / self.increment <= DRAWS_MAX;
+        if !sequence::alone(self.oid, !may_draw, set)? && (is_called || self.position()? <= enough) {
+            while sequence::draw(self.oid)? < enough {}
+        }
+        Ok(())
     }
 
     /// Takes the next value.
     pub fn next(&self) -> Result<i64> {
-        spi::connect(|spi| {
-            let rows = spi.run("SELECT nextval($1)", &[arg::oid(self.oid)], Mode::Write, 1)?;
-            rows.first().and_then(|row| row.int8(1)).ok_or_else(|| internal("nextval returned nothing"))
-        })
+        sequence::draw(self.oid)
     }
 
     fn alter(&self, options: &str) -> Result<()> {

@@ -8,6 +8,8 @@ use pgrx::pg_sys::{self, Datum, FunctionCallInfo, Oid};
 
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
+    fn nextval_internal(sequence: Oid, checks_privileges: bool) -> i64;
+    fn LockRelationOid(sequence: Oid, mode: pg_sys::LOCKMODE);
     fn setval3_oid(call: FunctionCallInfo) -> Datum;
     fn DirectFunctionCall3Coll(function: pg_sys::PGFunction, collation: Oid, a: Datum, b: Datum, c: Datum) -> Datum;
 }
@@ -17,6 +19,28 @@ pub fn set(sequence: Oid, value: i64, is_called: bool) -> Result<()> {
     let (sequence, value, is_called) = (sequence.into(), value.into(), is_called.into());
     // SAFETY: the arguments have the function's types.
     try_pg(|| unsafe { DirectFunctionCall3Coll(Some(setval3_oid), Oid::INVALID, sequence, value, is_called) }).map(drop)
+}
+
+/// Runs `nextval`.
+pub fn draw(sequence: Oid) -> Result<i64> {
+    // SAFETY: an error is caught.
+    try_pg(|| unsafe { nextval_internal(sequence, true) })
+}
+
+/// Runs `f` while no other transaction has drawn from a sequence, or can. Returns false if one has, unless `waits`.
+pub fn alone(sequence: Oid, waits: bool, f: impl FnOnce() -> Result<()>) -> Result<bool> {
+    const LOCK: pg_sys::LOCKMODE = pg_sys::ShareRowExclusiveLock as pg_sys::LOCKMODE;
+    // SAFETY: the lock is released here, or by the rollback after an error.
+    unsafe {
+        if waits {
+            try_pg(|| LockRelationOid(sequence, LOCK))?;
+        } else if !pg_sys::ConditionalLockRelationOid(sequence, LOCK) {
+            return Ok(false);
+        }
+        f()?;
+        pg_sys::UnlockRelationOid(sequence, LOCK);
+    }
+    Ok(true)
 }
 
 /// Returns whether the caller may set a sequence in this transaction.

@@ -20,7 +20,7 @@ use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::versions::{self, tid_of};
-use crate::tracking::{blank, commit_trigger, merge, refusal, restored, rows};
+use crate::tracking::{blank, commit_trigger, merge, reach, refusal, restored, rows};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -107,6 +107,7 @@ pub fn write_expecting(expected: Option<&Expected>) -> Result<()> {
         let mut tables = tables.collect::<Result<Vec<_>>>()?;
         tables.sort_by(|a, b| a.tracked.stream.cmp(&b.tracked.stream));
         for Changed { relation, tracked, changes } in tables {
+            reach::before_write(&tracked)?;
             let expected = expected.filter(|expected| expected.table == tracked.table);
             // SAFETY: the relation is open.
             let write = || unsafe { write(relation, &tracked, &changes, expected) };

@@ -6,6 +6,7 @@ use crate::pg::relation::{attribute, cells, find_key};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
 use std::ffi::CStr;
+use uuid::Uuid;
 
 /// Positions of columns in a table, counted from 0.
 pub type Places = BTreeSet<usize>;
@@ -32,6 +33,10 @@ pub struct UniqueIndex {
     pub integers: Vec<(usize, usize)>,
     pub is_exclusion: bool,
     pub nulls_clash: bool,
+    /// Number of the columns and expressions in its key.
+    pub width: usize,
+    /// [`gundb_core::tracked::UniqueConstraint::form`].
+    pub form: String,
 }
 
 /// Returns the constraints of a table.
@@ -66,7 +71,15 @@ pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
                 key.append(&mut named_by(relation, pg_sys::RelationGetIndexExpressions(index).cast()));
                 let places = &key | &named_by(relation, pg_sys::RelationGetIndexPredicate(index).cast());
                 let (is_exclusion, nulls_clash) = (form.indisexclusion, form.indnullsnotdistinct);
-                let kind = Kind::Unique(UniqueIndex { oid, key, integers: integers(index), is_exclusion, nulls_clash });
+                let kind = Kind::Unique(UniqueIndex {
+                    oid,
+                    key,
+                    integers: integers(index),
+                    is_exclusion,
+                    nulls_clash,
+                    width: form.indnkeyatts as usize,
+                    form: digest_of_form(index),
+                });
                 found.push(Constraint { name: text((*(*index).rd_rel).relname.data.as_ptr()), kind, places });
             }
             pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
@@ -79,6 +92,25 @@ pub unsafe fn of(relation: pg_sys::Relation) -> Vec<Constraint> {
 pub fn references(constraints: &[Constraint]) -> Places {
     let keys = constraints.iter().filter(|constraint| matches!(constraint.kind, Kind::ForeignKey));
     keys.flat_map(|key| key.places.iter().copied()).collect()
+}
+
+/// Returns [`UniqueIndex::form`]. Of expressions it takes what renames, restores and PostgreSQL's versions leave alone:
+/// built-in functions and operators, tests, and constants.
+unsafe fn digest_of_form(index: pg_sys::Relation) -> String {
+    let is_lasting = |field: &&str| match field.split_once(' ') {
+        Some(("funcid" | "opno", oid)) => oid.parse().is_ok_and(|oid: u32| oid < pg_sys::FirstGenbkiObjectId),
+        Some(("boolop" | "nulltesttype" | "booltesttype" | "constvalue", _)) => true,
+        _ => false,
+    };
+    // SAFETY: an open index; the texts are NUL-terminated.
+    let (form, trees) = unsafe {
+        let trees = [pg_sys::RelationGetIndexExpressions(index), pg_sys::RelationGetIndexPredicate(index)];
+        (&*(*index).rd_index, trees.map(|tree| CStr::from_ptr(pg_sys::nodeToString(tree.cast())).to_string_lossy()))
+    };
+    let kinds = [form.indisexclusion.then_some("exclusion"), form.indnullsnotdistinct.then_some("nulls")];
+    let fields = trees.iter().flat_map(|tree| tree.split([':', '}'])).map(str::trim).filter(is_lasting);
+    let text: String = kinds.into_iter().flatten().chain(fields).collect();
+    if text.is_empty() { text } else { format!("{:08x}", Uuid::new_v5(&Uuid::nil(), text.as_bytes()).as_fields().0) }
 }
 
 /// Returns [`UniqueIndex::integers`].

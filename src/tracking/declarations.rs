@@ -5,7 +5,7 @@ use crate::catalog;
 use crate::error::Result;
 use crate::pg::spi;
 use gundb_core::SiteId;
-use gundb_core::tracked::{Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
+use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -13,11 +13,13 @@ use uuid::Uuid;
 const TABLE_CONFIGURED: &str = "TableConfigured";
 const TABLE_RENAMED: &str = "TableRenamed";
 
-/// Columns that do not show the last write, by their properties.
+/// Columns that do not show the last write, by their properties, and the way in which clashes end.
 #[derive(Serialize, Deserialize, Clone, Default, PartialEq, Eq)]
 pub struct Choices {
     pub sum: Vec<String>,
     pub exclude: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clash: Option<FirstStep>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,6 +35,8 @@ pub struct Declarations {
     layouts: Vec<(SiteId, Layout)>,
     /// Configurations in total order, and whether their sites may define here.
     configurations: Vec<(bool, Configuration)>,
+    /// The sites among those of the layouts whose definitions count here.
+    pub definers: BTreeSet<SiteId>,
     pub lineage: Lineage,
     /// The site that began this site's table. None if it was last tracked by a version before 0.3.2.
     pub origin: Option<SiteId>,
@@ -41,7 +45,9 @@ pub struct Declarations {
 impl Declarations {
     pub fn read(stream: &str) -> Result<Declarations> {
         let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
+        let mut definers = BTreeSet::new();
         for definition in catalog::table_definitions(stream, &[TABLE_TRACKED, TABLE_CONFIGURED])? {
+            definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
@@ -53,7 +59,10 @@ impl Declarations {
         if origin.is_none() && !layouts.is_empty() {
             origin = own_sites()?.iter().find_map(|site| lineage.origin_of(site));
         }
-        Ok(Declarations { layouts, configurations, lineage, origin })
+        if layouts.iter().any(|(site, _)| !definers.contains(site)) {
+            definers.extend(own_sites()?);
+        }
+        Ok(Declarations { layouts, configurations, definers, lineage, origin })
     }
 
     /// Returns the layouts of the sites that share an origin, in total order.

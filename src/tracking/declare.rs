@@ -24,7 +24,7 @@ use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
 use crate::view::online_build::with_stream;
-use gundb_core::tracked::Layouts;
+use gundb_core::tracked::{FirstStep, Layouts};
 use gundb_core::{SiteId, StreamId, quantity};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -36,6 +36,7 @@ pub struct Options<'a> {
     pub stream: Option<&'a str>,
     pub sum: Option<Vec<String>>,
     pub exclude: Option<Vec<String>>,
+    pub clash: Option<FirstStep>,
     pub theirs: bool,
     /// True if the table may only join a history that exists.
     pub only_join: bool,
@@ -50,7 +51,7 @@ sql_function! {
     /// `track_table_with(table, sum, exclude, theirs, stream)`
     fn gundb_track_table_with(call) {
         let (sum, exclude, theirs) = (call.text_array(1)?, call.text_array(2)?, call.required(call.bool(3), "theirs")?);
-        call_track(call, &Options { sum, exclude, theirs, stream: call.text(4), only_join: false })
+        call_track(call, &Options { sum, exclude, theirs, stream: call.text(4), ..Options::default() })
     }
 }
 
@@ -256,6 +257,7 @@ fn declare(
     if !catalog::shares_tables()? {
         return Ok(plain);
     }
+    choices.clash = options.clash.or(choices.clash);
     let excluded_before = choices.exclude.clone();
     choose(&plain, &mut choices.sum, options.sum.as_deref(), refuse_sum)?;
     choose(&plain, &mut choices.exclude, options.exclude.as_deref(), refuse_exclusion)?;

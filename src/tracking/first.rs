@@ -17,8 +17,9 @@ use crate::tracking::told::ANYTHING_ELSE;
 use crate::tracking::{defaults, merge, sync};
 use gundb_core::SiteId;
 use gundb_core::tracked::Layout;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use uuid::Uuid;
 
 /// First values to propose, by property, as in [`Layout::first`].
 pub type Proposals = BTreeMap<String, Option<String>>;
@@ -38,11 +39,29 @@ pub fn publish(tracked: &Tracked, origin: SiteId, mut first: Proposals) -> Resul
             first.entry(column.property.clone()).or_insert(Some(value));
         }
     }
-    let holding = layouts.first_values();
+    let holding = layouts.defined_values(&tracked.declarations.definers);
     first.retain(|property, _| !holding.contains_key(property));
-    let layout = Layout { first, ..tracked.layout(origin) };
+    let layout = Layout { first, unique: Some(tracked.declared_constraints()?), ..tracked.layout(origin) };
     if !layout.first.is_empty() || layouts.current().get(&here).is_none_or(|last| !last.is_like(&layout)) {
         declare_layout(&tracked.stream, &layout)?;
+        table::invalidate(tracked.table);
+    }
+    Ok(())
+}
+
+/// Returns the first values of other sites that this one has yet to overrule.
+pub fn to_overrule(tracked: &Tracked) -> BTreeMap<String, BTreeSet<Uuid>> {
+    tracked.declarations.shared_layouts().to_overrule(&tracked.declarations.definers)
+}
+
+/// Declares this site's last layout again, if it has first values to overrule or its unique constraints have changed.
+/// Many statements can drop a constraint, so each write that follows a change of the table comes here.
+pub fn amend(tracked: &Tracked) -> Result<()> {
+    let Some(last) = tracked.declarations.own_layout()? else { return Ok(()) };
+    let unique = Some(tracked.declared_constraints()?);
+    let overrules = to_overrule(tracked);
+    if last.unique != unique || !overrules.is_empty() {
+        declare_layout(&tracked.stream, &Layout { first: Proposals::new(), overrules, unique, ..last.clone() })?;
         table::invalidate(tracked.table);
     }
     Ok(())

@@ -7,7 +7,7 @@ use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, clashes, first, refusal, stage};
+use crate::tracking::{blank, clashes, first, reach, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::quantity;
@@ -67,6 +67,7 @@ fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)
         report("CRITICAL", format!("Table {label} is no longer fit to be tracked: {why}."), remedy);
     }
     clashes::problems(histories, report)?;
+    reach::problems(tracked, &clock, report)?;
     let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
     let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
     for (name, own) in tracked.properties.values() {
@@ -156,6 +157,19 @@ fn blank_problem(tracked: &Tracked, other: &str, report: &mut impl FnMut(&str, S
 fn column_problems(tracked: &Tracked, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
     let label = catalog::quoted_table(tracked.table)?;
     let literal = catalog::quote_literal(&label);
+    let layouts = tracked.declarations.shared_layouts();
+    for column in tracked.columns.iter().filter(|column| column.first.is_some()) {
+        for site in layouts.disputants(&column.property, &tracked.declarations.definers) {
+            let message = format!(
+                "Column \"{}\" of {label} has another first value at {}, whose definitions do not count here.",
+                column.name,
+                catalog::name_of_site(&site)?
+            );
+            let remedy = "Add the column at a site whose definitions count at both, or let one of the two take the other's \
+                          by accept => 'any'.";
+            report("WARNING", message, remedy.to_owned());
+        }
+    }
     for column in first::stale(tracked) {
         let message =
             format!("Column \"{}\" of {label} is being written again, as the other sites have it.", column.name);

@@ -21,6 +21,7 @@
 //! | `begin`, `join` | events for the rows of the first site, and of later ones |
 //! | `blank`, `stage` | tables that have yet to join; the properties of their columns |
 //! | `first`, `defaults` | the values of columns that no event speaks of; those that PostgreSQL gives |
+//! | `reach` | changes that no peer takes |
 //! | `upkeep` | work that follows from the declarations of other sites |
 //! | `sync` | differences between a table and its history |
 //! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
@@ -70,6 +71,7 @@ mod migration;
 mod once;
 pub mod past;
 pub mod pinned;
+mod reach;
 pub mod refusal;
 pub mod restored;
 mod rows;

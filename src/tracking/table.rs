@@ -16,12 +16,13 @@ use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
 use crate::tracking::declarations::{Choices, Declarations};
 use crate::tracking::key::key_places;
 use gundb_core::SiteId;
-use gundb_core::tracked::{ADD, FirstValues, Layout, tied_groups};
+use gundb_core::tracked::{ADD, FirstValues, Layout, UniqueConstraint, tied_groups};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CStr;
 use std::rc::Rc;
+use std::time::Instant;
 
 pub struct Tracked {
     pub table: Oid,
@@ -44,6 +45,8 @@ pub struct Tracked {
     pub crdts: Vec<String>,
     /// Properties to which events may add amounts.
     pub ever_summed: Vec<String>,
+    /// The last time at which a write found nothing to [tell](crate::tracking::reach), with the peers' generation.
+    pub last_checked: Cell<Option<(Instant, u32)>>,
 }
 
 impl Tracked {
@@ -85,8 +88,19 @@ impl Tracked {
             columns: self.properties.values().cloned().collect(),
             types: self.all_columns().map(|column| (column.property.clone(), column.type_name.clone())).collect(),
             places: self.all_columns().map(|column| (column.property.clone(), column.place)).collect(),
-            first: BTreeMap::new(),
+            ..Layout::default()
         }
+    }
+
+    /// Returns a unique or exclusion constraint as other sites are told of it.
+    pub fn declared_constraint(&self, constraint: usize) -> Result<UniqueConstraint> {
+        let places = self.constraints[constraint].places.iter();
+        let columns = places.filter_map(|place| Some(self.properties.get(place)?.1.clone())).collect();
+        Ok(UniqueConstraint { columns, form: self.unique_index(constraint)?.form.clone() })
+    }
+
+    pub fn declared_constraints(&self) -> Result<BTreeSet<UniqueConstraint>> {
+        self.unique_constraints().map(|constraint| self.declared_constraint(constraint)).collect()
     }
 
     /// Returns the columns that events have, and the excluded ones.
@@ -274,7 +288,7 @@ pub unsafe fn describe(
         |constraint: &Constraint| constraint.places.iter().copied().filter(|place| !key.contains(place)).collect();
     let groups = tied_groups(constraints.iter().map(named));
     let layouts = declarations.shared_layouts();
-    let (first_values, current) = (layouts.first_values(), layouts.current());
+    let (first_values, current) = (layouts.first_values(&declarations.definers), layouts.current());
     let (mut columns, mut excluded) = (Vec::new(), Vec::new());
     for (place, (name, property)) in &properties {
         // SAFETY: a column of the open table.
@@ -315,6 +329,7 @@ pub unsafe fn describe(
         first_values,
         crdts,
         ever_summed,
+        last_checked: Cell::new(None),
     };
     mark_stale(&mut tracked).map(|()| tracked)
 }

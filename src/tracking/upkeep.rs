@@ -38,7 +38,8 @@ pub enum Left {
 /// Takes one step. The transaction has no changes of the table that are not events yet.
 pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
     let is_outdated = tracked.declarations.own_layout()?.is_some_and(|layout| layout.types.is_empty());
-    let has_work = is_outdated || first::stale(tracked).next().is_some() || can_join(tracked)?;
+    let overrules = !first::to_overrule(tracked).is_empty();
+    let has_work = is_outdated || overrules || first::stale(tracked).next().is_some() || can_join(tracked)?;
     if !has_work || !catalog::notes_columns()? {
         return Ok(Left::Nothing);
     }
@@ -51,6 +52,7 @@ pub fn step(tracked: &Tracked, rewrite: Rewrite) -> Result<Left> {
             declare::track(tracked.table, &Options { only_join: true, ..Options::default() }).map(|_| Left::Nothing)
         }
         Some(origin) if is_outdated => adopt(tracked, origin).map(|()| Left::Rewrite(rewrite)),
+        Some(_) if overrules => first::amend(tracked).map(|()| Left::Rewrite(rewrite)),
         Some(_) => rewrite_some(tracked, rewrite),
     }
 }

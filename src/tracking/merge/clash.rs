@@ -1,6 +1,7 @@
 //! Finds rows whose events give them one unique value, and appends the events by which one of them gives way.
 //!
-//! Must hold: a clash is judged between rows as their events give them, never by a row that is late.
+//! Must hold: a clash is judged between rows as their events give them, never by a row that is late. It is not
+//! settled if the author of either row was free of the constraint: the row waits for this site's migration instead.
 
 use crate::catalog::{self, RowEvent};
 use crate::error::{Result, state};
@@ -8,8 +9,8 @@ use crate::pg::attempt::{AttemptError, LockTimeout, attempt};
 use crate::pg::spi;
 use crate::pg::subtransaction::Subtransaction;
 use crate::tracking::column::Column;
-use crate::tracking::constraints;
 use crate::tracking::content::Row;
+use crate::tracking::declarations::{Declarations, own_sites};
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, History};
 use crate::tracking::merge::holders::Holder;
@@ -18,8 +19,9 @@ use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::tid_of;
+use crate::tracking::{constraints, first};
 use gundb_core::Json;
-use gundb_core::tracked::{CLASH, Claim, Concession, Patch, Settlement, UniqueColumn};
+use gundb_core::tracked::{CLASH, CLOSES, Claim, Concession, FirstStep, Patch, Settlement, UPDATED, UniqueColumn};
 use pgrx::pg_sys::ItemPointerData;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -56,6 +58,10 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
         events.into_iter().try_for_each(|(event, clash)| appender.push_noting(event, CLASH, clash))?;
+        if tracked.declarations.choices().clash == Some(FirstStep::Delete) {
+            let close = |key: &String| RowEvent::new(UPDATED, key.clone(), "{}".to_owned());
+            yielded.iter().try_for_each(|key| appender.push_noting(close(key), CLOSES, Json::Bool(true)))?;
+        }
         appender.flush()
     })?;
     Ok(yielded)
@@ -64,6 +70,11 @@ pub fn settle(histories: &Histories, blocked: &BTreeSet<String>) -> Result<BTree
 /// Decides which row of each clash gives way. The earliest comes first, so that renumbered rows keep their order, and
 /// sites with the same events choose the same numbers.
 fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pair>> {
+    // A constraint that this site has added counts as new only once it is declared.
+    first::amend(&*first::reread(histories.tracked)?)?;
+    let declarations = Declarations::read(&histories.tracked.stream)?;
+    let layouts = declarations.shared_layouts();
+    let own = own_sites()?;
     let mut pairs = Vec::new();
     for (waiting, Holder { constraint, key: holder, .. }) in clashes {
         let columns = columns(histories.tracked, constraint, None)?;
@@ -71,6 +82,11 @@ fn pairs(histories: &Histories, clashes: Vec<(String, Holder)>) -> Result<Vec<Pa
             |key: String| -> Result<_> { Ok((histories.of(&key)?.row().and_then(|row| row.claim(&columns)), key)) };
         let mut claims = [claim(waiting.clone())?, claim(holder)?];
         claims.sort();
+        let declared = histories.tracked.declared_constraint(constraint)?;
+        let mut authors = claims.iter().filter_map(|(claim, _)| Some(claim.as_ref()?.since.site));
+        if authors.any(|author| !own.contains(&author) && layouts.is_free_of(author, &declared)) {
+            continue;
+        }
         let [(_, winner), (Some(claim), loser)] = claims else { continue };
         pairs.push(Pair { claim, loser, winner, constraint, waiting });
     }
@@ -89,7 +105,11 @@ fn mildest(histories: &Histories, pair: &Pair, numbers: &mut Numbers) -> Result<
     };
     let (columns, history) = (columns(tracked, pair.constraint, next)?, histories.of(&pair.loser)?);
     let is_tied = |group: &Vec<String>| columns.iter().any(|column| group.contains(&column.name));
-    let settlements = history.settlements(&columns, &tracked.groups().find(is_tied).unwrap_or_default());
+    let settlements = history.settlements_from(
+        tracked.declarations.choices().clash,
+        &columns,
+        &tracked.groups().find(is_tied).unwrap_or_default(),
+    );
     histories.check()?;
     for settlement in settlements {
         match try_out(tracked, &pair.loser, &history, &settlement)? {

@@ -7,11 +7,11 @@ use crate::catalog::{self, Sequence};
 use crate::error::Result;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
-use crate::tracking::constraints;
+use crate::tracking::constraints::{self, UniqueIndex};
 use crate::tracking::content::Row;
 use crate::tracking::merge::writer::Writer;
 use crate::tracking::table::Tracked;
-use gundb_core::tracked::{self, is_named_like_reference};
+use gundb_core::tracked::{self, FirstStep, is_named_like_number, is_named_like_reference};
 use std::collections::BTreeMap;
 
 /// The numbers of one round of settlements.
@@ -33,6 +33,37 @@ struct Numbered {
     sequence: Option<Sequence>,
 }
 
+impl Numbered {
+    /// Returns the column of an index that is a running number. Among several columns that takes evidence: any other
+    /// integer may refer to something, and another number would refer to something else.
+    fn choose(tracked: &Tracked, index: &UniqueIndex, sequences: &[Sequence]) -> Result<Option<Numbered>> {
+        let references = constraints::references(&tracked.constraints);
+        let table = catalog::qualified_name(tracked.table)?.table;
+        let name = |numbered: &Numbered| &tracked.columns[numbered.column].name;
+        let candidate = |&(at, place): &(usize, usize)| {
+            let column = tracked.columns.iter().position(|column| column.place == place)?;
+            let sequence = sequences.iter().find(|sequence| sequence.column == tracked.columns[column].name).cloned();
+            (!references.contains(&place) && !tracked.key.contains(&column)).then_some(Numbered {
+                column,
+                at,
+                sequence,
+            })
+        };
+        let evidence = |one: &Numbered| {
+            (one.sequence.is_some(), is_named_like_number(&table, name(one)), !is_named_like_reference(name(one)))
+        };
+        let Some(best) = index.integers.iter().filter_map(candidate).max_by_key(|one| (evidence(one), one.at)) else {
+            return Ok(None);
+        };
+        let (has_sequence, has_name, may_be_number) = evidence(&best);
+        let is_number = has_sequence
+            || has_name
+            || tracked.declarations.choices().clash == Some(FirstStep::Renumber)
+            || may_be_number && (index.width == 1 || catalog::runs_without_gaps(tracked.table, index.oid, best.at)?);
+        Ok(is_number.then_some(best))
+    }
+}
+
 /// The number that a row can get.
 pub enum Offer {
     Number {
@@ -45,21 +76,12 @@ pub enum Offer {
 }
 
 impl Numbers {
-    /// Chooses the numbered column of each index: an integer that a sequence feeds, else the last that is no reference.
+    /// Chooses the numbered column of each index.
     pub fn of(tracked: &Tracked) -> Result<Numbers> {
-        let (sequences, references) =
-            (catalog::sequences_of(tracked.table)?, constraints::references(&tracked.constraints));
+        let sequences = catalog::sequences_of(tracked.table)?;
         let mut columns = BTreeMap::new();
         for constraint in tracked.unique_constraints() {
-            let candidate = |&(at, place): &(usize, usize)| {
-                let column = tracked.columns.iter().position(|column| column.place == place)?;
-                let name = &tracked.columns[column].name;
-                let sequence = sequences.iter().find(|sequence| sequence.column == *name).cloned();
-                let is_reference = references.contains(&place) || sequence.is_none() && is_named_like_reference(name);
-                (!is_reference && !tracked.key.contains(&column)).then_some(Numbered { column, at, sequence })
-            };
-            let candidates = tracked.unique_index(constraint)?.integers.iter().filter_map(candidate);
-            let chosen = candidates.max_by_key(|numbered| (numbered.sequence.is_some(), numbered.at));
+            let chosen = Numbered::choose(tracked, tracked.unique_index(constraint)?, &sequences)?;
             columns.extend(chosen.map(|numbered| (constraint, numbered)));
         }
         Ok(Numbers { columns, series: BTreeMap::new(), greatest: BTreeMap::new() })

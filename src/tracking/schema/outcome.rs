@@ -119,7 +119,10 @@ impl<'a> Plan<'a> {
     }
 
     fn changes_choices(&self) -> bool {
-        self.tracked.as_deref().is_some_and(|tracked| self.request.choices(Some(tracked)) != chosen_columns(tracked))
+        self.tracked.as_deref().is_some_and(|tracked| {
+            self.request.choices(Some(tracked)) != chosen_columns(tracked)
+                || self.request.options.clash.is_some_and(|clash| Some(clash) != tracked.declarations.choices().clash)
+        })
     }
 
     /// Makes the sequence of the request the default of the table's key, unless something feeds that already.

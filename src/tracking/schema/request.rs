@@ -3,6 +3,7 @@
 use crate::error::{Error, Result, internal, state};
 use crate::tracking::declare::Options;
 use crate::tracking::table::Tracked;
+use gundb_core::tracked::FirstStep;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct TableOptions {
     pub sum: Option<Vec<String>>,
     pub exclude: Option<Vec<String>>,
+    pub clash: Option<FirstStep>,
     pub stream: Option<String>,
     /// The sequence from which the application takes the table's keys.
     pub sequence: Option<String>,
@@ -46,11 +48,12 @@ impl Request {
     }
 
     pub fn for_tracking(&self, only_join: bool) -> Options<'_> {
-        let TableOptions { sum, exclude, stream, .. } = &self.options;
+        let TableOptions { sum, exclude, clash, stream, .. } = &self.options;
         Options {
             stream: stream.as_deref(),
             sum: sum.clone(),
             exclude: exclude.clone(),
+            clash: *clash,
             theirs: self.theirs,
             only_join,
         }

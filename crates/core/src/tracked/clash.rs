@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::change::{Action, Clash, text};
@@ -51,6 +52,16 @@ pub enum Concession {
     Remove,
 }
 
+/// The concession that a table tries before all others: its option `clash`.
+#[derive(Serialize, Deserialize, Debug, Clone, Copy, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+pub enum FirstStep {
+    /// An integer gets the next free number.
+    Renumber,
+    /// The row is deleted.
+    Delete,
+}
+
 /// An event that ends a clash.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settlement {
@@ -90,27 +101,45 @@ impl<C: Causality> History<'_, C> {
     /// Returns the events by which the row can give up its values in these columns, the mildest first. The caller
     /// appends the first that the table's other constraints allow. `tied` are the columns that are written with them.
     pub fn settlements(&self, columns: &[UniqueColumn], tied: &[String]) -> Vec<Settlement> {
+        self.settlements_from(None, columns, tied)
+    }
+
+    /// Like [`History::settlements`], for a table that may have chosen its first step.
+    pub fn settlements_from(
+        &self,
+        first: Option<FirstStep>,
+        columns: &[UniqueColumn],
+        tied: &[String],
+    ) -> Vec<Settlement> {
         let fold = self.fold();
         let cells = || columns.iter().filter_map(|column| Some((column, fold.row.cells.get(column.name.as_str())?)));
         let last = cells().map(|(_, cell)| cell).max_by_key(|cell| cell.change.mark);
         let Some(write) = last.map(|cell| cell.change).or(fold.lives.last().copied()) else { return Vec::new() };
+        let replace = |(column, cell, value): (&UniqueColumn, &Cell<'_>, Json)| {
+            self.settlement(cell.source, Concession::Replace(column.name.clone(), value))
+        };
+        let mut numbers =
+            cells().filter_map(|(column, cell)| Some((column, cell, renumbered(cell, column.next_number?)?)));
+        let mut settlements = match first {
+            Some(FirstStep::Delete) => return vec![self.settlement(write.id, Concession::Remove)],
+            Some(FirstStep::Renumber) => numbers.by_ref().map(replace).collect(),
+            None => Vec::new(),
+        };
         if let Action::Update(update) = &write.action {
             let group = columns.iter().map(|column| &column.name).chain(tied);
             let undone: BTreeSet<_> = group.filter(|column| update.columns().any(|name| name == *column)).collect();
             let can_undo = |cell: &Cell<'_>| cell.has_earlier && cell.replacements == 0 && !cell.is_sum();
             if !undone.is_empty() && cells().all(|(_, cell)| cell.change.id != write.id || can_undo(cell)) {
-                return vec![self.settlement(write.id, Concession::Undo(undone.into_iter().cloned().collect()))];
+                settlements.push(self.settlement(write.id, Concession::Undo(undone.into_iter().cloned().collect())));
+                return settlements;
             }
         }
         let nulls = cells().filter(|(column, cell)| column.may_be_null && *cell.value() != Json::Null);
         let nulls = nulls.filter(|(_, cell)| !cell.is_sum()).map(|(column, cell)| (column, cell, Json::Null));
         let marks = cells().filter_map(|(column, cell)| Some((column, cell, marked(cell, column.marked_length_max?)?)));
-        let numbers = cells().filter_map(|(column, cell)| Some((column, cell, renumbered(cell, column.next_number?)?)));
-        let replacements = nulls
-            .chain(marks)
-            .chain(numbers)
-            .map(|(column, cell, value)| self.settlement(cell.source, Concession::Replace(column.name.clone(), value)));
-        replacements.chain([self.settlement(write.id, Concession::Remove)]).collect()
+        settlements.extend(nulls.chain(marks).chain(numbers).map(replace));
+        settlements.push(self.settlement(write.id, Concession::Remove));
+        settlements
     }
 
     fn settlement(&self, of: Uuid, concession: Concession) -> Settlement {
@@ -145,7 +174,8 @@ fn renumbered(cell: &Cell<'_>, next: i64) -> Option<Json> {
 /// declare no foreign keys, and another number in such a column would refer to another thing.
 pub fn is_named_like_reference(column: &str) -> bool {
     let lower = column.to_ascii_lowercase();
-    lower == "id"
+    // Also uid, gid and the like.
+    lower.ends_with("id") && lower.len() <= "uid".len()
         || lower.starts_with("id_")
         || lower.ends_with("_id")
         || lower.ends_with("_fk")
@@ -153,6 +183,24 @@ pub fn is_named_like_reference(column: &str) -> bool {
         || lower.ends_with("id") && lower.len() > "paid".len()
         || column.ends_with("Id")
         || column.strip_suffix("ID").is_some_and(|rest| rest.ends_with(char::is_lowercase))
+}
+
+/// Returns true if a column is named like a running number of its table, as `position`, `line_no` and, in `invoices`,
+/// `invoice_number` are. `user_no` is not: it is the number of something else.
+pub fn is_named_like_number(table: &str, column: &str) -> bool {
+    const NUMBERS: [&str; 16] = [
+        "no", "nr", "num", "number", "position", "pos", "seq", "sequence", "serial", "line", "rank", "index", "idx",
+        "ordinal", "revision", "version",
+    ];
+    const ORDERS: [&str; 4] = ["sort", "sortorder", "displayorder", "ordering"];
+    let squeezed = |name: &str| name.to_lowercase().replace(['_', ' '], "");
+    let (table, column) = (squeezed(table), squeezed(column));
+    let is_own = |thing: &str| {
+        ["", "row", "sort", "receipt"].contains(&thing)
+            || NUMBERS.contains(&thing)
+            || ["", "s", "es"].iter().any(|plural| table.strip_suffix(plural) == Some(thing))
+    };
+    ORDERS.contains(&column.as_str()) || NUMBERS.iter().any(|word| column.strip_suffix(word).is_some_and(is_own))
 }
 
 /// Returns the groups of columns that are written and undone together, given the columns of each constraint: those

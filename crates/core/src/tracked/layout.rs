@@ -1,13 +1,16 @@
 //! The columns that each site has declared for a table, and the first values that follow from these declarations.
 //!
 //! A column's first value is what a row shows while no event speaks of the column: what ADD COLUMN gave to the rows
-//! that existed. Invariant: sites that hold the same declarations agree on it.
+//! that existed.
+//!
+//! Invariant: sites that hold the same declarations agree on it, or know of a [dispute](Layouts::disputants).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::unique::UniqueConstraint;
 use crate::id::SiteId;
 use crate::json::{Json, Limits};
 
@@ -33,6 +36,12 @@ pub struct Layout {
     /// first value, and that its rows got events instead.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first: BTreeMap<String, Option<String>>,
+    /// By property, the sites that have proposed another first value, and whose definitions do not count at this one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub overrules: BTreeMap<String, BTreeSet<Uuid>>,
+    /// The unique and exclusion constraints, other than the key. Versions before 0.5.0 declare none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unique: Option<BTreeSet<UniqueConstraint>>,
 }
 
 impl Layout {
@@ -48,6 +57,24 @@ impl Layout {
     }
 }
 
+/// A first value that a site has proposed.
+struct Proposal<'a> {
+    /// Position of its layout in total order.
+    at: usize,
+    site: SiteId,
+    property: &'a str,
+    value: Json,
+}
+
+/// Returns the value that comes first for each property.
+fn earliest<'a>(proposals: impl Iterator<Item = Proposal<'a>>) -> FirstValues {
+    let mut values = FirstValues::new();
+    for Proposal { property, value, .. } in proposals {
+        values.entry(property.to_owned()).or_insert(value);
+    }
+    values
+}
+
 /// The layouts of the sites that share a table, in total order.
 #[derive(Debug, Clone, Default)]
 pub struct Layouts<'a>(pub Vec<(SiteId, &'a Layout)>);
@@ -58,11 +85,72 @@ impl<'a> Layouts<'a> {
         self.0.iter().copied().collect()
     }
 
-    /// Returns the first values that hold: for each property the earliest that was proposed.
-    pub fn first_values(&self) -> FirstValues {
+    /// Returns the first values that hold at a site where the definitions of `definers` count.
+    ///
+    /// Those of [`Layouts::defined_values`] come first. Another site's proposal stands in for a column that it had
+    /// before any of the definers, as long as these have said nothing: their tables have joined with that column.
+    pub fn first_values(&self, definers: &BTreeSet<SiteId>) -> FirstValues {
+        let of_definers = || self.0.iter().enumerate().filter(|(_, (site, _))| definers.contains(site));
+        let stands_in = |one: &Proposal| {
+            of_definers().all(|(at, (_, layout))| {
+                !layout.first.contains_key(one.property) && (at > one.at || !layout.has(one.property))
+            })
+        };
+        let mut values = earliest(self.proposals().filter(stands_in));
+        values.extend(self.defined_values(definers));
+        values
+    }
+
+    /// Returns for each property the earliest value that a definer has proposed; one that a definer has overruled only
+    /// for lack of any other.
+    pub fn defined_values(&self, definers: &BTreeSet<SiteId>) -> FirstValues {
+        let of_definers = || self.proposals().filter(|one| definers.contains(&one.site));
+        let stands = |one: &Proposal| !self.overrulers(one.property, one.site).any(|by| definers.contains(&by));
+        earliest(of_definers().filter(stands).chain(of_definers()))
+    }
+
+    /// Returns the proposals that a definer has yet to overrule, so that their sites give way too.
+    pub fn to_overrule(&self, definers: &BTreeSet<SiteId>) -> BTreeMap<String, BTreeSet<Uuid>> {
+        let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+        for Proposal { property, site, .. } in self.contradictions(definers) {
+            if !self.overrulers(property, site).any(|by| definers.contains(&by)) {
+                found.entry(property.to_owned()).or_default().insert(site.0);
+            }
+        }
+        found
+    }
+
+    /// Returns the sites that keep another first value for a property: no definer has overruled them without being
+    /// overruled by them.
+    pub fn disputants(&self, property: &str, definers: &BTreeSet<SiteId>) -> BTreeSet<SiteId> {
+        let gives_way = |site: SiteId| {
+            let is_obeyed = |by: SiteId| self.overrulers(property, by).all(|other| other != site);
+            self.overrulers(property, site).any(|by| definers.contains(&by) && is_obeyed(by))
+        };
+        let sites = self.contradictions(definers).filter(|one| one.property == property).map(|one| one.site);
+        sites.filter(|site| !gives_way(*site)).collect()
+    }
+
+    /// Returns the proposals of other sites that differ from the definers' values.
+    fn contradictions(&self, definers: &BTreeSet<SiteId>) -> impl Iterator<Item = Proposal<'a>> {
+        let defined = self.defined_values(definers);
+        let differs = move |one: &Proposal| defined.get(one.property).is_some_and(|value| *value != one.value);
+        self.proposals().filter(|one| !definers.contains(&one.site)).filter(differs)
+    }
+
+    fn overrulers(&self, property: &str, site: SiteId) -> impl Iterator<Item = SiteId> {
+        let overrules = move |layout: &Layout| layout.overrules.get(property).is_some_and(|all| all.contains(&site.0));
+        self.0.iter().filter(move |(_, layout)| overrules(layout)).map(|(by, _)| *by)
+    }
+
+    /// Returns the proposed values in total order.
+    fn proposals(&self) -> impl Iterator<Item = Proposal<'a>> {
         let limits = Limits { bytes: usize::MAX, ..Limits::default() };
-        let proposed = self.0.iter().rev().flat_map(|(_, layout)| &layout.first);
-        proposed.filter_map(|(name, text)| Some((name.clone(), Json::parse(text.as_ref()?, limits).ok()?))).collect()
+        self.0.iter().enumerate().flat_map(move |(at, &(site, layout))| {
+            layout.first.iter().filter_map(move |(property, text)| {
+                Some(Proposal { at, site, property, value: Json::parse(text.as_ref()?, limits).ok()? })
+            })
+        })
     }
 
     /// Returns true if a site has proposed a first value for a property, or has said that there is none.

@@ -14,6 +14,7 @@
 //! | `carry` | the carried row of a key; the changes that count under a cut |
 //! | `slip` | slips in events that no table has written |
 //! | `layout` | the columns of each site, and their first values |
+//! | `unique` | the unique constraints of each site |
 //! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
@@ -32,10 +33,13 @@ mod row;
 pub mod schema;
 mod slip;
 mod stage;
+mod unique;
 
 pub use carry::Carry;
 pub use change::{Action, Change, Clash, Write};
-pub use clash::{Claim, Concession, Settlement, UniqueColumn, is_named_like_reference, tied_groups};
+pub use clash::{
+    Claim, Concession, FirstStep, Settlement, UniqueColumn, is_named_like_number, is_named_like_reference, tied_groups,
+};
 pub use conflict::{ConflictKind, RowConflict};
 pub use cut::{Carried, Cut};
 pub use history::{History, Patch};
@@ -44,6 +48,7 @@ pub use lineage::{Lineage, Membership};
 pub use row::{Cell, Row, merge_crdts, number};
 pub use slip::ignored_part;
 pub use stage::{Joiner, Stage};
+pub use unique::UniqueConstraint;
 
 use uuid::Uuid;
 

@@ -139,3 +139,14 @@ fn columns_are_tied_by_way_of_a_third() {
     let groups = tied_groups(["ab", "cd", "e", "", "bc"].map(|columns| columns.chars().collect::<BTreeSet<_>>()));
     assert_eq!(groups.iter().map(String::from_iter).collect::<Vec<_>>(), ["e", "abcd"]);
 }
+
+#[test]
+fn only_a_tables_own_numbers_are_named_like_running_numbers() {
+    use gundb_core::tracked::is_named_like_number;
+    for column in ["no", "Position", "line_no", "lineNumber", "invoice_number", "sort_order", "receipt_no"] {
+        assert!(is_named_like_number("invoices", column), "{column}");
+    }
+    for column in ["uid", "user", "user_no", "account_number", "month", "casino"] {
+        assert!(!is_named_like_number("team_user", column), "{column}");
+    }
+}

@@ -1,9 +1,9 @@
 //! First values, and the columns of a table that joins.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
-use gundb_core::tracked::{ADD, FirstValues, INSERTED, Joiner, Layout, Layouts, Patch, UPDATED};
+use gundb_core::tracked::{ADD, FirstValues, INSERTED, Joiner, Layout, Layouts, Patch, UPDATED, UniqueConstraint};
 use serde_json::json;
 
 use super::network::{LIMA, Network, PARIS, TOKYO, site_id, to_json};
@@ -86,8 +86,8 @@ fn earliest_first_value_holds() {
         (PARIS, proposing("x:int", Some("19"))),
         (TOKYO, proposing("x:int", Some("21"))),
     ];
-    assert_eq!(of_sites(&all).first_values()["x"].to_string(), "19");
-    assert!(of_sites(&all[..1]).first_values().is_empty());
+    assert_eq!(of_sites(&all).first_values(&sites(&[PARIS, TOKYO, LIMA]))["x"].to_string(), "19");
+    assert!(of_sites(&all[..1]).first_values(&sites(&[PARIS, TOKYO, LIMA])).is_empty());
 }
 
 #[test]
@@ -122,4 +122,61 @@ fn row_shows_the_first_value_until_an_event_speaks_and_sums_count_from_it() {
     let mut network = Network::default();
     network.write(PARIS, INSERTED, json!({ADD: {"n": 3}}));
     assert_eq!(shown(&network), "3");
+}
+
+fn sites(numbers: &[usize]) -> BTreeSet<SiteId> {
+    numbers.iter().map(|number| site_id(*number)).collect()
+}
+
+#[test]
+fn first_value_of_a_site_that_may_not_define_gives_way_everywhere() {
+    let (hub, shop) = (sites(&[PARIS]), sites(&[PARIS, TOKYO]));
+    let value = |all: &[_], definers| of_sites(all).first_values(definers).get("x").map(ToString::to_string);
+    let mut all = vec![(PARIS, layout("id")), (TOKYO, proposing("id x", Some("0")))];
+    assert_eq!(value(&all, &hub).unwrap(), "0", "for a table that joins with the column");
+    all.push((PARIS, proposing("id x", Some("19"))));
+    assert_eq!([value(&all, &hub).unwrap(), value(&all, &shop).unwrap()], ["19", "0"]);
+    assert_eq!(of_sites(&all).disputants("x", &hub), sites(&[TOKYO]));
+
+    all.push((PARIS, Layout { overrules: of_sites(&all).to_overrule(&hub), ..layout("id x") }));
+    assert_eq!([value(&all, &hub).unwrap(), value(&all, &shop).unwrap()], ["19", "19"]);
+    assert!(of_sites(&all).disputants("x", &hub).is_empty() && of_sites(&all).to_overrule(&hub).is_empty());
+
+    // A shop that does not follow the hub either keeps its value, and both know.
+    let alone = sites(&[TOKYO]);
+    all.push((TOKYO, Layout { overrules: of_sites(&all).to_overrule(&alone), ..layout("id x") }));
+    assert_eq!([value(&all, &hub).unwrap(), value(&all, &alone).unwrap()], ["19", "0"]);
+    assert_eq!([&hub, &alone].map(|definers| of_sites(&all).disputants("x", definers).len()), [1, 1]);
+
+    let for_old_column = [(PARIS, layout("id x")), (TOKYO, proposing("id x", Some("0")))];
+    assert_eq!(value(&for_old_column, &hub), None);
+}
+
+#[test]
+fn site_is_free_of_a_constraint_that_it_has_dropped_but_not_of_a_new_one() {
+    let plain = UniqueConstraint { columns: ["x".to_owned()].into(), form: String::new() };
+    let partial = UniqueConstraint { form: "1f".to_owned(), ..plain.clone() };
+    let declared = |kind| match kind {
+        'u' => Some([plain.clone()].into()),
+        'p' => Some([partial.clone()].into()),
+        '-' => Some([].into()),
+        _ => None,
+    };
+    for (here, author, is_free) in [
+        ("u", "u", false),
+        ("u", "u-", true),
+        ("-u", "-u-", true),
+        ("u", "u-u", false),
+        ("u", "up", true),
+        ("u", "p", false),
+        ("-u", "-", false),
+        ("u", "-", true),
+        ("?", "?-", true),
+        ("u", "?", false),
+    ] {
+        let kinds = here.chars().map(|kind| (PARIS, kind)).chain(author.chars().map(|kind| (TOKYO, kind)));
+        let all: Vec<_> =
+            kinds.map(|(site, kind)| (site, Layout { unique: declared(kind), ..layout("id x") })).collect();
+        assert_eq!(of_sites(&all).is_free_of(site_id(TOKYO), &plain), is_free, "{here} here, {author} there");
+    }
 }

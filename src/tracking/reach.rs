@@ -1,0 +1,65 @@
+//! The reach of a write. Other sites learn the constraints under which it was made, and the writer is warned if no peer
+//! takes it.
+
+use crate::error::{Error, Result, state};
+use crate::pg::{boundary, spi};
+use crate::replication::settings;
+use crate::state::shared;
+use crate::tracking::declarations::own_sites;
+use crate::tracking::first;
+use crate::tracking::table::Tracked;
+use crate::{catalog, monitoring};
+use gundb_core::{Clock, quantity};
+use pgrx::PgLogLevel;
+use std::time::{Duration, Instant};
+
+/// Time after which a write looks at the peers' own filters again. They come with a hello, which tells no session.
+const CHECK_EVERY: Duration = Duration::from_secs(10);
+
+const REMEDY: &str = "Add the table's stream to push here, or in gundb.grant_peer at the peer. If this site is only to \
+                      read the table, take the change back by gundb.revert, and revoke the right to write.";
+
+/// Runs before a transaction's changes of a table become events.
+pub fn before_write(tracked: &Tracked) -> Result<()> {
+    let generation = shared::database()?.peers_generation();
+    if tracked.last_checked.get().is_some_and(|(at, seen)| seen == generation && at.elapsed() < CHECK_EVERY) {
+        return Ok(());
+    }
+    first::amend(tracked)?;
+    if settings::is_exchanging() || !is_cut_off(tracked)? {
+        tracked.last_checked.set(Some((Instant::now(), generation)));
+        return Ok(());
+    }
+    let message = format!("no peer takes this change of table {}", catalog::quoted_table(tracked.table)?);
+    let warning = Error::new(state::WARNING, message).detail("The table now differs from that of the other sites.");
+    boundary::report(PgLogLevel::WARNING, warning.hint(REMEDY))
+}
+
+/// Returns true if other sites have the table, and the filters of all links keep this site's changes from them.
+fn is_cut_off(tracked: &Tracked) -> Result<bool> {
+    Ok(!tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty()
+        && catalog::keeps_contacts()?
+        && monitoring::why_unreadable(catalog::PEERS.tables)?.is_none()
+        && catalog::is_sent_to_nobody(&tracked.stream)?)
+}
+
+/// Reports changes that no peer takes, and that are not reverted. `held` is the clock of the table's history.
+pub fn problems(tracked: &Tracked, held: &Clock, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+    let own = own_sites()?;
+    if !held.iter().any(|head| own.contains(&head.site)) || !is_cut_off(tracked)? {
+        return Ok(());
+    }
+    let taken = catalog::held_by_peers()?.iter().fold(Clock::new(), |taken, peer| taken.join(&peer.holds));
+    let history = tracked.stream_table()?;
+    let mut count = 0;
+    for head in held.iter().filter(|head| own.contains(&head.site)) {
+        let after = gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head };
+        count += spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
+    }
+    if count > 0 {
+        let label = catalog::quoted_table(tracked.table)?;
+        let message = format!("Table {label} has {} that no peer takes.", quantity(count.unsigned_abs(), "change"));
+        report("WARNING", message, REMEDY.to_owned());
+    }
+    Ok(())
+}
