@@ -1,5 +1,6 @@
 //! `track_table`, `track_table_with` and `untrack_table`.
 
+use crate::apply::is_replicated_write;
 use crate::catalog::{self, QualifiedName, SCHEMA};
 use crate::error::{Error, Result, internal, state};
 use crate::log::run;
@@ -9,6 +10,7 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, as_table_owner};
 use crate::replication::link_configuration;
 use crate::sql_function;
+use crate::state::appending::is_appending;
 use crate::state::{drop_permission, stream, transaction};
 use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
@@ -408,7 +410,7 @@ sql_function! {
             }
             let relation = (*context.cast::<pg_sys::TriggerData>()).tg_relation;
             let stream_table = (*relation).rd_id;
-            if crate::state::appending::is_appending(stream_table) || crate::log::restore::is_open() {
+            if is_appending(stream_table) || is_replicated_write(stream_table) || crate::log::restore::is_open() {
                 return Ok(Datum::null());
             }
             let name = stream::name_of_table(stream_table)?.unwrap_or_default();
