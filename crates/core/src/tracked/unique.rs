@@ -21,7 +21,7 @@ pub struct UniqueConstraint {
 
 impl Layouts<'_> {
     /// Returns true if a site writes rows that need not keep a constraint of this site's: it has dropped the constraint,
-    /// or has joined without it. A site that has merely not added a new constraint yet is bound by it.
+    /// or has joined without it after another site did. Any other site that lacks the constraint is bound by it.
     pub fn is_free_of(&self, author: SiteId, constraint: &UniqueConstraint) -> bool {
         let has_columns = |all: &BTreeSet<UniqueConstraint>| all.iter().any(|one| one.columns == constraint.columns);
         let Some(now) = self.constraints_of(author).last().filter(|now| !now.contains(constraint)) else {
@@ -35,7 +35,7 @@ impl Layouts<'_> {
             let has = has_columns(self.constraints_of(site).last()?);
             self.constraints_of(site).any(|before| has_columns(before) != has).then_some(has)
         });
-        !has_columns(now) && changes.min() != Some(true)
+        !has_columns(now) && changes.min() == Some(false)
     }
 
     /// Returns the constraints in each layout of a site that has declared them.

@@ -170,8 +170,9 @@ fn site_is_free_of_a_constraint_that_it_has_dropped_but_not_of_a_new_one() {
         ("u", "up", true),
         ("u", "p", false),
         ("-u", "-", false),
-        ("u", "-", true),
-        ("?", "?-", true),
+        ("u", "-", false),
+        ("u-", "-", true),
+        ("?", "?u-", true),
         ("u", "?", false),
     ] {
         let kinds = here.chars().map(|kind| (PARIS, kind)).chain(author.chars().map(|kind| (TOKYO, kind)));
