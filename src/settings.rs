@@ -252,8 +252,8 @@ pub fn register() {
         c"gundb.keep_alive",
         c"Sets how long a session with a peer may be idle before this site checks the connection; 0 disables the \
           check.",
-        c"Applies to new sessions. TCP keepalives, which are set in the peer's URL, detect a peer that vanished within \
-          25 seconds.",
+        c"Applies to new sessions. A peer that has vanished is detected within 25 seconds of the check, or of any other \
+          message.",
         &KEEP_ALIVE,
         0,
         24 * 3600,

@@ -5,6 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+tests/setup.sh server
 # The long runs need more room.
 [[ ${NEXTEST_PROFILE-} == long ]] || cluster_in_memory=1
 # shellcheck source=tests/cluster.sh

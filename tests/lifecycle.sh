@@ -392,5 +392,60 @@ ok 'release 0.2.0 holds an order to forget, and shows the events' has_names 'Ann
 sql -d holding -c 'ALTER EXTENSION gundb UPDATE'
 ok 'after the upgrade it carries the order out' until_true 30 has_names 'Bob 1'
 
+# --- Default privileges -----------------------------------------------------------------------------------------------
+
+cluster_start defaults "$version" fsync=off max_worker_processes=16
+cluster_use defaults
+sql -d postgres -c 'CREATE ROLE app' -c 'CREATE ROLE clerk'
+# privileges DATABASE: lists what the role app may do with gundb's objects.
+privileges() {
+    sql -d "$1" <<'END' | sort
+SELECT oid::regprocedure FROM pg_proc WHERE oid >= 16384 AND has_function_privilege('app', oid, 'EXECUTE');
+SELECT typname FROM pg_type WHERE typnamespace = 'gundb'::regnamespace AND has_type_privilege('app', oid, 'USAGE');
+SELECT relname, p FROM pg_class, unnest('{SELECT,INSERT,UPDATE,DELETE,TRIGGER}'::text[]) p
+ WHERE relnamespace = 'gundb'::regnamespace AND has_table_privilege('app', oid, p);
+SELECT has_schema_privilege('app', 'gundb', 'USAGE'), has_schema_privilege('app', 'gundb', 'CREATE');
+END
+}
+# set_defaults DATABASE plain|lavish|hardened|withdrawn
+set_defaults() {
+    case $2 in
+        lavish) printf 'ALTER DEFAULT PRIVILEGES GRANT ALL ON %s TO app;' TABLES SEQUENCES FUNCTIONS SCHEMAS ;;
+        withdrawn) printf 'ALTER DEFAULT PRIVILEGES REVOKE ALL ON %s FROM app;' TABLES SEQUENCES FUNCTIONS SCHEMAS ;;
+        hardened) printf 'ALTER DEFAULT PRIVILEGES REVOKE ALL ON %s FROM PUBLIC;' FUNCTIONS TYPES ;;
+    esac | sql -d "$1"
+}
+# install_under DATABASE DEFAULTS VERSION
+install_under() {
+    sql -d postgres -c "CREATE DATABASE $1"
+    set_defaults "$1" "$2"
+    sql -d "$1" -c "CREATE EXTENSION gundb VERSION '$3'" -c "SELECT gundb.create_stream('s')" >/dev/null
+}
+update() { sql -d "$1" -c 'ALTER EXTENSION gundb UPDATE' 2>&1; }
+install_under plain plain "$current"
+for defaults in hardened lavish; do
+    install_under "$defaults" "$defaults" "$current"
+    ok "$defaults default privileges change nothing" diff <(privileges plain) <(privileges "$defaults")
+    install_under "old_$defaults" "$defaults" 0.4.0
+    sql -d "old_$defaults" -c "SELECT gundb.grant_admin('clerk')" -c 'GRANT SELECT ON gundb.peer TO clerk' >/dev/null
+    # The library of 0.4.0 left the defaults on this table too.
+    [[ $defaults != lavish ]] || sql -d old_lavish -c 'GRANT ALL ON gundb.definition TO app'
+    before=$(privileges "old_$defaults")
+    said=$(update "old_$defaults")
+    ok 'and the update undoes what they did to 0.4.0' diff <(privileges plain) <(privileges "old_$defaults")
+    ok "it keeps an administrator's grants, also for dumps" \
+        test "$(pg_dump -s "old_$defaults" | grep -cE '^GRANT .* gundb\.(peer|create_stream)\b.* TO clerk')" = 2
+done
+sed -n 's/^DETAIL:  To give all of it back: //p' <<<"$said" | sql -d old_lavish
+ok 'the statements that it prints give everything back' test -z "$(comm -23 <(echo "$before") <(privileges old_lavish))"
+install_under withdrawn lavish 0.4.0
+set_defaults withdrawn withdrawn
+update withdrawn >/dev/null
+ok 'it finds defaults that were withdrawn since' diff <(privileges plain) <(privileges withdrawn)
+install_under later plain 0.4.0
+sql -d later -c "SELECT gundb.grant_admin('app')" -c 'GRANT SELECT ON gundb.peer TO app' >/dev/null
+set_defaults later lavish
+ok 'and revokes nothing for defaults that came after the installation' test -z "$(update later)"
+
 echo "$version: $passed passed, $failed failed"
 exit $((failed > 0))

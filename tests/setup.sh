@@ -7,6 +7,7 @@
 #   setup.sh bench   also installs the benchmarks' plotting library, valgrind, and pglogical for comparison
 #   setup.sh deploy  installs the tools that create the bare Debian for testing packages and images
 #   setup.sh lint    installs shellcheck, actionlint, cargo-deny and pgspot
+#   setup.sh server  also installs PgBouncer, and pg_repack and pgaudit into the private PostgreSQL 15
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
 #   setup.sh browser installs Chromium, its driver, and the console's preferred font
 #   setup.sh arm64   installs the cross compiler and qemu
@@ -47,7 +48,14 @@ list_missing() {
     fi
     if [[ ${1-} == bench ]]; then
         need valgrind have valgrind
+        need iproute2 have ss
         need postgresql-15-pglogical test -e /usr/lib/postgresql/15/lib/pglogical.so
+        return
+    fi
+    if [[ ${1-} == server ]]; then
+        need pgbouncer test -x /usr/sbin/pgbouncer
+        need postgresql-15-repack test -e /usr/lib/postgresql/15/lib/pg_repack.so
+        need postgresql-15-pgaudit test -e /usr/lib/postgresql/15/lib/pgaudit.so
         return
     fi
     if [[ ${1-} == postgis ]]; then
@@ -194,6 +202,10 @@ elif [[ ${1-} == deploy || ${1-} == arm64 || ${1-} == browser ]]; then
     :
 elif [[ ${1-} == conda ]]; then
     for release in "${POSTGRES_CONDA[@]}"; do install_from_conda "$release"; done
+elif [[ ${1-} == server ]]; then
+    cp -a --update /usr/lib/postgresql/15/lib/{pg_repack,pgaudit}.so target/pg/15/lib/postgresql/15/lib/
+    cp -a --update /usr/lib/postgresql/15/bin/pg_repack target/pg/15/bin/
+    cp -a --update /usr/share/postgresql/15/extension/{pg_repack,pgaudit}* target/pg/15/share/postgresql/15/extension/
 elif [[ ${1-} == postgis ]]; then
     cp -a --update /usr/lib/postgresql/15/lib/postgis-3.so target/pg/15/lib/postgresql/15/lib/
     cp -a --update /usr/share/postgresql/15/extension/postgis{.control,--*} target/pg/15/share/postgresql/15/extension/

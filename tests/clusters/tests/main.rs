@@ -45,6 +45,7 @@ mod scripted;
 mod secrets;
 mod served;
 mod served_couriers;
+mod server;
 mod signatures;
 mod tables;
 mod transport;

@@ -99,6 +99,7 @@ impl Client {
     pub fn watch(&self, request: &str, headers: &str, body: Value) -> Response {
         let response = self.send(request, &format!("Accept: text/event-stream\r\n{headers}"), &text(&body));
         assert!(response.status == 200 && response.headers.contains("text/event-stream"), "{}", response.headers);
+        assert!(response.headers.contains("x-accel-buffering: no"), "nginx would hold the messages back");
         response
     }
 

@@ -58,9 +58,12 @@ async fn call_right_after_an_import_begins_no_table() {
 #[tokio::test]
 async fn worker_tracks_the_tables_for_which_a_transaction_has_no_locks() {
     const TABLES: i64 = 30;
-    let settings = [("max_locks_per_transaction", "20"), ("max_connections", "12")];
-    let server = Cluster::start(&Postgres::fifteen(), &settings);
-    let site = server.database("paris").await;
+    let server = Cluster::start(&Postgres::fifteen(), &[("max_connections", "12")]);
+    // CREATE EXTENSION itself takes more locks than this.
+    server.database("paris").await.run("ALTER SYSTEM SET max_locks_per_transaction = 20").await;
+    server.stop(gundb_clusters::Stop::Fast);
+    server.launch();
+    let site = server.connect("paris").await;
     for number in 0..TABLES {
         site.run(&format!("CREATE TABLE t{number} (id serial PRIMARY KEY)")).await;
     }
