@@ -1,5 +1,5 @@
-//! The write-ahead log, and the one meaning of *durable*: on this server's disk, and on the disks of as many standbys as
-//! `synchronous_standby_names` asks for. A standby cannot flush.
+//! The write-ahead log, and the one meaning of *durable*: on this server's disk, and on the disks of as many standbys
+//! as `synchronous_standby_names` asks for. A standby cannot flush.
 //!
 //! Unsafe: PostgreSQL's functions for the log, and the shared memory of its senders.
 

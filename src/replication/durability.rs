@@ -16,6 +16,8 @@ use std::time::Duration;
 
 /// Time for which a process that exchanges events waits for the standbys.
 const PATIENCE: Duration = Duration::from_millis(500);
+/// The same for a courier, which may not come again for weeks.
+const COURIER_PATIENCE: Duration = Duration::from_secs(5);
 
 thread_local! {
     /// The last position for which this process has waited in vain.
@@ -38,7 +40,7 @@ pub fn promise() -> Result<()> {
 pub fn before_commit() -> Result<()> {
     let (has_appended, confirms_held) = transaction::with(|t| (t.xact.is_some(), t.confirms_held || t.gave_ids));
     if settings::is_exchanging() {
-        // Were these events lost after a device got them, the site would count as restored, and stop sending to devices.
+        // Were these events lost after a device got them, the site would count as restored and stop sending to devices.
         return if has_appended { promise() } else { Ok(()) };
     }
     if confirms_held && !wal::has_written() { wal::wait_like_commit() } else { Ok(()) }
@@ -78,12 +80,24 @@ pub fn before_sending() -> Result<()> {
     promises.lock().note_flush(before, position);
     let is_durable =
         if settings::is_exchanging() { confirm(position)? } else { wal::wait_until_durable(position, Duration::MAX)? };
+    require(is_durable, "send")
+}
+
+/// Fails unless a clock that was read before this call may go to a courier. The peer deletes the bundles it covers.
+pub fn before_confirming() -> Result<()> {
+    require(wal::wait_until_durable(wal::flush()?, COURIER_PATIENCE)?, "confirm")
+}
+
+fn require(is_durable: bool, verb: &str) -> Result<()> {
     if is_durable {
         return Ok(());
     }
-    Err(Error::new(state::OBJECT_IN_USE, "cannot send events before the synchronous standbys have caught up")
-        .hint("Start the standbys, or take them out of synchronous_standby_names.")
-        .into())
+    Err(Error::new(
+        state::OBJECT_IN_USE,
+        format!("cannot {verb} events before the synchronous standbys have caught up"),
+    )
+    .hint("Start the standbys, or take them out of synchronous_standby_names.")
+    .into())
 }
 
 /// Flushes the log. Returns the part of a clock that is known to be durable; the clock was read before this call.

@@ -494,7 +494,11 @@ fn accept(mut acceptor: Acceptor, bytes: &[u8], has_grant: bool) -> Result<(Opti
 
 sql_function! {
     /// `session_greet(peer)`
-    fn gundb_session_greet(call) { Ok(bytea(&greet(call, |_, hello| Ok((hello, None)))?)) }
+    fn gundb_session_greet(call) {
+        let hello = greet(call, |_, hello| Ok((hello, None)))?;
+        super::durability::before_confirming()?;
+        Ok(bytea(&hello))
+    }
 }
 
 sql_function! {

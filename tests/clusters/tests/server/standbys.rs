@@ -14,7 +14,7 @@ async fn nothing_is_promised_before_the_synchronous_standby_has_it() {
     hub.run("ALTER SYSTEM SET synchronous_standby_names = '*'").await;
     hub.run("SELECT pg_reload_conf()").await;
     comes_to(&hub, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'", "1").await;
-    hub.run(SELL).await;
+    hub.run(&format!("{SELL}; SELECT gundb.add_peer('ship', 'file:///media/stick')")).await;
     sync(&branch).await;
     standby.stop(Stop::Fast);
 
@@ -29,6 +29,8 @@ async fn nothing_is_promised_before_the_synchronous_standby_has_it() {
         let failure = hub.try_run(&format!("SET LOCAL statement_timeout = 300; {again}")).await.unwrap_err();
         assert_eq!(failure.sqlstate(), "57014", "{again}");
     }
+    let (courier, hello) = (server.connect("hub").await, "SELECT gundb.session_greet('ship')");
+    assert_eq!(courier.refusal(hello).await, "55006");
     let till = server.connect("hub").await;
     let skipping = tokio::spawn(async move { till.run(&format!("{insert} ON CONFLICT DO NOTHING")).await });
 
@@ -42,6 +44,7 @@ async fn nothing_is_promised_before_the_synchronous_standby_has_it() {
 
     standby.launch();
     skipping.await.unwrap();
+    courier.run(hello).await;
     sync(&branch).await;
     comes_to(&branch, at_peer, "t").await;
     assert!(branch.number(definitions).await > before);
