@@ -33,16 +33,19 @@ DECLARE
     everybody CONSTANT oid := 0;
     monitor CONSTANT oid := 'pg_monitor'::regrole;
     made_later oid[] := '{}';
+    histories oid;
     change record;
 BEGIN
-    -- Releases before 0.5.0 left the defaults on these tables, which are no members of the extension: the system stream,
-    -- and histories that came from other sites.
+    -- Releases before 0.5.0 left the defaults on objects that are no members of the extension: the system stream,
+    -- histories that came from other sites, and the schema of histories.
     IF to_regclass('gundb.definition') IS NOT NULL THEN
         made_later := ARRAY(
             SELECT t.relid::oid FROM gundb.stream_table t
              WHERE t.name = 'gundb'
                 OR (SELECT d.site NOT IN (SELECT r.site FROM gundb.own_run r) FROM gundb.definition d
                      WHERE d.key = t.name AND d.type = 'TableTracked' ORDER BY d.hlc LIMIT 1));
+        histories := (SELECT c.relnamespace FROM gundb.stream_table t JOIN pg_class c ON c.oid = t.relid
+                       WHERE c.relnamespace = to_regnamespace('tracked') LIMIT 1);
     END IF;
 
     FOR change IN
@@ -54,7 +57,8 @@ BEGIN
              UNION ALL
             SELECT 'pg_class'::regclass, unnest(made_later), false
              UNION ALL
-            SELECT 'pg_namespace'::regclass, n.oid, n.xmin = x.script FROM pg_namespace n, extension x WHERE n.nspname = 'gundb'
+            SELECT 'pg_namespace'::regclass, n.oid, n.xmin = x.script FROM pg_namespace n, extension x
+             WHERE n.nspname = 'gundb' OR n.oid = histories
         ), object AS (
             -- kind is that of pg_default_acl. Besides the owner, at most one role has one privilege.
             SELECT m.*, o.*, i.initprivs AS initial
@@ -135,6 +139,7 @@ BEGIN
          WHERE b.datname = current_database() AND (d.dbid, d.classid, d.objid, d.objsubid) = (b.oid, i.classoid, i.objoid, i.objsubid)
            AND i.classoid = change.classid AND i.objoid = ANY (change.objects) AND d.deptype = 'i'
            AND d.refobjid NOT IN (SELECT a.grantee FROM aclexplode(i.initprivs) a);
+        DELETE FROM pg_init_privs i WHERE i.classoid = change.classid AND i.objoid = ANY (made_later || histories);
         -- A script's notices are not shown.
         IF change.grants THEN
             RAISE WARNING 'granted % of gundb to PUBLIC, which default privileges had kept from it', change.summary
@@ -144,7 +149,8 @@ BEGIN
                 USING DETAIL = format('To give all of it back: GRANT %s TO %s%s;', change.what, change.role,
                                       CASE WHEN change.is_grantable THEN ' WITH GRANT OPTION' END),
                       HINT = format('A role that creates streams and views, or tracks tables, needs only SELECT gundb.grant_admin(%L); '
-                                    'one that reads gundb.health needs pg_monitor.', (parse_ident(change.role))[1]);
+                                    'one that reads gundb.health needs pg_monitor.',
+                                    (parse_ident(CASE change.role WHEN 'PUBLIC' THEN 'its_name' ELSE change.role END))[1]);
         END IF;
     END LOOP;
 END

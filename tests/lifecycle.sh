@@ -433,6 +433,9 @@ for defaults in hardened lavish; do
     before=$(privileges "old_$defaults")
     said=$(update "old_$defaults")
     ok 'and the update undoes what they did to 0.4.0' diff <(privileges plain) <(privileges "old_$defaults")
+    sql -d postgres -c "CREATE DATABASE restored_$defaults"
+    pg_dump "old_$defaults" | sql -d "restored_$defaults" >/dev/null
+    ok 'also in a dump' diff <(privileges plain) <(privileges "restored_$defaults")
     ok "it keeps an administrator's grants, also for dumps" \
         test "$(pg_dump -s "old_$defaults" | grep -cE '^GRANT .* gundb\.(peer|create_stream)\b.* TO clerk')" = 2
 done

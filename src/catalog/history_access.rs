@@ -13,6 +13,13 @@ pub fn revoke_all(table: Oid) -> Result<()> {
     revoke(&table_label(table)?, "SELECT relacl, relowner FROM pg_class WHERE oid = $1", arg::oid(table))
 }
 
+/// Like [`revoke_all`], for the roles that default privileges name. A restore grants those of the dump afterwards.
+pub fn revoke_defaults(table: Oid) -> Result<()> {
+    let query = "SELECT d.defaclacl, c.relowner FROM pg_class c, pg_default_acl d
+                  WHERE c.oid = $1 AND d.defaclobjtype = 'r' AND d.defaclnamespace IN (0, c.relnamespace)";
+    revoke(&table_label(table)?, query, arg::oid(table))
+}
+
 /// Like [`revoke_all`], for a schema whose name needs no quotes.
 pub fn revoke_all_on_schema(name: &str) -> Result<()> {
     revoke(&format!("SCHEMA {name}"), "SELECT nspacl, nspowner FROM pg_namespace WHERE nspname = $1", arg::text(name))

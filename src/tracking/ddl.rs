@@ -71,6 +71,11 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
     if let Some(stream) = statement.tracks.as_ref().filter(|_| !spi::is_own_ddl()) {
         refuse_old_copy(stream)?;
     }
+    if let Some(history) = statement.guards.filter(|_| !spi::is_own_ddl())
+        && catalog::may_own(history)?
+    {
+        catalog::revoke_defaults(history)?;
+    }
     if statement.adds_code {
         return commit_trigger::queue().map(|()| None);
     }

@@ -24,6 +24,8 @@ pub struct Statement {
     pub drops_tables: bool,
     /// The stream that it makes a table track, by creating gundb's trigger as a dump does.
     pub tracks: Option<String>,
+    /// The history whose guard it creates, as a restore does.
+    pub guards: Option<Oid>,
     pub changes_owner: bool,
     /// True if it may give the altered table a sequence, or change one.
     pub changes_sequences: bool,
@@ -90,6 +92,9 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
                 let text = |name: *mut core::ffi::c_void| CStr::from_ptr((*name.cast::<pg_sys::String>()).sval);
                 let is_track = elements(node.funcname).map(text).eq([c"gundb", c"track"]);
                 it.tracks = elements(node.args).next().filter(|_| is_track).map(|it| text(it).to_string_lossy().into());
+                if elements(node.funcname).map(text).eq([c"gundb", c"guard_tracked"]) {
+                    it.guards = relation(node.relation)?;
+                }
                 (it.tables, it.adds_code) = (Some(Vec::new()), true);
             }
             T_RuleStmt | T_IndexStmt => (it.tables, it.adds_code) = (Some(Vec::new()), true),

@@ -1,6 +1,7 @@
 //! Roles and sites that may do less than others.
 
 use super::{comes_to, dial, messages, share, site, sync};
+use gundb_clusters::postgres::run;
 use gundb_clusters::{Cluster, Postgres};
 
 #[tokio::test]
@@ -43,4 +44,22 @@ async fn site_that_may_only_read_sets_no_first_value_and_is_warned_of_its_writes
     comes_to(&shop, health, "Table public.item has 1 change that no peer takes.").await;
     shop.run("SELECT gundb.revert('item', (SELECT array_agg(id) FROM tracked.item WHERE data->>'price' = '4'))").await;
     comes_to(&shop, health, "No tracked table has a problem.").await;
+}
+
+#[tokio::test]
+async fn restored_history_has_the_grants_of_its_dump_and_no_default_privileges() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let hub = site(&server, "hub").await;
+    hub.run("CREATE ROLE reports; CREATE ROLE auditor; CREATE TABLE salary (name text PRIMARY KEY)").await;
+    hub.run("SELECT gundb.track_table('salary'); GRANT SELECT ON tracked.salary TO auditor").await;
+    hub.run("CREATE DATABASE restored").await;
+    let restored = server.connect("restored").await;
+    restored.run("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reports, auditor").await;
+    let dump = server.home().join("hub.dump");
+    run(server.client("pg_dump").args(["-Fc", "-f"]).arg(&dump).arg("hub"));
+    run(server.client("pg_restore").args(["-d", "restored"]).arg(&dump));
+    for (role, reads) in [("reports", "f"), ("auditor", "t")] {
+        let query = format!("SELECT has_table_privilege('{role}', 'tracked.salary', 'SELECT')");
+        assert_eq!(restored.value(&query).await, reads, "{role}");
+    }
 }
