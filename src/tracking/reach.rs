@@ -31,7 +31,7 @@ pub fn before_write(tracked: &Tracked) -> Result<()> {
         return Ok(());
     }
     let message = format!("no peer takes this change of table {}", catalog::quoted_table(tracked.table)?);
-    let warning = Error::new(state::WARNING, message).detail("The table now differs from that of the other sites.");
+    let warning = Error::new(state::WARNING, message).detail("The table changes only at this site.");
     boundary::report(PgLogLevel::WARNING, warning.hint(REMEDY))
 }
 

@@ -14,6 +14,12 @@ use crate::tracking::table::Tracked;
 use gundb_core::tracked::{self, FirstStep, is_named_like_number, is_named_like_reference};
 use std::collections::BTreeMap;
 
+/// Endings of names whose values may have no gaps, and yet stand for something: the first users, or the last years.
+const THINGS: [&str; 14] = [
+    "user", "member", "owner", "person", "account", "role", "group", "team", "year", "quarter", "month", "week", "day",
+    "hour",
+];
+
 /// The numbers of one round of settlements.
 pub struct Numbers {
     /// Numbered columns by their constraints.
@@ -56,10 +62,12 @@ impl Numbered {
             return Ok(None);
         };
         let (has_sequence, has_name, may_be_number) = evidence(&best);
+        let is_thing = THINGS.iter().any(|thing| name(&best).to_lowercase().ends_with(thing));
+        let has_no_gaps = || catalog::runs_without_gaps(tracked.table, index.oid, best.at);
         let is_number = has_sequence
             || has_name
             || tracked.declarations.choices().clash == Some(FirstStep::Renumber)
-            || may_be_number && (index.width == 1 || catalog::runs_without_gaps(tracked.table, index.oid, best.at)?);
+            || may_be_number && (index.width == 1 || !is_thing && has_no_gaps()?);
         Ok(is_number.then_some(best))
     }
 }

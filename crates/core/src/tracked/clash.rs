@@ -199,6 +199,7 @@ pub fn is_named_like_number(table: &str, column: &str) -> bool {
         ["", "row", "sort", "receipt"].contains(&thing)
             || NUMBERS.contains(&thing)
             || ["", "s", "es"].iter().any(|plural| table.strip_suffix(plural) == Some(thing))
+            || table.strip_suffix("ies").is_some_and(|stem| thing.strip_suffix('y') == Some(stem))
     };
     ORDERS.contains(&column.as_str()) || NUMBERS.iter().any(|word| column.strip_suffix(word).is_some_and(is_own))
 }

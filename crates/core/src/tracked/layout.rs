@@ -36,7 +36,7 @@ pub struct Layout {
     /// first value, and that its rows got events instead.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first: BTreeMap<String, Option<String>>,
-    /// By property, the sites that have proposed another first value, and whose definitions do not count at this one.
+    /// The sites that have proposed another first value, and whose definitions do not count at this one, by property.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub overrules: BTreeMap<String, BTreeSet<Uuid>>,
     /// The unique and exclusion constraints, other than the key. Versions before 0.5.0 declare none.

@@ -20,7 +20,7 @@ pub struct UniqueConstraint {
 }
 
 impl Layouts<'_> {
-    /// Returns true if a site writes rows that need not keep a constraint of this site's: it has dropped the constraint,
+    /// Returns true if a site writes rows that need not keep a constraint of this site's: it has dropped that one,
     /// or has joined without it after another site did. Any other site that lacks the constraint is bound by it.
     pub fn is_free_of(&self, author: SiteId, constraint: &UniqueConstraint) -> bool {
         let has_columns = |all: &BTreeSet<UniqueConstraint>| all.iter().any(|one| one.columns == constraint.columns);

@@ -146,6 +146,7 @@ fn only_a_tables_own_numbers_are_named_like_running_numbers() {
     for column in ["no", "Position", "line_no", "lineNumber", "invoice_number", "sort_order", "receipt_no"] {
         assert!(is_named_like_number("invoices", column), "{column}");
     }
+    assert!(is_named_like_number("entries", "entry_no"));
     for column in ["uid", "user", "user_no", "account_number", "month", "casino"] {
         assert!(!is_named_like_number("team_user", column), "{column}");
     }
