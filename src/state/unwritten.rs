@@ -1,5 +1,5 @@
-//! News of peers that is not worth a commit: signs of life, and reports in which only figures have moved. A commit every
-//! few seconds would keep the server from ever being idle, and make it archive its log without end.
+//! News of peers that is not worth a commit: signs of life, and reports in which only figures have moved. A commit
+//! every few seconds would keep the server from ever being idle, and make it archive its log without end.
 //!
 //! Must hold: a value here only refreshes a row of a table. If it is lost or finds no room, readers get that row, which
 //! is older and says so.

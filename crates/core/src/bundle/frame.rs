@@ -237,7 +237,8 @@ pub(super) fn seal(kind: Kind, message: &[u8], level: i32) -> Vec<u8> {
 pub(super) fn seal_as(version: u8, kind: Kind, message: &[u8], level: i32) -> Vec<u8> {
     let compressed = match level {
         0 => None,
-        _ if message.len() < COMPRESSED_BYTES_MIN => None,
+        // Reports are rare, and most of what an idle line carries.
+        _ if message.len() < COMPRESSED_BYTES_MIN && kind != Kind::Reports => None,
         // Compression fails only if memory is short: then send the message uncompressed.
         level => compress(message, level).ok().filter(|compressed| compressed.len() < message.len()),
     };

@@ -34,7 +34,7 @@ async fn comes_to(session: &Session, query: &str, start: &str) {
 
 /// Moves the last signs of life of a site into the past. The one in shared memory belongs to the session's process.
 async fn age(session: &Session, name: &str, by: &str) {
-    session.run(&format!("UPDATE gundb.peer_state SET pid = NULL WHERE site_name = '{name}'")).await;
+    session.run(&format!("UPDATE gundb.peer_state SET pid = -1 WHERE site_name = '{name}'")).await;
     for table in ["peer_state", "contact"] {
         let set = format!("last_contact = now() - interval '{by}'");
         session.run(&format!("UPDATE gundb.{table} SET {set} WHERE site_name = '{name}'")).await;
