@@ -20,8 +20,8 @@ pub fn report_idle() {
     unsafe { pg_sys::pgstat_report_activity(BackendState::STATE_IDLE, core::ptr::null()) }
 }
 
-/// Returns true if a shutdown has begun. A smart one signals no process before all clients have left, but says so in the
-/// file that pg_ctl reads.
+/// Returns true if a shutdown has begun. A smart one signals no process before all clients have left, but says so in
+/// the file that pg_ctl reads.
 pub fn is_server_stopping() -> bool {
     const STATUS_LINE: usize = 7;
     std::fs::read("postmaster.pid")

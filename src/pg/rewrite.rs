@@ -1,7 +1,7 @@
 //! Keeps a table from being read through a snapshot that is older than its storage.
 //!
 //! A rewriting ALTER TABLE, pg_repack and pg_squeeze insert all rows anew, so older snapshots see few or none of them.
-//! PostgreSQL locks the tables that a statement names before it takes the snapshot; a function gets to its tables later.
+//! PostgreSQL locks the tables that a statement names before it takes the snapshot; a function locks its tables later.
 //!
 //! Must hold: [`check`] runs after a table was locked, and before a snapshot reads it. Scans of streams do that in
 //! [`scan`](crate::pg::scan), gundb's own statements in the [executor's hook](crate::pg::executor), and functions in

@@ -223,8 +223,8 @@ impl RowReader {
     }
 }
 
-/// Opens a stream for reading: every scan begins here. Returns the snapshot for a visibility, and a value that must live
-/// as long as the snapshot is used. Fails if the snapshot is [too old](rewrite) for the table.
+/// Opens a stream for reading: every scan begins here. Returns the snapshot for a visibility, and a value that must
+/// live as long as the snapshot is used. Fails if the snapshot is [too old](rewrite) for the table.
 unsafe fn open(relation: pg_sys::Relation, at: Visibility) -> Result<(pg_sys::Snapshot, Box<pg_sys::SnapshotData>)> {
     let mut own =
         Box::new(pg_sys::SnapshotData { snapshot_type: pg_sys::SnapshotType::SNAPSHOT_SELF, ..Default::default() });

@@ -2,7 +2,7 @@
 //!
 //! | event | reaction |
 //! |---|---|
-//! | the server starts, or is promoted | starts workers for two databases at a time; those without the extension exit at once |
+//! | the server starts, or is promoted | starts workers for two databases at a time; those without gundb exit at once |
 //! | CREATE EXTENSION commits | starts that database's worker |
 //! | DROP EXTENSION commits | none: the worker exits by itself |
 //! | DROP DATABASE or similar runs | starts no worker there until the statement has ended (see `utility`) |
