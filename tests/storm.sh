@@ -3,18 +3,20 @@
 #
 #   storm.sh [ARGUMENT ...]         random lives of an application with tracked tables
 #   storm.sh fleet [ARGUMENT ...]   random lives of a hub with its devices
+#   storm.sh production [ARGUMENT ...]   random lives of a hub with a standby, a pool, rewrites and odd settings
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 module=storm
-if [[ ${1-} == fleet ]]; then
-    module=storm.fleet
+if [[ ${1-} == fleet || ${1-} == production ]]; then
+    module=storm.$1
     shift
 fi
 
 tests/python-environment.sh
+[[ $module != storm.production ]] || tests/setup.sh server
 cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
@@ -34,6 +36,13 @@ export LOCPATH=$cluster_home/locales
 settings=(fsync=off synchronous_commit=off full_page_writes=off wal_level=minimal max_wal_senders=0 autovacuum=off
     jit=off shared_buffers=16MB max_connections=40 max_worker_processes=16 timezone=UTC)
 for version in 15 18; do
+    if [[ $module == storm.production ]]; then
+        # Each life starts copies of this server.
+        cluster_start "$version" "$version" fsync=off jit=off shared_buffers=16MB max_connections=20 wal_keep_size=1GB \
+            gundb.reconnect_max=1
+        cluster_stop "$version"
+        continue
+    fi
     cluster_start "$version-1" "$version" "${settings[@]}"
     if ((jobs > 1)); then
         cluster_stop "$version-1"

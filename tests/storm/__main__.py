@@ -18,7 +18,6 @@ from storm.dice import seeds
 from storm.life import FEATURES, Life, draw_features, draw_life, used_features
 from storm.server import Server
 from storm.shrinking import shrink
-from storm.transactions import UNDISTURBED
 from storm.verdict import Verdict
 from storm.world import Equipment, Outcome, live
 
@@ -51,15 +50,6 @@ def features_of(seed: int, arguments: argparse.Namespace) -> set[str]:
     return set(draw_features(seed) if arguments.only is None else arguments.only).difference(arguments.without)
 
 
-def outcome_of(life: Life, equipment: Equipment) -> Outcome:
-    outcome = live(life, equipment)
-    # A worker that changes rows between a transaction and its twin makes them differ, but hardly three times.
-    for _ in range(2):
-        if outcome.finding and outcome.finding.cause == UNDISTURBED:
-            outcome = live(life, equipment)
-    return outcome
-
-
 def shrunk(life: Life, outcome: Outcome, equipment: Equipment, seconds: float) -> Outcome:
     """Returns the outcome of the shortest life with the same finding."""
     lives, hasty = list[Life](), replace(equipment, patience=0)
@@ -78,7 +68,7 @@ def shrunk(life: Life, outcome: Outcome, equipment: Equipment, seconds: float) -
 def run_seed(seed: int, equipment: Equipment, arguments: argparse.Namespace) -> Outcome:
     """Lives the life of a seed, and prints its finding."""
     life = draw_life(seed, features_of(seed, arguments))
-    outcome = outcome_of(life, equipment)
+    outcome = live(life, equipment)
     if outcome.finding is None:
         return outcome
     # A reported difference is no fault, so it is shrunk only if its seed was asked for alone.
@@ -103,6 +93,8 @@ def summarise(outcomes: list[Outcome], seconds: float) -> bool:
     cuts, dropped = sum(one.record.cuts for one in outcomes), sum(one.record.dropped for one in outcomes)
     had = f"{transactions} transactions, {commits} committed, {cuts} cuts, {dropped} dropped events"
     print(f"{len(outcomes)} lives in {seconds:.0f} seconds, with {had}")
+    if overtaken := sum(one.record.overtaken for one in outcomes):
+        print(f"{overtaken} of the transactions had no twin, since the worker gave an order to forget meanwhile")
     for verdict in Verdict:
         print(f"{counts[verdict]:6}  {verdict.value}")
     reported = counts.pop(Verdict.REPORTED_DIFFERENCE, 0)

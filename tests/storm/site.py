@@ -32,6 +32,8 @@ class Record:
     keys: set[tuple[str, str]] = field(default_factory=lambda: set(FIRST_KEYS))
     transactions: int = 0
     commits: int = 0
+    # Transactions during which the worker gave an order to forget.
+    overtaken: int = 0
     cuts: int = 0
     dropped: int = 0
 

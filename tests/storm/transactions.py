@@ -20,8 +20,7 @@ REVERTED_ALREADY = "55000"
 # Statements after which a transaction's events are checked at once.
 HARD_TO_CAPTURE = {"rollback", "exception", "parent", "ddl"}
 
-# The cause of findings that hold only if the worker has changed no row meanwhile.
-UNDISTURBED = "undisturbed"
+ORDERS = "SELECT count(*) FROM gundb.event WHERE type = 'gundb.Forgotten'"
 
 
 @dataclass(frozen=True)
@@ -42,6 +41,7 @@ def transact(site: Site, statements: Sequence[Statement], arrive: Callable[[], N
     has_twin = is_alone and not kinds & UNTWINNED and not site.admin.ask("SELECT 1 FROM gundb.pending LIMIT 1")
     # A later arrival would write the row anew from its events, and so hide that they are wrong.
     checked = {statement.table for statement in statements if statement.kind in HARD_TO_CAPTURE and has_twin}
+    orders = site.admin.ask(ORDERS) if has_twin else None
     listed = site.check_view(checked)
     failure: Failure | None = None
 
@@ -61,18 +61,23 @@ def transact(site: Site, statements: Sequence[Statement], arrive: Callable[[], N
     if failure and not failure.sqlstate.startswith(tuple(allowed)):
         raise Finding(Verdict.ERROR, f"{failure.sqlstate}: {failure.message}", failure.sqlstate)
     if has_twin:
-        compare(site, failure, site.rows("public"), attempt(site, "twin", statements, arrive))
+        rows = site.rows("public")
+        # The worker repeats an order to forget for this site's late events, which deletes rows that the twins have.
+        if site.admin.ask(ORDERS) == orders:
+            compare(site, failure, rows, attempt(site, "twin", statements, arrive))
+        else:
+            site.record.overtaken += 1
     if wrong := {key: problem for key, problem in site.check_view(checked).items() if key not in listed}:
         lines = [f"{site.name}: after the transaction, check_view: {key}: {wrong[key]}" for key in wrong]
-        raise Finding(Verdict.SILENT_DIFFERENCE, "\n".join(lines), UNDISTURBED)
+        raise Finding(Verdict.SILENT_DIFFERENCE, "\n".join(lines))
 
 
 def compare(site: Site, failure: Failure | None, rows: Rows, twin_failure: Failure | None) -> None:
     if failure != twin_failure:
         verdict = Verdict.ERROR if failure else Verdict.OTHER_RESULT
-        raise Finding(verdict, f"tables: {failure or 'no error'}\ntwins: {twin_failure or 'no error'}", UNDISTURBED)
+        raise Finding(verdict, f"tables: {failure or 'no error'}\ntwins: {twin_failure or 'no error'}")
     if lines := differing_rows({"tables": rows, "twins": site.rows("twin")}):
-        raise Finding(Verdict.OTHER_RESULT, "\n".join(lines), UNDISTURBED)
+        raise Finding(Verdict.OTHER_RESULT, "\n".join(lines))
 
 
 def attempt(site: Site, schema: str, statements: Sequence[Statement], arrive: Callable[[], None]) -> Failure | None:
