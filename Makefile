@@ -151,11 +151,11 @@ sim-retention: ## Seeds of the simulator for sites that drop old events, on all 
 sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, fleet, or by default both (LIVES=100 for fewer, or SEEDS=7,20-29)
-	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet))
+storm: ## Random lives on real servers: KIND=tables, fleet, production, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet production))
 
 storm-%:
-	@echo "unknown KIND=$*; choose tables or fleet" >&2; exit 2
+	@echo "unknown KIND=$*; choose tables, fleet or production" >&2; exit 2
 
 .PHONY: storm-tables
 storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
@@ -166,10 +166,16 @@ storm-fleet: $(VERSIONS:%=extension-%) ## Random lives of a hub with its devices
 	@$(PROGRAM)
 	@tests/storm.sh fleet --seeds $(or $(SEEDS),1-$(or $(LIVES),300))
 
+.PHONY: storm-production
+storm-production: $(VERSIONS:%=extension-%) ## Random lives of a hub with a synchronous standby, PgBouncer, rewrites and odd settings (LIVES=200, or SEEDS=7,20-29)
+	@$(PROGRAM)
+	@tests/storm.sh production --seeds $(or $(SEEDS),1-$(or $(LIVES),200))
+
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,16,18,22,90,226,335 --shrink 20
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
+	@JOBS=2 tests/storm.sh production --seeds 1-4
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
@@ -178,6 +184,11 @@ LEVELS_15 := read-committed serializable
 LEVELS_18 := read-committed
 $(VERSIONS:%=test-sql-%): test-sql-%: extension-%
 	@$(if $(TESTS),,LEVELS='$(LEVELS_$*)') tests/regress.sh $* $(TESTS)
+
+.PHONY: test-memcheck
+test-memcheck: extension-15 ## The SQL tests under valgrind's memcheck (hours; TESTS=… for some)
+	@tests/setup.sh bench
+	@MEMCHECK=1 tests/regress.sh 15 $(or $(TESTS),$(basename $(notdir $(wildcard tests/sql/*.sql))))
 
 test-lifecycle: $(VERSIONS:%=test-lifecycle-%) ## Loading, the worker's comings and goings, upgrades from each release
 
@@ -295,7 +306,7 @@ extensions: $(VERSIONS:%=extension-%)
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config test
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet, rest
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -303,7 +314,7 @@ bench-%:
 .PHONY: bench-all bench-clashes
 bench-clashes: compare-tables
 
-bench-all: setup ## Every benchmark, and one table of all ratios with their bars (somewhat more than twenty minutes once built)
+bench-all: setup ## Every benchmark, and one table of all ratios with their bars (35 minutes once built)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@cargo build --profile binary -p gundb-node
@@ -373,6 +384,11 @@ bench-fleet: setup ## What a hub's large clock costs: a delivery, a reconnection
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@$(PROGRAM)
 	@benches/fleet.sh
+
+.PHONY: bench-rest
+bench-rest: extension-15 ## Transaction ids and bytes of two connected sites at rest, beside logical replication (BENCH_REST=600 seconds)
+	@tests/setup.sh bench
+	@benches/rest.sh $(BENCH_REST)
 
 bench-epochs: extension-15 ## What a day leaves in gundb.epoch at ten deliveries a second between five sites (minutes)
 	@benches/epochs.sh

@@ -6,6 +6,7 @@
 #   cluster_use NAME                                 sets the environment of client programs (PGHOST, PGPORT, PGUSER, PATH)
 #   cluster_restart NAME [fast|immediate]
 #   cluster_stop NAME [fast|immediate]
+#   cluster_memcheck VERSION                         lets servers start under valgrind, which reports in their logs
 #   cluster_log NAME                                 prints the path of the server's log
 #   cluster_tree VERSION                             prints the path of the private PostgreSQL tree
 #   cluster_keep FILE, cluster_stop_kept FILE        keeps all servers running and records them; stops them
@@ -64,6 +65,16 @@ cluster_tree() {
 
 cluster_log() { printf '%s\n' "$cluster_home/$1/log"; }
 
+cluster_memcheck() {
+    cluster_wrapper=$cluster_home/memcheck
+    install -m 644 "$cluster_top/tests/memcheck.supp" "$cluster_home"
+    install -m 755 /dev/stdin "$cluster_wrapper" <<SCRIPT
+#!/bin/sh
+exec valgrind --quiet --leak-check=no --num-callers=30 --error-markers=MEMCHECK: \\
+    --suppressions='$cluster_home/memcheck.supp' '$(cluster_tree "$1")/bin/postgres' "\$@" -c jit=off
+SCRIPT
+}
+
 cluster_start() {
     local name=$1 version=$2 dir=$cluster_home/$1 setting value
     shift 2
@@ -94,7 +105,7 @@ cluster_launch() {
     for tries in {1..10}; do
         # Below the range of ephemeral ports, so that no other process takes the port during a restart.
         printf '%s\n' "$((20000 + RANDOM % 12000))" >"$dir/port"
-        cluster_pg_ctl "$1" start --log="$dir/log" --options="-p $(<"$dir/port")" && return
+        cluster_pg_ctl "$1" start ${cluster_wrapper:+-p "$cluster_wrapper"} --log="$dir/log" --options="-p $(<"$dir/port")" && return
         tail -n 5 "$dir/log" | grep -q 'Address already in use' || break
     done
     echo "PostgreSQL did not start (try $tries); the end of its log:" >&2

@@ -12,6 +12,7 @@
 #
 #   JOBS=N          tests at a time, each on a server of its own, since roles are shared; by default one for each core
 #   LEVELS='A B'    only these of read-committed, repeatable-read and serializable
+#   MEMCHECK=1      runs the servers under valgrind's memcheck, and fails if that reports anything
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -31,22 +32,27 @@ cluster_in_memory=1
 # shellcheck source=tests/cluster.sh
 source tests/cluster.sh
 
-results=$PWD/target/regress/$version
+results=$PWD/target/regress/$version${MEMCHECK:+-memcheck}
 rm -rf "$results"
 mkdir -p "$results"/{sql,isolation}
 clients=$(cluster_tree "${GUNDB_CLIENTS-15}")
 pgxs=$("$clients/bin/pg_config" --pgxs)
 # The jobs must not copy a tree at the same time.
 cluster_tree "$version" >/dev/null
+timeout_s=600
+if [[ ${MEMCHECK-} ]]; then
+    cluster_memcheck "$version"
+    timeout_s=7200
+fi
 export PGTZ=UTC PGDATESTYLE=ISO PGAPPNAME=regress LC_ALL=C.UTF-8
 unset RUST_BACKTRACE
 
 # run KIND NAME LEVEL: runs a test and prints its output.
 run() {
     case $1 in
-        sql) (cd tests/sql && timeout 600 psql -X -a -q <"$2.sql") ;;
+        sql) (cd tests/sql && timeout "$timeout_s" psql -X -a -q <"$2.sql") ;;
         isolation)
-            PGOPTIONS="-c default_transaction_isolation=${3//-/\\ }" timeout 600 isolationtester "dbname=$PGDATABASE" \
+            PGOPTIONS="-c default_transaction_isolation=${3//-/\\ }" timeout "$timeout_s" isolationtester "dbname=$PGDATABASE" \
                 <"tests/isolation/specs/$2.spec"
             ;;
     esac
@@ -54,7 +60,7 @@ run() {
 
 # candidates KIND NAME LEVEL: lists the files that may contain the expected output. The first one that exists counts.
 candidates() {
-    local stem=tests/$1/expected/$2 major=${version%-installed}
+    local stem=tests/$1/expected/$2 major=${version%%-*}
     printf '%s\n' "$stem.$3-$major.out" "$stem.$3.out" "$stem-$major.out" "$stem.out"
 }
 
@@ -146,6 +152,9 @@ done
 
 if grep -E -A1 'was terminated by signal|PANIC|TRAP:' "$results/server.log"; then
     echo 'a server crashed' >>"$results/failed"
+fi
+if grep -m10 -A12 'MEMCHECK:' "$results/server.log"; then
+    echo 'memcheck has found errors' >>"$results/failed"
 fi
 if [[ -s $results/failed ]]; then
     echo "The servers' log is $results/server.log."
