@@ -12,6 +12,7 @@
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot`, `rewrite` | the transactions that a snapshot shows; tables that it is too old for |
+//! | `memcheck` | tells valgrind of writes by other processes |
 //! | `activity` | the state of this process and of the server |
 //! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
@@ -31,6 +32,7 @@ pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;
 pub mod limit;
+pub mod memcheck;
 pub mod planner;
 pub mod random;
 pub mod relation;

@@ -5,6 +5,7 @@
 //!
 //! Unsafe: the lock.
 
+use crate::pg::memcheck;
 use core::cell::UnsafeCell;
 use core::ops::{Deref, DerefMut};
 use pgrx::pg_sys::slock_t;
@@ -35,6 +36,7 @@ impl<T> SpinLock<T> {
     pub fn lock(&self) -> Guard<'_, T> {
         // SAFETY: the lock was initialized.
         unsafe { SpinLockAcquire__pgrx_cshim(self.lock.get()) };
+        memcheck::mark_defined(self.value.get());
         Guard(self)
     }
 }

@@ -8,7 +8,7 @@
 
 use crate::error::Result;
 use crate::pg::shared_array::SharedArray;
-use crate::pg::snapshot;
+use crate::pg::{memcheck, snapshot};
 use gundb_core::{Lane, SiteId};
 use pgrx::pg_sys::{self, LWLockMode, Oid};
 use std::cell::{Cell, UnsafeCell};
@@ -93,7 +93,7 @@ fn locked<T>(mode: LWLockMode::Type, f: impl FnOnce(*mut Header) -> T) -> Option
 }
 
 fn slot(position: u64) -> *mut Entry {
-    RING.all()[(position % ENTRIES as u64) as usize].get()
+    memcheck::mark_defined(RING.all()[(position % ENTRIES as u64) as usize].get())
 }
 
 /// Notes changes that this transaction is about to make.

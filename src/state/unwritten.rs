@@ -53,7 +53,7 @@ impl<T: Copy, const SLOTS: usize> Table<T, SLOTS> {
     }
 
     /// # Safety
-    /// As for [`SharedArray::attach`].
+    /// Only in the hook that initializes shared memory.
     unsafe fn attach(&self) {
         // SAFETY: the caller's promise; the values have no pointers.
         unsafe { self.0.attach(SLOTS, || SpinLock::new(None)) }
