@@ -175,7 +175,7 @@ fn renumbered(cell: &Cell<'_>, next: i64) -> Option<Json> {
 pub fn is_named_like_reference(column: &str) -> bool {
     let lower = column.to_ascii_lowercase();
     // Also uid, gid and the like.
-    lower.ends_with("id") && lower.len() <= "uid".len()
+    lower.ends_with("id") && lower.len() <= "uid".len() && lower != "bid"
         || lower.starts_with("id_")
         || lower.ends_with("_id")
         || lower.ends_with("_fk")

@@ -132,23 +132,23 @@ fn sites(numbers: &[usize]) -> BTreeSet<SiteId> {
 fn first_value_of_a_site_that_may_not_define_gives_way_everywhere() {
     let (hub, shop) = (sites(&[PARIS]), sites(&[PARIS, TOKYO]));
     let value = |all: &[_], definers| of_sites(all).first_values(definers).get("x").map(ToString::to_string);
-    let mut all = vec![(PARIS, layout("id")), (TOKYO, proposing("id x", Some("0")))];
+    let mut all = vec![(PARIS, layout("id:int")), (TOKYO, proposing("id:int x:int", Some("0")))];
     assert_eq!(value(&all, &hub).unwrap(), "0", "for a table that joins with the column");
-    all.push((PARIS, proposing("id x", Some("19"))));
+    all.push((PARIS, proposing("id:int x:int", Some("19"))));
     assert_eq!([value(&all, &hub).unwrap(), value(&all, &shop).unwrap()], ["19", "0"]);
     assert_eq!(of_sites(&all).disputants("x", &hub), sites(&[TOKYO]));
 
-    all.push((PARIS, Layout { overrules: of_sites(&all).to_overrule(&hub), ..layout("id x") }));
+    all.push((PARIS, Layout { overrules: of_sites(&all).to_overrule(&hub), ..layout("id:int x:int") }));
     assert_eq!([value(&all, &hub).unwrap(), value(&all, &shop).unwrap()], ["19", "19"]);
     assert!(of_sites(&all).disputants("x", &hub).is_empty() && of_sites(&all).to_overrule(&hub).is_empty());
 
     // A shop that does not follow the hub either keeps its value, and both know.
     let alone = sites(&[TOKYO]);
-    all.push((TOKYO, Layout { overrules: of_sites(&all).to_overrule(&alone), ..layout("id x") }));
+    all.push((TOKYO, Layout { overrules: of_sites(&all).to_overrule(&alone), ..layout("id:int x:int") }));
     assert_eq!([value(&all, &hub).unwrap(), value(&all, &alone).unwrap()], ["19", "0"]);
     assert_eq!([&hub, &alone].map(|definers| of_sites(&all).disputants("x", definers).len()), [1, 1]);
 
-    let for_old_column = [(PARIS, layout("id x")), (TOKYO, proposing("id x", Some("0")))];
+    let for_old_column = [(PARIS, layout("id:int x:int")), (TOKYO, proposing("id:int x:int", Some("0")))];
     assert_eq!(value(&for_old_column, &hub), None);
 }
 
@@ -177,7 +177,7 @@ fn site_is_free_of_a_constraint_that_it_has_dropped_but_not_of_a_new_one() {
     ] {
         let kinds = here.chars().map(|kind| (PARIS, kind)).chain(author.chars().map(|kind| (TOKYO, kind)));
         let all: Vec<_> =
-            kinds.map(|(site, kind)| (site, Layout { unique: declared(kind), ..layout("id x") })).collect();
+            kinds.map(|(site, kind)| (site, Layout { unique: declared(kind), ..layout("id:int x:int") })).collect();
         assert_eq!(of_sites(&all).is_free_of(site_id(TOKYO), &plain), is_free, "{here} here, {author} there");
     }
 }
