@@ -213,21 +213,21 @@ SELECT gundb.untrack_table("table" => 'program.product');
 SELECT gundb.drop_stream('program_product');
 
 -- Upcasts and forgetting
-SELECT gundb.create_stream('program_people', 'program.persons');
-SELECT gundb.define_event('program_people', 'Met', '{"required": ["name"]}');
-SELECT gundb.append('program_people', 'Met', '{"name": "a"}', 'k');
-SELECT id AS forgotten, events FROM gundb.forget(stream => 'program_people', key => 'k', keep => '{}', ids => NULL) \gset
+SELECT gundb.create_stream('program_patients', 'program.persons');
+SELECT gundb.define_event('program_patients', 'Met', '{"required": ["name"]}');
+SELECT gundb.append('program_patients', 'Met', '{"name": "a"}', 'k');
+SELECT id AS forgotten, events FROM gundb.forget(stream => 'program_patients', key => 'k', keep => '{}', ids => NULL) \gset
 SELECT gundb.stop_forgetting(id => :'forgotten');
 SELECT gundb.restore_forgotten(id => :'forgotten');
 SELECT id, stream, key, keep, ordered, ordered_by, site, state, reason, acknowledged FROM gundb.forgotten;
 SELECT id, stream, key, keep, ordered, ordered_by, site, state, reason, acknowledged FROM gundb.forgotten_rows();
 SELECT gundb.acknowledge();
 SELECT status, message, what_to_do FROM gundb.judge_members(name => 'history');
-SELECT gundb.define_event('program_people', 'Met', '{"required": ["called"]}');
-SELECT gundb.define_upcast(stream => 'program_people', type => 'Met', version => 2, mapping => '[{"rename": "name", "to": "called"}]');
-SELECT type, version, mapping FROM gundb.upcasts(stream => 'program_people');
-SELECT gundb.upcast(stream => 'program_people', type => 'Met', data => '{"name": "a"}'), (SELECT count(*) FROM gundb.outdated_views());
-SELECT gundb.drop_stream('program_people');
+SELECT gundb.define_event('program_patients', 'Met', '{"required": ["called"]}');
+SELECT gundb.define_upcast(stream => 'program_patients', type => 'Met', version => 2, mapping => '[{"rename": "name", "to": "called"}]');
+SELECT type, version, mapping FROM gundb.upcasts(stream => 'program_patients');
+SELECT gundb.upcast(stream => 'program_patients', type => 'Met', data => '{"name": "a"}'), (SELECT count(*) FROM gundb.outdated_views());
+SELECT gundb.drop_stream('program_patients');
 
 -- Keys
 SELECT gundb.site_key(), gundb.recovery_code();
