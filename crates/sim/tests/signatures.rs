@@ -1,4 +1,4 @@
-//! Signed events: the seeds of CI, and the cases of `docs/proof.md`. `make sim KIND=signatures` runs more seeds.
+//! Signed events: the seeds of CI, and single lies of a relay. `make sim KIND=signatures` runs more seeds.
 
 use gundb_core::bundle::SignedBundle;
 use gundb_core::forget::{Content, FORGOTTEN, Order};

@@ -1,4 +1,4 @@
-//! Cuts of a tracked table whose history is closed after one second. `docs/proof.md` lists the cases.
+//! Cuts of a tracked table whose history is closed after one second.
 
 use crate::retention::{SETTINGS, dial, is_held_up, site};
 use crate::scripted::until;

@@ -1,5 +1,4 @@
-//! A hub that is restored, and whose devices hold revocations and orders that it has lost. Cases 39 to 42 of
-//! `docs/proof.md`.
+//! A hub that is restored, and whose devices hold revocations and orders that it has lost.
 
 use crate::nodes;
 use crate::scripted::{eventually, until};

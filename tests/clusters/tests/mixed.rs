@@ -183,7 +183,7 @@ async fn gateway_works_when_it_or_its_database_or_its_peer_is_old() {
     }
 }
 
-/// Case 11 of `docs/proof.md`, with each version in the middle.
+/// Runs with each version as the relay.
 #[test]
 #[ignore = "needs the last release: make test-mixed"]
 fn events_pass_a_relay_of_the_other_version_and_get_their_signatures_after_its_update() {

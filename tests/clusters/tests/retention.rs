@@ -1,4 +1,4 @@
-//! Retention between PostgreSQL sites, with a window of one second. `docs/proof.md` lists the cases.
+//! Retention between PostgreSQL sites, with a window of one second.
 
 use crate::scripted::until;
 use gundb_clusters::sites::url;

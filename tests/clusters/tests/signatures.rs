@@ -40,7 +40,6 @@ fn forge(bundle: &mut SignedBundle) {
     }
 }
 
-/// Cases 7, 9 and 11.
 #[tokio::test(flavor = "multi_thread")]
 async fn relay_can_neither_alter_events_nor_drop_their_signatures() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
@@ -81,7 +80,7 @@ async fn relay_can_neither_alter_events_nor_drop_their_signatures() {
     assert!(health().contains("No key has a problem."), "{}", health());
 }
 
-/// Cases 14 and 35: a third site cannot tell a restored office from a branch that pretends to be it.
+/// A third site cannot tell a restored office from a branch that pretends to be it.
 #[tokio::test(flavor = "multi_thread")]
 async fn key_that_a_branch_admits_signs_elsewhere_only_once_it_is_accepted() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);

@@ -1,4 +1,4 @@
-//! Keys, codes and revocations at PostgreSQL sites. Cases are those of `docs/proof.md`.
+//! Keys, codes and revocations at PostgreSQL sites.
 
 use crate::nodes;
 use crate::scripted::{carry, eventually, until};
@@ -59,7 +59,7 @@ pub fn restore(server: &Cluster, database: &str, dump: &str) {
     assert!(output.as_ref().is_ok_and(|output| output.status.success()), "{output:?}");
 }
 
-/// Cases 29 and 30, with passwords; and no secret shows.
+/// Also checks that no secret shows.
 #[tokio::test(flavor = "multi_thread")]
 async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {
     for postgres in Postgres::all() {
@@ -108,7 +108,7 @@ async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {
     }
 }
 
-/// Cases 20 to 22, 26 and 28, through `gundb run`.
+/// The device connects through `gundb run`.
 #[tokio::test(flavor = "multi_thread")]
 async fn revoked_device_is_shut_out_and_its_late_events_are_reverted() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
@@ -194,7 +194,6 @@ async fn late_order_to_forget_destroys_nothing_without_approval() {
     }
 }
 
-/// Cases 13, 14, 15, 17 and 18.
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_or_copied_site_needs_one_command_or_none() {
     let settings = [("gundb.reconnect_max", "1")];
@@ -251,7 +250,7 @@ async fn restored_or_copied_site_needs_one_command_or_none() {
     until_events(&hub, 5).await;
 }
 
-/// Case 14, for a site that logs in with the password of its invitation.
+/// The site logs in with the password of its invitation.
 #[tokio::test(flavor = "multi_thread")]
 async fn recovery_code_gives_an_invited_site_its_password_back() {
     let server = Cluster::listening(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
@@ -313,7 +312,6 @@ async fn gateway_without_tls_gets_a_session_and_health_names_its_peer() {
     assert_eq!(van.value(KEYS).await, "OK Peers whose sessions use the encryption of 0.3, not TLS: hub.");
 }
 
-/// Case 44.
 #[tokio::test]
 async fn replayed_hello_is_no_sign_of_life() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);
@@ -332,7 +330,6 @@ async fn replayed_hello_is_no_sign_of_life() {
     assert_eq!(hub.value(state).await, before);
 }
 
-/// Cases 45 to 47, and a hub that moves.
 #[tokio::test(flavor = "multi_thread")]
 async fn device_is_replaced_after_a_withdrawn_code_and_follows_its_hub() {
     let server = Cluster::listening(&Postgres::fifteen(), &[]);
@@ -369,7 +366,6 @@ async fn device_is_replaced_after_a_withdrawn_code_and_follows_its_hub() {
     .await;
 }
 
-/// Case 13.
 #[tokio::test(flavor = "multi_thread")]
 async fn promoted_standby_has_the_key() {
     let (there, here) = (Cluster::start(&Postgres::fifteen(), &[]), Cluster::start(&Postgres::fifteen(), &[]));
@@ -383,7 +379,6 @@ async fn promoted_standby_has_the_key() {
     until_events(&hub, 1).await;
 }
 
-/// Cases 16 and 27.
 #[tokio::test]
 async fn site_that_says_it_is_another_is_refused() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
@@ -409,7 +404,6 @@ async fn site_that_says_it_is_another_is_refused() {
     assert_eq!(hub.refusal(&format!("SELECT gundb.session_hello('{unsigned}')")).await, "42501");
 }
 
-/// Case 1.
 #[tokio::test(flavor = "multi_thread")]
 async fn stick_of_a_postgresql_site_tells_nothing() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);

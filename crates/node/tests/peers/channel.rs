@@ -136,7 +136,6 @@ fn sites_speak_tls_after_two_calls_and_later_sessions_hide_their_names() {
     assert!(matches!(hellos.unwrap().as_slice(), [first, _] if tls::begins_handshake(first)));
 }
 
-/// Case 44.
 #[test]
 fn replayed_hello_has_no_effect_and_learns_nothing() {
     let (_home, [trawler, harbour, stranger]) = sites();
@@ -151,7 +150,6 @@ fn replayed_hello_has_no_effect_and_learns_nothing() {
     assert_eq!(stranger.sites().unwrap().len(), 1, "no key was pinned");
 }
 
-/// Case 48.
 #[test]
 fn old_peer_is_named_until_it_speaks_tls_and_then_cannot_go_back() {
     let (_home, [trawler, harbour, stranger]) = sites();
@@ -169,7 +167,6 @@ fn old_peer_is_named_until_it_speaks_tls_and_then_cannot_go_back() {
     assert_refused(meet(&harbour, &WithoutTls(&stranger)), "has used TLS before");
 }
 
-/// Case 48.
 #[test]
 fn updated_sites_cannot_be_talked_out_of_tls() {
     let (_home, [trawler, harbour, _]) = sites();
@@ -195,7 +192,6 @@ fn updated_sites_cannot_be_talked_out_of_tls() {
     assert_refused(replace(1, &clear_answer), "has used TLS before");
 }
 
-/// Case 49.
 #[test]
 fn any_message_that_is_altered_or_emptied_ends_the_session() {
     let altered = |mut bytes: Vec<u8>| {
@@ -217,7 +213,6 @@ fn any_message_that_is_altered_or_emptied_ends_the_session() {
     }
 }
 
-/// Case 43.
 #[test]
 fn site_with_another_key_at_the_address_gets_no_events() {
     let (_home, [trawler, harbour, stranger]) = sites();

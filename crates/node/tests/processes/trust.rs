@@ -67,7 +67,6 @@ pub fn listen(hub: &Site) -> (Daemon, String) {
     (daemon, address)
 }
 
-/// Case 1.
 #[test]
 fn device_joins_by_stick_or_mail_and_the_carrier_reads_nothing() {
     let root = TempDir::new().unwrap();
@@ -106,7 +105,6 @@ fn reader_of_a_feed_learns_nothing() {
     assert!(!leaks(&web) && events(&ship) == 1);
 }
 
-/// Cases 2 to 5, and 36.
 #[test]
 fn carrier_can_only_delay_once_keys_have_been_shown() {
     let root = TempDir::new().unwrap();
@@ -145,7 +143,6 @@ fn carrier_can_only_delay_once_keys_have_been_shown() {
     assert_eq!(events(&tokyo), 2);
 }
 
-/// Cases 14, 33 and 34.
 #[test]
 fn parcels_outlast_a_new_key_a_lost_key_and_a_replaced_device() {
     let root = TempDir::new().unwrap();
@@ -200,7 +197,7 @@ fn sealed_bundle_opens_with_age_and_only_for_its_receiver() {
     assert!(opened.status.success() && opened.stdout.windows(4).any(|window| window == b"gunb"));
 }
 
-/// Case 39, at an edge node.
+/// The hub is an edge node.
 #[test]
 fn restored_hub_takes_its_revocation_back_from_a_device() {
     let root = TempDir::new().unwrap();
@@ -229,7 +226,7 @@ fn restored_hub_takes_its_revocation_back_from_a_device() {
     assert_eq!(events(&stolen), 0);
 }
 
-/// Cases 20, 26 and 29. `GUNDB_DEVICES` sets the number of devices.
+/// `GUNDB_DEVICES` sets the number of devices.
 #[test]
 fn devices_join_a_running_hub_and_a_revoked_one_is_refused() {
     let root = TempDir::new().unwrap();

@@ -16,7 +16,6 @@ fn impostor(of: &Site) -> Site {
     impostor
 }
 
-/// Cases 16 and 27.
 #[test]
 fn site_is_known_by_its_first_key() {
     let (mut hub, mut clinic, mut tablet) = (Site::new("hub"), Site::new("clinic"), Site::new("tablet"));
@@ -36,7 +35,6 @@ fn site_is_known_by_its_first_key() {
     says(hub.health(&[]), "OK");
 }
 
-/// Cases 16 and 43.
 #[test]
 fn only_the_pinned_key_is_answered_at_a_peers_address() {
     let (mut paris, mut tokyo, mut other) = (Site::new("paris"), Site::new("tokyo"), Site::numbered("tokyo", 1));
@@ -55,7 +53,6 @@ fn only_the_pinned_key_is_answered_at_a_peers_address() {
     assert_eq!(paris.refusal(&mut other, address()), "");
 }
 
-/// Case 14.
 #[test]
 fn invited_site_without_its_key_receives_only_as_its_own_role() {
     let (mut hub, mut north) = (Site::new("hub"), Site::new("north"));
@@ -73,7 +70,6 @@ fn invited_site_without_its_key_receives_only_as_its_own_role() {
     assert!(login(&mut hub, Some("gundb_north")).is_err(), "the role has the password of an open code");
 }
 
-/// Case 45.
 #[test]
 fn device_whose_name_was_given_to_another_is_named_until_it_is_revoked() {
     let (mut hub, mut new) = (Site::new("hub"), Site::numbered("tablet", 1));
@@ -89,7 +85,6 @@ fn device_whose_name_was_given_to_another_is_named_until_it_is_revoked() {
     assert!(hub.refusal(&mut new, AuthMethod::Key).is_empty() && !hub.health(&[]).contains("Another device"));
 }
 
-/// Case 46.
 #[test]
 fn revoking_a_name_withdraws_its_open_code() {
     let mut hub = Site::new("hub");
@@ -107,7 +102,6 @@ fn revoking_a_name_withdraws_its_open_code() {
     hub.enrol("ship");
 }
 
-/// Case 47.
 #[test]
 fn failed_code_does_not_bind_a_site_to_its_name() {
     let (mut hub, mut other, mut tablet) = (Site::new("hub"), Site::new("other"), Site::new("wrong"));
@@ -119,7 +113,6 @@ fn failed_code_does_not_bind_a_site_to_its_name() {
     says(tablet.join(&other.invite(&terms("wrong"))).unwrap_err().message, "but this is site \"tablet\"");
 }
 
-/// Cases 4, 5 and 36.
 #[test]
 fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {
     let (mut paris, mut tokyo) = (Site::new("paris"), Site::new("tokyo"));
@@ -145,7 +138,6 @@ fn courier_brings_nothing_in_a_peers_name_once_that_has_shown_a_key() {
     assert_eq!(recipient(&paris, "tokyo", expected), Ok(Ok(Recipient::Known(other.key()))));
 }
 
-/// Case 14.
 #[test]
 fn site_without_its_key_receives_until_it_joins() {
     let (mut hub, mut tokyo, mut paris) = (Site::new("hub"), Site::new("tokyo"), Site::new("paris"));
@@ -169,7 +161,6 @@ fn site_without_its_key_receives_until_it_joins() {
     [hub, tokyo, paris].iter().for_each(|site| says(site.health(&[]), "OK"));
 }
 
-/// Cases 15 and 33.
 #[test]
 fn old_key_vouches_for_the_new_one_and_is_then_refused() {
     let mut hub = Site::new("hub");
@@ -188,7 +179,6 @@ fn old_key_vouches_for_the_new_one_and_is_then_refused() {
     says(hub.refusal(&mut backup, AuthMethod::Key), "a key that it has replaced");
 }
 
-/// Cases 29, 30 and 32.
 #[test]
 fn code_admits_one_key_and_that_one_again() {
     let (mut hub, mut tablet, mut stranger) = (Site::new("hub"), Site::new("tablet"), Site::numbered("tablet", 1));
@@ -212,7 +202,6 @@ fn code_admits_one_key_and_that_one_again() {
     says(hub.refusal(&mut stranger, AuthMethod::Key), "is revoked");
 }
 
-/// Case 31.
 #[test]
 fn code_is_refused_after_its_date_at_another_site_and_for_another_site() {
     let (mut hub, mut other, mut tablet) = (Site::new("hub"), Site::new("other"), Site::new("tablet"));

@@ -64,7 +64,6 @@ fn hostile_age_files_are_refused() {
     assert_eq!(open(&file[..file.len() - (70_000 - 65_536) - 16]), Err(AgeError::Altered), "without its last chunk");
 }
 
-/// Cases 1, 2 and 6.
 #[test]
 fn parcel_opens_only_for_its_receiver_and_only_as_it_was_made() {
     let (paris, tokyo, osaka, hello) = (own(1), own(2), own(3), Site::new("paris").hello());
@@ -134,7 +133,6 @@ fn legacy_session_is_of_no_use_to_whoever_replays_or_reorders_it() {
     assert!(later.answered(&answer, &LIMITS).is_err(), "an answer fits only its offer");
 }
 
-/// Case 31.
 #[test]
 fn code_is_read_as_people_copy_it_and_refused_if_mistyped() {
     let code = Site::new("office").invite(&terms("ship"));

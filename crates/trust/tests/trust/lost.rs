@@ -1,4 +1,4 @@
-//! A site that is restored, and meets sites that hold what it has lost. Cases 39 to 42.
+//! A site that is restored, and meets sites that hold what it has lost.
 
 use gundb_trust::{AuthMethod, Change, Code, Expected, Keyring, PeerIdentity, Recipient, Recovery, lost, recipient};
 

@@ -1,4 +1,4 @@
-//! The formats and the rules of trust, on sites in memory. Cases are those of `docs/proof.md`.
+//! The formats and the rules of trust, on sites in memory.
 
 mod admission;
 mod formats;

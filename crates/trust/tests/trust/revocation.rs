@@ -32,7 +32,6 @@ fn revert(site: &mut Site, id: Uuid) -> Uuid {
     revert_id(&id)
 }
 
-/// Cases 20 to 23, and 26.
 #[test]
 fn late_events_are_reverted_and_can_be_brought_back() {
     let [mut hub, mut clinic, mut tablet] = fleet();
@@ -63,7 +62,6 @@ fn late_events_are_reverted_and_can_be_brought_back() {
     assert!(hub.take(&mut tablet, false) && clinic.take(&mut tablet, false));
 }
 
-/// Case 24.
 #[test]
 fn events_that_either_of_two_revocations_names_count() {
     let [mut hub, mut clinic, mut tablet] = fleet();
@@ -80,7 +78,6 @@ fn events_that_either_of_two_revocations_names_count() {
     assert!([&hub, &clinic].iter().all(|site| site.counts(named) && !site.counts(stolen)));
 }
 
-/// Case 25.
 #[test]
 fn second_site_goes_on_with_the_revocation_of_one_that_is_gone() {
     let [mut hub, mut clinic, mut tablet] = fleet();
@@ -108,7 +105,6 @@ fn thief_gains_nothing_by_reverts_or_by_the_ids_of_others() {
     assert_eq!([attacked, copied, stolen].map(|id| clinic.counts(id)), [true, true, false]);
 }
 
-/// Cases 28 and 37.
 #[test]
 fn word_of_a_device_counts_nowhere_even_if_a_hub_forwards_it() {
     let [mut hub, mut clinic, mut tablet] = fleet();
@@ -152,7 +148,6 @@ fn shared_role_lets_in_no_new_site_after_a_revocation() {
     assert_eq!([hub.refusal(&mut honest, grant("shared")), hub.refusal(&mut renamed, grant("another"))], ["", ""]);
 }
 
-/// Cases 17 and 19.
 #[test]
 fn original_of_a_stolen_backup_goes_on_under_a_new_identity() {
     let [mut hub, mut clinic, _] = fleet();

@@ -71,7 +71,7 @@ async fn count_marked(site: &Session) -> i64 {
     site.number(&format!("SELECT count(*) FROM visits v WHERE type = 'Got' AND v::text ~ '{MARKER}'")).await
 }
 
-/// The hub, four connected sites, two that are away, and three devices that get sticks. Ends with case 28.
+/// The hub, four connected sites, two that are away, and three devices that get sticks.
 #[tokio::test]
 async fn forgotten_marker_is_in_no_file_of_ten_sites() {
     let versions = Postgres::all();

@@ -39,7 +39,6 @@ async fn import(site: &Session, bundle: &[u8]) {
     site.run(&format!("SELECT gundb.import_bundle('\\x{hex}')")).await;
 }
 
-/// Case 14.
 #[tokio::test]
 async fn forgetting_is_not_undone_by_a_revert_that_was_made_by_hand() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);
@@ -62,7 +61,6 @@ async fn forgetting_is_not_undone_by_a_revert_that_was_made_by_hand() {
     }
 }
 
-/// Case 24.
 #[tokio::test]
 async fn forgetting_by_a_stolen_device_hides_but_the_hub_keeps_the_content() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
@@ -94,7 +92,6 @@ async fn forgetting_by_a_stolen_device_hides_but_the_hub_keeps_the_content() {
     assert_eq!(behind.rows("TABLE v").await, [["ann", "10"]]);
 }
 
-/// Case 26.
 #[tokio::test]
 async fn forgetting_that_changes_a_value_needs_approval() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
@@ -116,7 +113,6 @@ async fn forgetting_that_changes_a_value_needs_approval() {
     until(&paris, "SELECT count(*) = 0 FROM gundb.forget_original").await;
 }
 
-/// Case 27.
 #[tokio::test]
 async fn forgetting_that_is_lost_with_its_site_can_be_ordered_again() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
@@ -131,7 +127,6 @@ async fn forgetting_that_is_lost_with_its_site_can_be_ordered_again() {
     until(&tokyo, DESTROYED).await;
 }
 
-/// Case 29.
 #[tokio::test]
 async fn forgetting_by_a_relay_without_an_order_is_listed_and_filled_in() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);
@@ -155,7 +150,6 @@ async fn forgetting_by_a_relay_without_an_order_is_listed_and_filled_in() {
     assert!(gundb(&boat, &["read", "s"]).contains("Ann"));
 }
 
-/// Case 30.
 #[tokio::test]
 async fn forgetting_reaches_a_peer_that_takes_only_the_events_of_the_hub() {
     let server = Cluster::start(&Postgres::fifteen(), &[("gundb.forget_after", "0")]);
@@ -173,7 +167,6 @@ async fn forgetting_reaches_a_peer_that_takes_only_the_events_of_the_hub() {
     assert_eq!(partner.number("SELECT count(*) FROM s WHERE s::text ~ 'Ann'").await, 0);
 }
 
-/// Case 33.
 #[tokio::test]
 async fn health_names_a_transaction_that_holds_up_acknowledgements_for_a_day() {
     let machine = Arc::new(Machine::new());
@@ -228,7 +221,7 @@ async fn forgetting_a_key_with_many_events_goes_by_ids_first() {
     assert_eq!(paris.number("SELECT count(*) FROM gundb.verify()").await, 0);
 }
 
-/// Case 22, for a database whose library is new before its extension is.
+/// The database gets the new library before its extension is updated.
 #[tokio::test]
 async fn forgetting_is_made_up_for_after_an_update() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);

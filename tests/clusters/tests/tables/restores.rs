@@ -20,7 +20,6 @@ async fn insert_retrying(site: &Session) -> i64 {
     }
 }
 
-/// Case 25.
 #[tokio::test]
 async fn restored_table_gets_its_rows_back_and_skips_their_keys() {
     let server = Cluster::start(&Postgres::fifteen(), &[]);

@@ -6,7 +6,6 @@ use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_node::New;
 
-/// Case 55.
 #[tokio::test]
 async fn table_captures_what_a_subscription_writes() {
     let server = Cluster::start(&Postgres::fifteen(), &[("wal_level", "logical")]);
