@@ -314,7 +314,7 @@ bench-%:
 .PHONY: bench-all bench-clashes
 bench-clashes: compare-tables
 
-bench-all: setup ## Every benchmark, and one table of all ratios with their bars (35 minutes once built)
+bench-all: setup ## Every benchmark, and one table of all ratios with their targets (35 minutes once built)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@cargo build --profile binary -p gundb-node

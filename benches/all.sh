@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Every benchmark, and one table of all their ratios, each with its bar: `make bench` builds and calls this. It takes about
+# Every benchmark, and one table of all their ratios, each with its target: `make bench` builds and calls this. It takes about
 # 35 minutes on two cores once everything is built; with BENCH_QUICK=1 a few, and the figures then mean nothing.
 #
 #   all.sh
@@ -7,7 +7,7 @@
 #   BENCH_ROUNDS=3     rounds of each row, interleaved
 #   BENCH_IDLE=30      seconds of the rows that measure idling
 #
-# Left out, since no bar stands for them: views by reducers (run.sh reducer).
+# Left out, since they have no target: views by reducers (run.sh reducer).
 # Nothing else may load the machine meanwhile. The table also goes to target/bench/all.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -128,7 +128,7 @@ curve() {
         remove site
         remove hub
     done
-    echo 'Bars at 180,000 entries: at most 1.5× for a delivery, and 20,000 B without news.'
+    echo 'Targets at 180,000 entries: at most 1.5× for a delivery, and 20,000 B without news.'
 }
 
 many_devices() {
@@ -142,7 +142,7 @@ many_devices() {
     devices_write 6 10000
     await hub "SELECT count(*) = 7 * $count FROM sales WHERE type = 'Sold'"
     read -ra after <<<"$(hub_totals)"
-    at hub -c "SELECT format('$count devices, an event each every 10 s, 180,000 entries: at the hub after %s ms at p50, %s at p99 (bar: 1000), %s at most; the hub takes %s %% of a core',
+    at hub -c "SELECT format('$count devices, an event each every 10 s, 180,000 entries: at the hub after %s ms at p50, %s at p99 (target: 1000), %s at most; the hub takes %s %% of a core',
                              round(percentile_cont(0.5) WITHIN GROUP (ORDER BY ms)), round(percentile_cont(0.99) WITHIN GROUP (ORDER BY ms)), round(max(ms)),
                              $(((after[0] - before[0]) / 600000000)))
                  FROM sales, LATERAL (SELECT 1000 * extract(epoch FROM pg_xact_commit_timestamp(sales.xmin) - hlc::timestamptz)) AS took (ms)

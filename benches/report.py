@@ -186,7 +186,7 @@ ROWS = [
     *(Row(f"one lock a stream, no gundb, {clients(n)}", f"lock-{n}", f"plain-{n}") for n in (8, 32)),
 ]
 
-HEADINGS = ["row", "figure", "rival", "ratio", "spread", "bar", ""]
+HEADINGS = ["row", "figure", "rival", "ratio", "spread", "target", ""]
 
 
 def read_results(paths):

@@ -224,7 +224,7 @@ def line(title, ratio, bar, met):
 def ratio(figure, rival):
     return statistics.median(a / b for a, b in zip(found[figure], found[rival]))
 
-print(f"{'':<62} {'':>8} {'bar':>9}")
+print(f"{'':<62} {'':>8} {'target':>9}")
 for commit in ("off", "on"):
     for clients in (1, 8):
         name = f"one-{clients}-{commit}-"
