@@ -42,6 +42,8 @@ MASKS = [
 ]
 # An id that a document truncates.
 SHORTENED = re.compile(r"\b[0-9a-f]+-?…")
+# The code of an invitation.
+INVITATION = re.compile(r"\b(?:[0-9A-Z]{5}-){8,}[0-9A-Z]{1,5}\b")
 # The empty table that psql prints for a function without a result.
 VOID = re.compile(r"^ *\w+ *\n-+\n *\n\(1 row\)\n\n?", re.M)
 
@@ -136,7 +138,7 @@ class Sites:
     def __init__(self, home, work, names, daemons):
         self.home, self.now, self.daemons = home, names[0], daemons
         self.port = {name: open(f"{home}/{name}/port").read().strip() for name in names}
-        self.work = work
+        self.work, self.code = work, "CODE"
         os.mkdir(f"{work}/stick")
         os.chmod(self.work, 0o777)
         os.chmod(f"{self.work}/stick", 0o777)
@@ -147,6 +149,8 @@ class Sites:
             text = text.replace(f"host '{name}.example'", f"host '127.0.0.1', port '{port}'")
             text = text.replace(f"{name}.example", f"127.0.0.1:{port}")
         text = text.replace("@localhost/", f"@127.0.0.1:{self.port[self.now]}/")
+        # A reader pastes the code that was printed last.
+        text = re.sub(r"\bCODE\b", self.code, text)
         # The test servers have no certificates.
         text = re.sub(r"(sslmode(=| '))require", r"\1prefer", text)
         return text.replace("/media/stick", f"{self.work}/stick")
@@ -174,6 +178,8 @@ class Sites:
                 os.killpg(process.pid, signal.SIGKILL)
             except ProcessLookupError:
                 pass
+        if codes := INVITATION.findall(printed):
+            self.code = codes[-1]
         return process.returncode, VOID.sub("", self.as_written(printed))
 
     def sql(self, text):

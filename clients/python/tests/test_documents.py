@@ -16,8 +16,7 @@ BLOCK = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PRINTED = {
     "clients/python/README.md": ["A-1 2 dock 2", "2", "A-1 + 3", "bill Sold(sku='A-1', qty=1)", "2"],
     "docs/how-to/sqlalchemy.md": ["Inserted 10", "Updated 7"],
-    "docs/how-to/python.md": ["mail to who ordered 17"],
-    "docs/how-to/python-asyncio.md": ["17 lamp packed", "18 chair packed"],
+    "docs/how-to/python.md": ["mail to who ordered 17", "mail to who ordered 18"],
 }
 
 

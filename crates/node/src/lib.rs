@@ -34,7 +34,7 @@ pub mod web;
 pub use error::{Error, Kind, Result};
 pub use store::{Appended, Durability, Edge, New, Options};
 
-/// The examples of `docs/edge.md` run as tests.
+/// The examples of `docs/rust.md` run as tests.
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/edge.md")]
-struct EdgePage;
+#[doc = include_str!("../../../docs/rust.md")]
+struct LibraryPage;
