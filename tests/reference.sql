@@ -4,6 +4,7 @@
 -- problem. Sorting is bytewise, so that the order of the install scripts does not matter.
 
 \ir reference-topics.sql
+\ir reference-examples.sql
 
 CREATE TEMP VIEW ours AS
     SELECT d.classid, d.objid FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid AND e.extname = 'gundb'
@@ -20,7 +21,8 @@ BEGIN
     text := regexp_replace(text, '\m(gundb\.[a-z]\w*(\([^()]*\))?)', '`\1`', 'g');
     text := regexp_replace(text, '(^|[.;] )(\w+), (\w+): ', '\1`\2`, `\3`: ', 'g');
     text := regexp_replace(text, '(^|[.;] )(\w+): ', '\1`\2`: ', 'g');
-    FOR title, page IN VALUES ('Views and folds', 'folds'), ('Formats', 'format'), ('Replication', 'replication'), ('Protocol', 'protocol'), ('Errors', 'errors') LOOP
+    FOR title, page IN VALUES ('Views and folds', 'folds'), ('Formats', 'format'), ('Replication', 'replication'), ('Protocol', 'protocol'), ('Errors', 'errors'),
+                              ('Views in SQL', 'queries'), ('Change the form of events', 'how-to/upcasts') LOOP
         text := replace(text, format('"%s" in the manual', title), format('[%s](%s.md)', title, page));
     END LOOP;
     RETURN text;
@@ -91,6 +93,11 @@ CREATE TEMP TABLE entry AS
                  FROM columns c WHERE c.relation = r.oid)
       FROM relation r WHERE oid IN (SELECT relation FROM readable);
 
+UPDATE entry
+   SET body = body || format(E'\n\n<!-- site: %s -->\n\nExample, at %1$s:\n\n```sql%s```', site, statements)
+                   || coalesce(E'\n\n```text' || output || '```', '')
+  FROM example WHERE example.name = entry.name;
+
 -- Prints links to these entries.
 CREATE FUNCTION pg_temp.links(names text[]) RETURNS text STABLE LANGUAGE sql
     RETURN (SELECT string_agg(format('[`%s`](#%s)', name, replace(name, '.', '')), ', ' ORDER BY position)
@@ -131,7 +138,7 @@ Other pages have [internal functions and old names](reference-internal.md), [set
 `gundb.grant_admin`, `gundb.grant_gateway` and `GRANT` let others use parts of it.'
   FROM opening;
 SELECT pg_temp.contents(1) || E'\n\nAt the end: [types](#types), [operators](#operators), [casts](#casts) and [indexes](#indexes).';
-SELECT E'\n## Start here\n\n' || string_agg(pg_temp.entries(names), E'\n\n' ORDER BY position) FROM opening;
+SELECT E'\n## Start here\n\nThe examples build on each other, at two sites named paris and tokyo.\n\n' || string_agg(pg_temp.entries(names), E'\n\n' ORDER BY position) FROM opening;
 SELECT pg_temp.topics(1);
 
 SELECT E'\n## Types\n\n| type | |\n|---|---|\n'
@@ -199,6 +206,9 @@ SELECT name || ' is listed more than once in tests/reference-topics.sql' FROM li
 UNION ALL
 SELECT name || ' opens the first page, but has no topic there' FROM opening, unnest(names) AS name
  WHERE name NOT IN (SELECT name FROM listed WHERE page = 1)
+UNION ALL
+SELECT name || ' opens the first page, but has no example in tests/reference-examples.sql' FROM opening, unnest(names) AS name
+ WHERE name NOT LIKE 'gundb.%' AND name NOT IN (SELECT name FROM example)
 UNION ALL
 SELECT format('the first page has %s functions, and may have 130: move some to the second in tests/reference-topics.sql', count(*))
   FROM listed WHERE page = 1 AND name NOT LIKE 'gundb.%' HAVING count(*) > 130
