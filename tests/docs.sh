@@ -9,7 +9,7 @@
 # contains copies of its files. tests/docs.py parses and runs the documents, and docs/contributing.md describes how they
 # specify what to run where. docs/reference.md is generated from the catalog by tests/reference.sql, and with it
 # docs/reference-internal.md. This script also checks that every function has a comment and a topic, and that each
-# document is a chapter of docs/SUMMARY.md.
+# document is a chapter of docs/SUMMARY.md. tests/manual.py generates docs/README.md, and checks paths and citations.
 #
 # GUNDB_BINARY is the path of the program gundb; the default is target/debug/gundb.
 set -euo pipefail
@@ -20,7 +20,7 @@ if [[ ${1-} == --accept || ${1-} == --show ]]; then
     mode=("$1")
     shift
 fi
-all=(README.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/README.md)
+all=(README.md CHANGELOG.md SECURITY.md docs/*.md docs/how-to/*.md examples/*/README.md)
 documents=("$@")
 ((${#documents[@]})) || documents=("${all[@]}")
 
@@ -57,13 +57,14 @@ tells() {
 }
 
 # reference: checks that both pages of the reference match the catalog, that every object has a comment and a topic, and
-# that the other documents list all settings, errors and commands.
+# that the other documents list all settings, health checks, errors and commands.
 reference() {
     local problems=$cluster_home/problems page
     cluster_start catalog 15 --like like-site-15
     (cluster_use catalog && psql -X -q -At -v ON_ERROR_STOP=1 -v problems="$problems" -d shop -f tests/reference.sql \
         -v first_page="$cluster_home/reference.md" -v second_page="$cluster_home/reference-internal.md") || return
     (cluster_use catalog && psql -X -q -At -d shop -c "SELECT name FROM pg_settings WHERE name LIKE 'gundb.%'") | tells docs/settings.md || return
+    (cluster_use catalog && psql -X -q -At -d shop -c "SELECT format('\`%s\`', gundb.health_checks())") | tells docs/troubleshooting.md || return
     cluster_stop catalog immediate
     grep -rhoE 'GD0[0-9]{2}' src crates/*/src sql | sort -u | tells docs/errors.md || return
     "$binary" --help | sed '/^Options:/,$d' | grep -oP '^  \K[a-z-]+' | tells docs/edge.md || return
@@ -83,13 +84,16 @@ begin() {
     [[ $1 != site ]] || at "$2" -d shop -c "SELECT gundb.set_site_name('$2')"
 }
 
+[[ ${mode-} == --show ]] || python3 tests/manual.py "${mode[@]}" "${documents[@]}" || failed=1
 python3 tests/docs.py check "${documents[@]}" || failed=1
 python3 tests/book.py missing "${all[@]}" || failed=1
 
 for document in "${documents[@]}"; do
+    run_mode=("${mode[@]}")
     if [[ $document == docs/reference.md ]]; then
         reference || failed=1
-        continue
+        # The expected output is that of tests/reference-examples.sql, so it cannot be accepted in the page.
+        [[ ${mode-} != --accept ]] || run_mode=()
     fi
     python3 tests/docs.py sites "$document" >"$cluster_home/sites"
     [[ -s $cluster_home/sites ]] || continue
@@ -98,7 +102,7 @@ for document in "${documents[@]}"; do
         begin "${server[@]}" </dev/null
         names+=("${server[1]}")
     done <"$cluster_home/sites"
-    python3 tests/docs.py run "$document" "$cluster_home" "${mode[@]}" || failed=1
+    python3 tests/docs.py run "$document" "$cluster_home" "${run_mode[@]}" || failed=1
     for name in "${names[@]}"; do
         ! grep 'terminated by signal\|PANIC' "$(cluster_log "$name")" || { echo "$document: the server $name crashed"; failed=1; }
         cluster_stop "$name" immediate
