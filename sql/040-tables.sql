@@ -100,9 +100,6 @@ CREATE TABLE gundb.span (
     stream uuid      NOT NULL,
     events bigint    NOT NULL
 );
-COMMENT ON TABLE gundb.span IS
-    'Transactions that wrote to more than one stream, here or at another site: their last hlc, and the number of '
-    'their events in each stream.';
 CREATE INDEX span_xact ON gundb.span (site, xact);
 SELECT pg_catalog.pg_extension_config_dump('gundb.span', '');
 

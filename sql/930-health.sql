@@ -12,7 +12,7 @@ CREATE FUNCTION gundb.health_checks() RETURNS SETOF text
 AS $$
     SELECT unnest('{worker, version, clock, lanes, restore, triggers, views, durability, disk, peers, skew, pending,
                     copies, clocks, adoption, rebuild, foreign_keys, standing, tables, self_check, forgotten,
-                    history, keys, reports, consumers, retention}'::text[])
+                    history, keys, reports, consumers, retention, transfers}'::text[])
 $$;
 COMMENT ON FUNCTION gundb.health_checks() IS 'Returns the names of the checks of gundb.health, in their order.';
 
@@ -28,7 +28,7 @@ DECLARE
     why text;
     hint text;
 BEGIN
-    IF pg_is_in_recovery() AND check_health.name IN ('worker', 'peers', 'skew', 'reports') THEN
+    IF pg_is_in_recovery() AND check_health.name IN ('worker', 'peers', 'skew', 'reports', 'transfers') THEN
         status := 'OK';
         message := 'Does not apply to a standby, which exchanges no events. Check this on the primary.';
         RETURN;
@@ -224,7 +224,7 @@ BEGIN
     WHEN 'keys' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_keys();
 
-    WHEN 'peers', 'reports' THEN
+    WHEN 'peers', 'reports', 'transfers' THEN
         SELECT * INTO status, message, what_to_do FROM gundb.judge_sites(check_health.name);
 
     WHEN 'consumers' THEN

@@ -27,7 +27,7 @@ DECLARE
     -- pg_dump reads the sequences.
     public_relations CONSTANT name[] := '{
         conflict, consumer, definition, difference, event_type, forgotten, hlc_mark, key_block, parked, pending,
-        retention, site, span, stream, stream_table, tracked_table, view, view_number}';
+        packed_span, retention, site, span, stream, stream_table, tracked_table, transaction_span, view, view_number}';
     monitor_relations CONSTANT name[] := '{
         expected_contact, health, lag, peer_status, revocation, site_status}';
     everybody CONSTANT oid := 0;

@@ -7,6 +7,8 @@
 -- Do not use objects that somebody has put into the schema before. The setting ends with the script.
 SET LOCAL search_path TO pg_catalog, pg_temp;
 
+-- include 050-spans.sql
+
 -- include 120-read.sql open_table
 
 -- replace 130-history.sql
@@ -19,12 +21,18 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 500-past.sql id_conflicts
 
+-- include 520-recent.sql
+
 -- include 620-contacts.sql sign_of_life
 COMMENT ON TABLE gundb.contact IS
     'The part of gundb.peer_state that survives a crash and a dump. last_contact may be 25 minutes behind. To read it, '
     'query gundb.peer_status.';
 
 -- replace 630-flush.sql
+
+-- include 650-transfers.sql
+
+-- replace 920-site-checks.sql
 
 -- replace 930-health.sql
 

@@ -16,8 +16,9 @@ use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
 use crate::view::table::ViewTable;
 use crate::{catalog, sql_function};
+use gundb_core::Hlc;
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// Maximum keys in one step, and the time after which it takes no more. The worker serves no peer meanwhile.
@@ -77,26 +78,28 @@ impl Review {
                     let is_contested = unsafe { judge(open, stream, &view)? };
                     // A deferred event may settle a key, and then be left out.
                     Ok(!catalog::has_deferred(view.number)?
-                        && self.next(relation, view.number, stream, is_contested)?)
+                        && self.next(relation, view.number, stream, |key| Ok(is_contested(key)?.then_some(None)))?)
                 })
             });
         }
         let Some(tracked) = table::find(relation)? else { return Ok(false) };
         with_histories(&tracked, Visibility::Snapshot, |histories| {
-            let is_contested = |key: &str| {
-                let is_contested = histories.history_of_all(histories.changes(key)?).is_contested();
-                histories.check().map(|()| is_contested)
+            let note = |key: &str| {
+                let changes = histories.contested_changes(key, catalog::contested_since(relation, key)?)?;
+                let since = histories.history_of_all(changes).contested_since();
+                histories.check().map(|()| since.map(Some))
             };
-            unchanged(histories.stream, || self.next(relation, 0, histories.stream, is_contested))
+            unchanged(histories.stream, || self.next(relation, 0, histories.stream, note))
         })
     }
 
+    /// Reviews the next keys. `note` returns None for a settled key, and else the stamp for its note, if it has one.
     fn next(
         &mut self,
         relation: Oid,
         view: i32,
         stream: &Stream,
-        is_contested: impl Fn(&str) -> Result<bool>,
+        note: impl Fn(&str) -> Result<Option<Option<Hlc>>>,
     ) -> Result<bool> {
         let search = catalog::search_of(relation, view)?;
         let is_done = search == Some(true);
@@ -112,16 +115,16 @@ impl Review {
         if search.is_none() {
             catalog::begin_search(relation, view)?;
         }
-        let (begun, mut reviewed, mut contested) = (Instant::now(), Vec::new(), BTreeSet::new());
+        let (begun, mut reviewed, mut contested) = (Instant::now(), Vec::new(), BTreeMap::new());
         for key in &keys {
-            contested.extend(is_contested(key)?.then(|| key.clone()));
+            contested.extend(note(key)?.map(|since| (key.clone(), since)));
             reviewed.push(key.clone());
             if begun.elapsed() > STEP_MAX {
                 break;
             }
         }
         if !reviewed.is_empty() {
-            catalog::review_keys(relation, stream.id, &reviewed, &contested)?;
+            catalog::review_keys(relation, stream.id, &reviewed, contested)?;
         }
         if reviewed.len() < keys.len() || keys.len() == KEYS_AT_ONCE as usize {
             self.after = reviewed.pop().map(|key| ((view, is_done), key));

@@ -17,6 +17,7 @@ static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
 static REQUIRE_SIGNATURES: GucSetting<Requirement> = GucSetting::<Requirement>::new(Requirement::Auto);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
+static ROW_WAIT: GucSetting<i32> = GucSetting::<i32>::new(2_000);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
@@ -103,6 +104,11 @@ pub fn dials_peers() -> bool {
 /// Maximum pause between attempts to connect to a peer.
 pub fn reconnect_max() -> Duration {
     Duration::from_secs(RECONNECT_MAX.get().max(1) as u64)
+}
+
+/// Time for which arriving changes wait for a lock on a tracked table or its rows.
+pub fn row_wait() -> Duration {
+    Duration::from_millis(ROW_WAIT.get().max(0) as u64)
 }
 
 /// Silence after which a session asks the peer for a sign of life; None disables this.
@@ -247,6 +253,16 @@ pub fn register() {
         24 * 3600,
         GucContext::Sighup,
         GucFlags::UNIT_S,
+    );
+    GucRegistry::define_int_guc(
+        c"gundb.row_wait",
+        c"Sets how long changes of other sites wait for a locked row of a tracked table.",
+        c"After that the row is late: the rest of its transaction shows first. 0 waits for no row.",
+        &ROW_WAIT,
+        0,
+        30_000,
+        GucContext::Suset,
+        GucFlags::UNIT_MS,
     );
     GucRegistry::define_int_guc(
         c"gundb.keep_alive",

@@ -193,7 +193,7 @@ fn spans(all: &[Incoming], verdicts: &[Verdict]) -> Vec<catalog::Span> {
                 *parts.entry(event.dot.stream).or_default() += 1;
             }
             let (id, greatest) = (incoming.transaction.id, incoming.transaction.greatest_stamp());
-            spans.extend(parts.into_iter().map(|(stream, events)| catalog::Span { id, greatest, stream, events }));
+            spans.push(catalog::Span { site: id.site, xact: id.xact, greatest, streams: parts });
         }
     }
     spans

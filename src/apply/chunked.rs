@@ -247,7 +247,7 @@ impl Work<'_> {
                     catalog::unstage(&[(id, waited.dot)])?;
                 }
                 if matches!(verdict, Verdict::Take(_)) {
-                    catalog::record_spans(&spans(id, summary))?;
+                    catalog::record_spans(span(id, summary).as_slice())?;
                 }
                 catalog::delete_buffered(&chunked.parts)
             }
@@ -267,8 +267,7 @@ fn refused(chunked: &ChunkedTransaction, refusal: Refusal, events: Vec<Event>) -
 
 /// For a transaction that spans several streams, including streams that have not arrived, returns the number of events
 /// in each.
-fn spans(id: TransactionId, summary: &Summary) -> Vec<catalog::Span> {
-    let streams = summary.streams.iter().filter(|_| summary.streams.len() > 1 || summary.greatest < summary.ends);
-    let span = |(&stream, &events)| catalog::Span { id, greatest: summary.ends, stream, events };
-    streams.map(span).collect()
+fn span(TransactionId { site, xact, .. }: TransactionId, summary: &Summary) -> Option<catalog::Span> {
+    let spans = summary.streams.len() > 1 || summary.greatest < summary.ends;
+    spans.then(|| catalog::Span { site, xact, greatest: summary.ends, streams: summary.streams.clone() })
 }

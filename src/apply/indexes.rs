@@ -16,6 +16,7 @@ use pgrx::pg_sys::{self, Datum, Oid};
 // Unguarded bindings, so that `try_pg` receives the complete error.
 unsafe extern "C-unwind" {
     fn index_open(index: Oid, lock: pg_sys::LOCKMODE) -> pg_sys::Relation;
+    fn hash_bytes_extended(bytes: *const u8, length: i32, seed: u64) -> u64;
     fn index_close(index: pg_sys::Relation, lock: pg_sys::LOCKMODE);
     fn index_insert(
         index: pg_sys::Relation,
@@ -98,7 +99,11 @@ unsafe fn enter(
             let check = if (*(*index).rd_index).indisunique { check } else { UNIQUE_CHECK_NO };
             let mut is_unique = true;
             for row in rows {
-                let Some(key) = key(stream, oid, row) else { continue };
+                let Some(mut key) = key(stream, oid, row) else { continue };
+                if oid == stream.by_id && (*(*index).rd_index).indnatts == 2 {
+                    // The index of a history has uuid_hash_extended(site, run).
+                    key[1] = hash_bytes_extended(key[1].cast_mut_ptr(), 16, key[2].value() as u64).into();
+                }
                 let (nulls, tid, info) = ([false; 3], &raw mut row.tid, core::ptr::null_mut());
                 is_unique &= index_insert(index, key.as_ptr(), nulls.as_ptr(), tid, relation, check, false, info);
             }

@@ -42,7 +42,7 @@ impl Part {
             transactions: vec![Transaction { id, events: self.events, ends: self.ends }],
             part: Some(bundle::Part { index, is_last: self.is_last }),
         };
-        let bundle = encode_bundle(&SignedBundle { bundle, signatures: self.signatures }, LEVEL);
+        let bundle = encode_bundle(&SignedBundle { bundle, signatures: self.signatures, backlog: 0 }, LEVEL);
         catalog::buffer_bundle(&BufferedBundle {
             under: under.clone(),
             part: Some(index),
@@ -55,7 +55,7 @@ impl Part {
     pub fn kept(under: &BufferKey, index: u64) -> Result<Part> {
         let buffered = catalog::buffered_bundle(under, Some(index))?;
         let buffered = buffered.ok_or_else(|| internal("a stored part of a transaction is missing"))?;
-        let SignedBundle { bundle, signatures } = decode_signed_bundle(&buffered.bundle, &limits())
+        let SignedBundle { bundle, signatures, .. } = decode_signed_bundle(&buffered.bundle, &limits())
             .map_err(|why| internal(format!("a stored part of a transaction is damaged: {why}")))?;
         let epochs = whole_epochs(&bundle.epochs)?;
         let transaction = bundle.transactions.into_iter().next();

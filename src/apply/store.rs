@@ -13,7 +13,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::{last_writers, transaction};
 use crate::{catalog, tracking, view};
-use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
 use pgrx::{PgMemoryContexts, pg_sys};
 use std::collections::{BTreeMap, BTreeSet};
@@ -125,33 +125,42 @@ impl StoredLanes {
     /// Updates views and tracked tables with the stored events, and records the events in the transaction's state.
     /// `events` are all of them, if they are still in memory.
     pub fn update_views(&self, database: &Database, local: &LocalState, events: Option<&[&Event]>) -> Result<()> {
-        let streams = self.0.keys().map(|(stream, ..)| *stream).collect::<BTreeSet<_>>();
-        // Definitions come first, since they say how tables take the other events.
-        let (system, others): (Vec<_>, Vec<_>) = streams.into_iter().partition(|stream| *stream == system_stream());
-        for stream in system.into_iter().chain(others) {
-            let Some(open) = local.stream(stream) else { continue };
-            let (mut clock, mut lanes) = (Clock::new(), Vec::new());
-            for (&(_, site, lane), &(first, last)) in self.0.iter().filter(|((of, ..), _)| *of == stream) {
-                clock.advance(&Dot { site, stream, lane, seq: last });
-                lanes.push((site, lane, first - 1));
-            }
-            // Changes of tracked tables must be events before rows are compared with their events.
-            tracking::capture::write_all()?;
-            transaction::with(|t| t.apply(open.stream.table, &clock));
-            if open.stream.name == SYSTEM_STREAM {
-                invalidate_definitions()?;
-                transaction::defer_work(database, DeferredWork::MissingTables);
-            }
-            // SAFETY: the table is open.
-            unsafe {
-                tracking::merge::bring_in(open.relation(), &open.stream, &lanes, events)?;
-                view::bring_in(open.relation(), &open.stream, &lanes)?;
-            }
-            if local.has_forgotten.get() {
-                arrival::carry_out(&open.stream.table(), false)?;
-            }
+        let mut streams = BTreeMap::<StreamId, (Clock, Vec<_>)>::new();
+        for (&(stream, site, lane), &(first, last)) in &self.0 {
+            let (clock, lanes) = streams.entry(stream).or_default();
+            clock.advance(&Dot { site, stream, lane, seq: last });
+            lanes.push((site, lane, first - 1));
         }
-        Ok(())
+        let begin = |open: &OpenStream, clock: &Clock| {
+            // Changes of tracked tables must be events before rows are compared with their events.
+            tracking::capture::write_all().map(|()| transaction::with(|t| t.apply(open.stream.table, clock)))
+        };
+        let update_views = |open: &OpenStream, lanes: &[(SiteId, Lane, u64)]| {
+            // SAFETY: the table is open.
+            unsafe { view::bring_in(open.relation(), &open.stream, lanes)? };
+            if local.has_forgotten.get() { arrival::carry_out(&open.stream.table(), false) } else { Ok(()) }
+        };
+        // Definitions come first, since they say how tables take the other events.
+        if let Some(((clock, lanes), open)) = streams.remove(&system_stream()).zip(local.stream(system_stream())) {
+            begin(&open, &clock)?;
+            invalidate_definitions()?;
+            transaction::defer_work(database, DeferredWork::MissingTables);
+            update_views(&open, &lanes)?;
+        }
+        let others = Vec::from_iter(
+            streams.into_iter().filter_map(|(id, (clock, lanes))| Some((local.stream(id)?, clock, lanes))),
+        );
+        // Tables come before views, whose rows would stay locked while the delivery waits.
+        let mut tables = Vec::new();
+        for one in &others {
+            tables.extend(tracking::table::of_stream(&one.0.stream.name)?.map(|table| (table, one)));
+        }
+        tracking::merge::write_tables(&mut tables, |queue, table, (open, clock, lanes)| {
+            begin(open, clock)?;
+            // SAFETY: the table is open.
+            unsafe { tracking::merge::bring_in(queue, table, open.relation(), &open.stream, lanes, events) }
+        })?;
+        others.iter().try_for_each(|(open, clock, lanes)| begin(open, clock).and_then(|()| update_views(open, lanes)))
     }
 }
 

@@ -7,10 +7,11 @@ use crate::catalog::argument::texts;
 use crate::catalog::{own_table, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
+use gundb_core::Hlc;
 use gundb_core::StreamId;
 use gundb_core::tracked::{CLASH, DELETED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// Returns false for an extension before 0.3.4, which notes nothing.
 pub fn notes_contested() -> Result<bool> {
@@ -23,6 +24,31 @@ pub fn note_contested(relation: Oid, stream: StreamId, keys: &[String]) -> Resul
     }
     let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys)];
     write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3)", &args)
+}
+
+/// Like [`note_contested`]. Of two events that are in conflict, the later one is not before `since`.
+pub fn note_contested_since(relation: Oid, stream: StreamId, keys: &[String], since: Option<Hlc>) -> Result<()> {
+    let (Some(since), true) = (since, keeps_since()?) else { return note_contested(relation, stream, keys) };
+    let args = [arg::oid(relation), arg::uuid(stream.0.as_bytes()), texts_of(keys), super::hlc_arg(since)?];
+    write("INSERT INTO gundb.contested SELECT $1, $2, unnest($3), $4", &args)
+}
+
+fn keeps_since() -> Result<bool> {
+    super::has_own_column("contested", c"since")
+}
+
+/// Returns the least stamp in the notes of a tracked table's key: [`Hlc::MAX`] without a note, and None if any of its
+/// events may be in conflict.
+pub fn contested_since(table: Oid, key: &str) -> Result<Option<Hlc>> {
+    if !keeps_since()? {
+        return Ok(None);
+    }
+    let statement = "
+        SELECT since FROM gundb.contested WHERE relation = $1 AND key = $2
+         UNION ALL SELECT NULL FROM gundb.table_late WHERE relation = $1 AND key = $2
+         UNION ALL SELECT NULL WHERE NOT EXISTS (SELECT FROM gundb.contested_search WHERE relation = $1 AND is_done)
+         ORDER BY 1 NULLS FIRST LIMIT 1";
+    Ok(read(statement, &[arg::oid(table), arg::text(key)], |row| Some(row.hlc(1)))?.pop().unwrap_or(Some(Hlc::MAX)))
 }
 
 /// Returns whether the search of a relation is done; None if it has not begun. `view` is 0 for a tracked table.
@@ -111,17 +137,25 @@ pub fn keys_after(table: Oid, label: &str, after: Option<&str>, keys_max: i64) -
     as_table_owner(table, || spi::connect(keys))
 }
 
-/// Leaves one note for each of these keys that is `contested`, and none for the others.
-pub fn review_keys(relation: Oid, stream: StreamId, keys: &[String], contested: &BTreeSet<String>) -> Result<()> {
-    let statement = "SELECT key, ctid::text FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)";
-    let mut notes = read(statement, &[arg::oid(relation), texts_of(keys)], |row| row.text(1).zip(row.text(2)))?;
-    let mut missing = contested.clone();
-    notes.retain(|(key, _)| !missing.remove(key));
+/// Leaves one note for each of these keys that is `contested`, with that stamp, and none for the others.
+pub fn review_keys(
+    relation: Oid,
+    stream: StreamId,
+    keys: &[String],
+    mut contested: BTreeMap<String, Option<Hlc>>,
+) -> Result<()> {
+    let has_since = keeps_since()?;
+    let since = if has_since { "since" } else { "NULL" };
+    let statement =
+        format!("SELECT key, ctid::text, {since} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)");
+    let note = |row: Row| Some((row.text(1)?, row.text(2)?, row.hlc(3)));
+    let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys)], note)?;
+    notes.retain(|(key, _, since)| has_since && contested.get(key) != Some(since) || contested.remove(key).is_none());
     if !notes.is_empty() {
-        let places = texts(notes.iter().map(|(_, place)| Some(place.as_str())));
+        let places = texts(notes.iter().map(|(_, place, _)| Some(place.as_str())));
         write("DELETE FROM gundb.contested WHERE ctid = ANY ($1::tid[])", &[places])?;
     }
-    note_contested(relation, stream, &Vec::from_iter(missing))
+    contested.into_iter().try_for_each(|(key, since)| note_contested_since(relation, stream, &[key], since))
 }
 
 /// Removes the notes of a key that has no events any more.

@@ -187,3 +187,9 @@ pub fn keeps_keys() -> Result<bool> {
 pub fn keeps_signatures() -> Result<bool> {
     Ok(own_table("signature")?.is_some())
 }
+
+/// Returns true if one of gundb's tables has a column; not before ALTER EXTENSION UPDATE, if it is new.
+pub fn has_own_column(table: &str, column: &CStr) -> Result<bool> {
+    // SAFETY: a catalog cache lookup.
+    Ok(own_table(table)?.is_some_and(|table| unsafe { pg_sys::get_attnum(table, column.as_ptr()) } != 0))
+}

@@ -241,7 +241,7 @@ const PENDING: [Monitored; 4] = [
                             THEN pg_catalog.format('a bundle of site %s: earlier events on which it builds have not arrived', i.site)
                         ELSE pg_catalog.format('a large transaction: only %s of its parts have arrived', pg_catalog.count(*)) END,
                    '55000'::text, pg_catalog.min(i.since), 0, NULL::uuid
-              FROM gundb.inbox i WHERE $2 AND $1 IS NOT NULL AND i.peer <> '/staged' GROUP BY i.peer, i.site, i.run, i.number",
+              FROM gundb.inbox i WHERE $2 AND $1 IS NOT NULL AND i.peer IN ('', '/own') GROUP BY i.peer, i.site, i.run, i.number",
     },
 ];
 

@@ -454,8 +454,15 @@ pub fn delete_states(condition: &str, args: &[spi::Arg]) -> Result<bool> {
     let of_gone = "WHERE (name, role) IN (SELECT name, role FROM gone)";
     let contacts =
         if keeps_contacts()? { format!("contacts AS (DELETE FROM gundb.contact {of_gone}),") } else { String::new() };
+    let transfers = match super::keeps_transfers()? {
+        true => {
+            "transfers AS (DELETE FROM gundb.transfer t USING gone g
+                                WHERE t.peer = concat_ws('/', nullif(g.role, ''), g.name)),"
+        }
+        false => "",
+    };
     let statement = format!(
-        "WITH gone AS (SELECT s.name, s.role FROM {} s WHERE {condition}), {contacts}
+        "WITH gone AS (SELECT s.name, s.role FROM {} s WHERE {condition}), {contacts} {transfers}
               states AS (DELETE FROM gundb.peer_state {of_gone}),
               parts AS (DELETE FROM gundb.inbox i USING gone g WHERE i.peer = g.role || '/' || g.name)
          SELECT FROM gone",

@@ -117,6 +117,9 @@ pub fn delete_peer(name: &str) -> Result<()> {
     super::set_peer_secret(name, None)?;
     change("DELETE FROM gundb.peer WHERE name = $1", &[arg::text(name)])?;
     change("DELETE FROM gundb.inbox WHERE peer = $1", &[arg::text(name)])?;
+    if super::keeps_transfers()? {
+        change("DELETE FROM gundb.transfer WHERE peer = $1", &[arg::text(name)])?;
+    }
     peer_states::delete_states("s.name = $1 AND s.role = ''", &[arg::text(name)]).map(drop)
 }
 

@@ -27,14 +27,17 @@ pub fn events_ahead(bound: Hlc) -> Result<Vec<Ahead>> {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "WITH late AS MATERIALIZED (
+                    &format!(
+                        "WITH late AS MATERIALIZED (
                          SELECT e.site, e.xact FROM gundb.event e WHERE e.hlc > $1
                           UNION
-                         SELECT s.site, s.xact FROM gundb.span s WHERE s.hlc > $1)
+                         SELECT s.site, s.xact FROM {} s WHERE s.hlc > $1)
                      SELECT e.tableoid, e.site, e.lane, pg_catalog.min(e.seq), pg_catalog.max(e.seq)
                        FROM gundb.event e JOIN late l ON l.site = e.site AND l.xact = e.xact
                       WHERE e.hlc >= (SELECT xact FROM late ORDER BY xact LIMIT 1)
                       GROUP BY e.tableoid, e.site, e.lane",
+                        super::all_spans()?
+                    ),
                     &[bound],
                     Mode::Read,
                     0,
@@ -61,7 +64,8 @@ pub fn spans_ahead(bound: Hlc) -> Result<BTreeMap<(SiteId, Hlc), Hlc>> {
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
-                let statement = "SELECT site, xact, hlc FROM gundb.span WHERE hlc > $1 ORDER BY hlc";
+                let statement =
+                    &format!("SELECT site, xact, hlc FROM {} s WHERE hlc > $1 ORDER BY hlc", super::all_spans()?);
                 let rows = spi.run(statement, &[bound], Mode::Read, 0)?;
                 let span = |row: spi::Row| Some(((SiteId(Uuid::from_bytes(row.uuid(1)?)), row.hlc(2)?), row.hlc(3)?));
                 Ok(rows.iter().filter_map(span).collect())
@@ -92,9 +96,11 @@ pub fn delete_records_after(bound: Hlc) -> Result<()> {
                 "DELETE FROM gundb.own_run WHERE started > $1",
                 "DELETE FROM gundb.epoch WHERE since > $1",
                 "DELETE FROM gundb.epoch_block WHERE since > $1",
-                "DELETE FROM gundb.span WHERE hlc > $1",
             ] {
                 spi.run(statement, std::slice::from_ref(&bound), Mode::Latest, 0)?;
+            }
+            for table in super::span_tables()? {
+                spi.run(&format!("DELETE FROM {table} WHERE hlc > $1"), &[bound], Mode::Latest, 0)?;
             }
             Ok(())
         })

@@ -145,11 +145,15 @@ pub fn due_orders(stream: StreamId) -> Result<Vec<Dot>> {
     read(statement, &[arg::uuid(stream.0.as_bytes())], |row| row.text(1)?.parse().ok())
 }
 
-/// Deletes the events of a removal, and the rows of `gundb.span` for their transactions. `events` are their dots.
+/// Deletes the events of a removal, and the spans of their transactions. `events` are their dots.
 pub fn delete_old_events(table: &StreamTable, removal: &Removal, events: &[Dot]) -> Result<()> {
     let (Dot { site, lane, seq, .. }, label) = (removal.first.dot, table_label(table.table)?);
-    let (site, stream) = (arg::uuid(site.0.as_bytes()), arg::uuid(table.stream.0.as_bytes()));
-    let range = [site, lane_arg(lane)?, arg::int8(seq as i64), arg::int8(removal.anchor.dot.seq as i64)];
+    let range = [
+        arg::uuid(site.0.as_bytes()),
+        lane_arg(lane)?,
+        arg::int8(seq as i64),
+        arg::int8(removal.anchor.dot.seq as i64),
+    ];
     let statement =
         format!("DELETE FROM ONLY {label} WHERE site = $1 AND lane = $2 AND seq >= $3 AND seq < $4 RETURNING xact");
     let mut transactions = as_table_owner(table.table, || {
@@ -162,8 +166,7 @@ pub fn delete_old_events(table: &StreamTable, removal: &Removal, events: &[Dot])
     }
     transactions.retain(|xact| *xact != Some(removal.anchor.xact));
     transactions.dedup();
-    let spans = [site, stream, super::argument::hlcs(transactions.into_iter())?];
-    write("DELETE FROM gundb.span WHERE site = $1 AND stream = $2 AND xact = ANY ($3)", &spans)?;
+    super::delete_spans_of(&site, table.stream, transactions)?;
     write("DELETE FROM gundb.forget_due WHERE dot = ANY ($1)", &[dots(events.iter())?])
 }
 

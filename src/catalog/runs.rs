@@ -3,9 +3,9 @@
 use crate::catalog::{clock_arg, hlc_arg, own_table, while_locked};
 use crate::error::{Result, internal};
 use crate::pg::datum::{stored_hlc, to_stored};
-use crate::pg::spi::{self, Mode, Row, Spi, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use crate::state::shared::{self, Running};
-use gundb_core::{Clock, Hlc, Run, SiteId, StreamId};
+use gundb_core::{Clock, Hlc, Run, SiteId};
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -94,43 +94,6 @@ pub fn store_mark(mark: Hlc) -> Result<()> {
                 )
                 .map(drop)
             })
-        })
-    })
-}
-
-/// Returns the greatest stamp of a multi-stream transaction; None for others.
-pub fn span(spi: &Spi, site: &SiteId, xact: Hlc) -> Result<Option<Hlc>> {
-    let rows = spi.run(
-        "SELECT hlc FROM gundb.span
-          WHERE site OPERATOR(pg_catalog.=) $1 AND xact OPERATOR(pg_catalog.=) $2
-          ORDER BY hlc DESC LIMIT 1",
-        &[arg::uuid(site.0.as_bytes()), hlc_arg(xact)?],
-        Mode::Read,
-        1,
-    )?;
-    Ok(rows.first().and_then(|row| row.hlc(1)))
-}
-
-/// Records a multi-stream transaction.
-pub fn record_span(site: &SiteId, xact: Hlc, greatest: Hlc, parts: &[(StreamId, u64)]) -> Result<()> {
-    let (xact, greatest) = (hlc_arg(xact)?, hlc_arg(greatest)?);
-    as_owner(|| {
-        spi::connect(|spi| {
-            for (stream, count) in parts {
-                spi.run(
-                    "INSERT INTO gundb.span (site, xact, hlc, stream, events) VALUES ($1, $2, $3, $4, $5)",
-                    &[
-                        arg::uuid(site.0.as_bytes()),
-                        xact,
-                        greatest,
-                        arg::uuid(stream.0.as_bytes()),
-                        arg::int8(*count as i64),
-                    ],
-                    Mode::Write,
-                    0,
-                )?;
-            }
-            Ok(())
         })
     })
 }

@@ -161,13 +161,18 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
     refuse_long_name(&place.table)?;
     let table = format!("{}.{}", quote_identifier(&place.schema), quote_identifier(&place.table));
     let (stream, on_hlc) = (quote_literal(name), format!("CREATE INDEX ON {table} (hlc)"));
+    // Programs may name a stream's index in ON CONFLICT. Only gundb writes a history, so a hash can stand for the run.
+    let run = match kind {
+        StreamKind::Events => "site, ((lane::bigint) >> 16)",
+        StreamKind::History => "pg_catalog.uuid_hash_extended(site, (lane::bigint) >> 16)",
+    };
     let created = as_owner(|| {
         spi::connect(|spi| {
             for statement in [
                 format!("CREATE TABLE {table} () INHERITS (gundb.event)"),
                 format!("ALTER TABLE {table} ADD PRIMARY KEY (site, lane, seq)"),
                 // An id is unique within a run. Other runs and sites may use the same id in another row.
-                format!("CREATE UNIQUE INDEX ON {table} (id, site, ((lane::bigint) >> 16))"),
+                format!("CREATE UNIQUE INDEX ON {table} (id, {run})"),
                 on_hlc.clone(),
                 format!("CREATE INDEX ON {table} (key, hlc) WHERE key IS NOT NULL"),
                 format!(
@@ -191,6 +196,10 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
                     spi.run_once(&statement, Mode::Write)?;
                 }
             }
+            if kind == StreamKind::History && has_lz4() {
+                // pglz would take half of the time for a large row.
+                spi.run_once(&format!("ALTER TABLE {table} ALTER COLUMN data SET COMPRESSION lz4"), Mode::Write)?;
+            }
             comment_columns(spi, &table)?;
             hand_over(spi, &table, caller)
         })
@@ -200,6 +209,15 @@ pub fn create_stream_table(name: &str, place: &QualifiedName, kind: StreamKind) 
         super::revoke_all(created)?;
     }
     Ok(created)
+}
+
+/// Returns whether the server was built with lz4.
+fn has_lz4() -> bool {
+    let (name, value) = (c"default_toast_compression".as_ptr(), c"lz4".as_ptr());
+    let (context, source) = (pg_sys::GucContext::PGC_USERSET, pg_sys::GucSource::PGC_S_TEST);
+    let action = pg_sys::GucAction::GUC_ACTION_SET;
+    // SAFETY: only checks the value, and reports an invalid one below the level of errors.
+    unsafe { pg_sys::set_config_option(name, value, context, source, action, false, pg_sys::DEBUG5 as i32, false) != 0 }
 }
 
 /// Gives a stream's columns the comments of gundb.event, which a child table does not inherit.
@@ -253,7 +271,7 @@ pub fn reset_positions() -> Result<()> {
         if super::keeps_signatures()? {
             spi.run_once("TRUNCATE gundb.signature", Mode::Write)?;
         }
-        spi.run_once("TRUNCATE gundb.span", Mode::Write).map(drop)
+        spi.run_once(&format!("TRUNCATE {}", super::span_tables()?.join(", ")), Mode::Write).map(drop)
     })
 }
 

@@ -80,8 +80,10 @@ pub fn ensure_tracked_schema() -> Result<()> {
 
 /// Creates the index by which the inserts, deletes and reverts of a key are found among its many updates.
 pub fn index_history(stream_table: Oid) -> Result<()> {
-    let statement =
-        format!("CREATE INDEX ON {} (key) WHERE key IS NOT NULL AND type <> 'Updated'", table_label(stream_table)?);
+    let statement = format!(
+        "CREATE INDEX ON {} (key, hlc) WHERE key IS NOT NULL AND type <> 'Updated'",
+        table_label(stream_table)?
+    );
     spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
 }
 

@@ -11,13 +11,26 @@ use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeMap;
 
 /// The first event that a row lacks.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct Lateness {
     pub hlc: Hlc,
     pub dot: Dot,
     /// Time since which the row is late; None for now.
     pub since: Option<pg_sys::TimestampTz>,
     pub tries: u64,
+    /// The event in each lane from which on the row lacks all, if it lacks no others. Only a transaction that has the
+    /// lock for writing the table's rows can know that.
+    pub lacks: Option<Clock>,
+}
+
+impl Lateness {
+    pub fn new(hlc: Hlc, dot: Dot) -> Lateness {
+        Lateness { hlc, dot, since: None, tries: 0, lacks: None }
+    }
+}
+
+fn keeps_lacks() -> Result<bool> {
+    super::has_own_column("table_late", c"lacks")
 }
 
 /// Returns false for an extension before 0.3.2, whose tracked tables take no rows from other sites.
@@ -27,6 +40,7 @@ pub fn shares_tables() -> Result<bool> {
 
 /// Records late rows. A key may have several entries, so that nobody waits for another's.
 pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -> Result<()> {
+    let lacks = Vec::from_iter(rows.iter().map(|(_, late, _)| late.lacks.as_ref().map(Clock::to_string)));
     let args = [
         arg::oid(table),
         texts(rows.iter().map(|(key, ..)| Some(key.as_str()))),
@@ -36,21 +50,28 @@ pub fn insert_late_rows(table: Oid, rows: &[(String, Lateness, AttemptError)]) -
         int8s(rows.iter().map(|(_, late, _)| late.tries)),
         texts(rows.iter().map(|(.., why)| Some(why.reason.as_str()))),
         texts(rows.iter().map(|(.., why)| Some(why.sqlstate.as_str()))),
+        texts(lacks.iter().map(Option::as_deref)),
     ];
-    let statement = "
-        INSERT INTO gundb.table_late (relation, key, hlc, dot, since, tries, reason, sqlstate)
-        SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate
-          FROM unnest($2, $3, $4, $5, $6, $7, $8) AS l (key, hlc, dot, since, tries, reason, sqlstate)";
-    run(statement, &args, |_| Some(())).map(drop)
+    let (column, value) = if keeps_lacks()? { (", lacks", ", l.lacks::gundb.clock") } else { ("", "") };
+    let statement = format!(
+        "INSERT INTO gundb.table_late (relation, key, hlc, dot, since, tries, reason, sqlstate{column})
+         SELECT $1, l.key, l.hlc, l.dot, coalesce(l.since, now()), l.tries, l.reason, l.sqlstate{value}
+           FROM unnest($2, $3, $4, $5, $6, $7, $8, $9) AS l (key, hlc, dot, since, tries, reason, sqlstate, lacks)"
+    );
+    run(&statement, &args, |_| Some(())).map(drop)
 }
 
-/// Removes the entries of these keys, and returns the earliest of each.
+/// Removes the entries of these keys, and returns the earliest of each. A row with several may lack any event.
 pub fn take_late_rows<'a>(table: Oid, keys: impl Iterator<Item = &'a str>) -> Result<BTreeMap<String, Lateness>> {
-    let statement = "
-        WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) RETURNING *)
-        SELECT DISTINCT ON (key) key, hlc, dot, since, tries FROM l ORDER BY key, hlc";
+    let lacks = if keeps_lacks()? { "CASE count(*) OVER (PARTITION BY key) WHEN 1 THEN lacks END" } else { "NULL" };
+    let statement = &format!(
+        "WITH l AS (DELETE FROM gundb.table_late WHERE relation = $1 AND key = ANY ($2) RETURNING *)
+         SELECT DISTINCT ON (key) key, hlc, dot, since, tries, {lacks} FROM l ORDER BY key, hlc"
+    );
     let entry = |row: Row| {
-        let late = Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64 };
+        let lacks = row.clock(6).ok().flatten();
+        let late =
+            Lateness { hlc: row.hlc(2)?, dot: row.dot(3)?, since: row.int8(4), tries: row.int4(5)? as u64, lacks };
         Some((row.text(1)?, late))
     };
     Ok(run(statement, &[arg::oid(table), texts(keys.map(Some))], entry)?.into_iter().collect())

@@ -11,6 +11,7 @@ use crate::pg::spi;
 use crate::state::{shared, stream, transaction};
 use gundb_core::{Hlc, Lane, SiteId, StreamId};
 use pgrx::pg_sys;
+use std::collections::BTreeMap;
 
 /// Runs at the last moment when a transaction can still fail.
 pub fn before_commit() -> Result<()> {
@@ -23,14 +24,18 @@ pub fn before_commit() -> Result<()> {
     let Some(site) = database.site() else { return Ok(()) };
     // At commit there is no active snapshot any more, and a stream's definition may have to be read again.
     spi::with_latest_snapshot(|| {
-        let (parts, greatest) = parts(&site, xact, written)?;
-        if parts.len() > 1 { catalog::record_span(&site, xact, greatest, &parts) } else { Ok(()) }
+        let (streams, greatest) = parts(&site, xact, written)?;
+        if streams.len() > 1 {
+            catalog::record_spans(&[catalog::Span { site, xact, greatest, streams }])
+        } else {
+            Ok(())
+        }
     })
 }
 
 /// Returns the number of a transaction's events in each stream, and its greatest stamp.
-fn parts(site: &SiteId, xact: Hlc, written: Vec<(pg_sys::Oid, Lane, u64)>) -> Result<(Vec<(StreamId, u64)>, Hlc)> {
-    let mut parts: Vec<(StreamId, u64)> = Vec::new();
+fn parts(site: &SiteId, xact: Hlc, written: Vec<(pg_sys::Oid, Lane, u64)>) -> Result<(BTreeMap<StreamId, u64>, Hlc)> {
+    let mut parts = BTreeMap::new();
     let mut greatest = Hlc::MIN;
     for (table, lane, after) in written {
         // A rollback to a savepoint may have removed them all, so count what is there.
@@ -45,10 +50,7 @@ fn parts(site: &SiteId, xact: Hlc, written: Vec<(pg_sys::Oid, Lane, u64)>) -> Re
             pg_sys::relation_close(relation, pg_sys::NoLock as i32);
             if let Some(head) = head.filter(|head| head.seq > after && head.xact == xact) {
                 greatest = greatest.max(head.hlc);
-                match parts.iter_mut().find(|(id, _)| *id == stream.id) {
-                    Some((_, count)) => *count += head.seq - after,
-                    None => parts.push((stream.id, head.seq - after)),
-                }
+                *parts.entry(stream.id).or_default() += head.seq - after;
             }
         }
     }

@@ -125,11 +125,11 @@ impl<'a> Transactions<'a> {
             match self.merge.step() {
                 Step::NeedRows(lane) => self.supply_rows(spi, lane)?,
                 Step::NeedSpan(transaction) if self.cursors.iter().any(|cursor| cursor.of_key.is_some()) => {
-                    let ends = self.supply_end(spi, transaction)?;
+                    let ends = self.supply_end(transaction)?;
                     self.ends.insert(transaction, ends);
                 }
                 Step::NeedSpan(transaction) => {
-                    self.merge.span(transaction, catalog::span(spi, &transaction.site, transaction.xact)?);
+                    self.merge.span(transaction, catalog::span(&transaction.site, transaction.xact)?);
                 }
                 Step::Transaction(placed) => return Ok(Some(self.take(placed, rows))),
                 Step::Full | Step::End => return Ok(None),
@@ -176,16 +176,16 @@ impl<'a> Transactions<'a> {
         if let Some(last) = cursor.rows.back_mut().filter(|_| is_cut) {
             last.is_cut = true;
             let transaction = TransactionId { site: cursor.key.site, run: cursor.key.lane.run(), xact };
-            self.supply_end(spi, transaction)?;
+            self.supply_end(transaction)?;
         }
         self.merge.supply(lane, rows, at_end || is_cut).map_err(|error| internal(error.to_string()))
     }
 
     /// Tells the merge the greatest stamp of a transaction whose last rows may not be fetched. Returns its last event
     /// in each lane.
-    fn supply_end(&mut self, spi: &Spi, transaction: TransactionId) -> Result<Vec<Dot>> {
+    fn supply_end(&mut self, transaction: TransactionId) -> Result<Vec<Dot>> {
         let TransactionId { site, run, xact } = transaction;
-        let span = if self.query.streams.len() > 1 { catalog::span(spi, &site, xact)? } else { None };
+        let span = if self.query.streams.len() > 1 { catalog::span(&site, xact)? } else { None };
         let (mut greatest, mut ends) = (span, Vec::new());
         for cursor in self.cursors.iter().filter(|cursor| (cursor.key.site, cursor.key.lane.run()) == (site, run)) {
             let known = cursor.rows.front().into_iter().chain(cursor.rows.back()).find(|row| row.xact() == xact);
@@ -300,8 +300,11 @@ impl Cursor {
         let Some(of_key) = &mut self.of_key else {
             // Transactions over several streams matter only if several are read.
             let wide = if query.streams.len() > 1 {
-                "EXISTS (SELECT FROM gundb.span s
-                          WHERE s.site OPERATOR(pg_catalog.=) e.site AND s.xact OPERATOR(pg_catalog.=) e.xact)"
+                &format!(
+                    "EXISTS (SELECT FROM {} s
+                          WHERE s.site OPERATOR(pg_catalog.=) e.site AND s.xact OPERATOR(pg_catalog.=) e.xact)",
+                    catalog::all_spans()?
+                )
             } else {
                 "false"
             };

@@ -48,12 +48,14 @@ pub fn ensure_readable(tables: &[&'static str]) -> Result<()> {
 }
 
 /// Tables that a session with a peer uses, besides those with the permissions.
-const SESSION_TABLES: [&str; 18] = [
+const SESSION_TABLES: [&str; 20] = [
     "definition",
     "definer",
     "own_run",
     "epoch",
     "span",
+    "packed_span",
+    "transfer",
     "view_definition",
     "view_begin",
     "view_upcast",

@@ -58,3 +58,18 @@ const MOMENT_MS: &core::ffi::CStr = c"100ms";
 pub fn short_lock_timeout() -> GucGuard {
     GucGuard::new(c"lock_timeout", MOMENT_MS)
 }
+
+/// Runs `f` without waiting long for a lock, and returns the default after any error but a cancel or a shutdown.
+pub fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
+    let outcome = subtransaction::attempt(|| {
+        let _limited = short_lock_timeout();
+        f()
+    })?;
+    outcome.or_else(|failure| {
+        if failure.sqlstate().starts_with("57") {
+            return Err(failure);
+        }
+        failure.free();
+        Ok(T::default())
+    })
+}

@@ -32,7 +32,7 @@ const HLC: i16 = column::HLC as i16 + 1;
 /// `relation` is the open table of a stream.
 pub unsafe fn on_id(relation: pg_sys::Relation) -> Option<Oid> {
     let ours = |index: &Index| {
-        index.form.indisunique && matches!(index.columns, [ID, _, 0]) && unsafe { predicate(index).is_null() }
+        index.form.indisunique && matches!(index.columns, [ID, _, 0] | [ID, 0]) && unsafe { predicate(index).is_null() }
     };
     unsafe { find(relation, ours) }
 }
@@ -45,13 +45,26 @@ pub unsafe fn on_key(relation: pg_sys::Relation) -> Option<Oid> {
     unsafe { find(relation, |index| index.columns == [KEY, HLC] && has_all_keys(index)) }
 }
 
-/// The index on key `WHERE type <> 'Updated'`, which the history of a tracked table has.
+/// The index on key `WHERE type <> 'Updated'`, which the history of a tracked table has. From 0.5.0 on it has hlc too.
 ///
 /// # Safety
 /// As for [`on_id`].
 pub unsafe fn on_key_but_updates(relation: pg_sys::Relation) -> Option<Oid> {
-    let fits = |index: &Index| index.columns == [KEY] && unsafe { text(relation, predicate(index)) } == BUT_UPDATES;
+    let fits = |index: &Index| {
+        matches!(index.columns, [KEY] | [KEY, HLC]) && unsafe { text(relation, predicate(index)) } == BUT_UPDATES
+    };
     unsafe { find(relation, fits) }
+}
+
+/// Returns the number of an index's key columns.
+pub fn width(index: Oid) -> usize {
+    // SAFETY: the index is open while it is read.
+    unsafe {
+        let index = pg_sys::index_open(index, pg_sys::AccessShareLock as i32);
+        let width = (*(*index).rd_index).indnkeyatts as usize;
+        pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
+        width
+    }
 }
 
 /// Returns those of these indexes that have exactly the columns, expression and predicate that gundb gives them.
@@ -69,8 +82,9 @@ pub unsafe fn unaltered(relation: pg_sys::Relation, indexes: impl Iterator<Item 
             (form.indkey.values.as_slice(form.indnatts as usize), expressions.as_str(), predicate.as_str()),
             ([SITE, LANE, SEQ] | [HLC], "", "")
                 | ([ID, SITE, 0], "((lane)::bigint >> 16)", "")
+                | ([ID, 0], "uuid_hash_extended(site, ((lane)::bigint >> 16))", "")
                 | ([KEY, HLC], "", "(key IS NOT NULL)")
-                | ([KEY], "", BUT_UPDATES)
+                | ([KEY] | [KEY, HLC], "", BUT_UPDATES)
         ) && form.indimmediate;
         pg_sys::index_close(index, pg_sys::AccessShareLock as i32);
         is_known

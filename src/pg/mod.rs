@@ -12,6 +12,7 @@
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot`, `rewrite` | the transactions that a snapshot shows; tables that it is too old for |
+//! | `yielding` | waits for locks that make no other session the victim of a deadlock |
 //! | `memcheck` | tells valgrind of writes by other processes |
 //! | `activity` | the state of this process and of the server |
 //! | `spinlock` | a lock for values in shared memory |
@@ -46,3 +47,4 @@ pub mod spinlock;
 pub mod strong_locks;
 pub mod subtransaction;
 pub mod wal;
+pub mod yielding;

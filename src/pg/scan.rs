@@ -108,12 +108,33 @@ pub unsafe fn walk(
     at: Visibility,
     mut found: impl FnMut(&Stored) -> Result<ControlFlow<()>>,
 ) -> Result<()> {
-    unsafe { walk_dyn(relation, which, at, &mut found) }
+    unsafe { walk_dyn(relation, which, at, Hlc::MIN, &mut found) }
+}
+
+/// Like [`walk`] over an index, but an event before `data_from` comes with empty data if that would have to be fetched
+/// or decompressed. Events whose proofs depend on their data always have it.
+///
+/// # Safety
+/// As for [`walk`].
+pub unsafe fn skim(
+    relation: pg_sys::Relation,
+    which: EventScan,
+    at: Visibility,
+    data_from: Hlc,
+    mut found: impl FnMut(&Stored) -> Result<ControlFlow<()>>,
+) -> Result<()> {
+    unsafe { walk_dyn(relation, which, at, data_from, &mut found) }
 }
 
 type Found<'a> = &'a mut dyn FnMut(&Stored) -> Result<ControlFlow<()>>;
 
-unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility, found: Found) -> Result<()> {
+unsafe fn walk_dyn(
+    relation: pg_sys::Relation,
+    which: EventScan,
+    at: Visibility,
+    data_from: Hlc,
+    found: Found,
+) -> Result<()> {
     unsafe {
         let (index, mut keys, made) = match which {
             EventScan::All => return walk_table(relation, at, found),
@@ -159,6 +180,7 @@ unsafe fn walk_dyn(relation: pg_sys::Relation, which: EventScan, at: Visibility,
             }
         };
         let mut scan = IndexWalk::begin(relation, index, at, keys.len())?;
+        scan.rows.data_from = data_from;
         if matches!(which, EventScan::KeyBefore { .. }) {
             scan.direction = pg_sys::ScanDirection::BackwardScanDirection;
         }
@@ -198,6 +220,8 @@ struct RowReader {
     _own: Box<pg_sys::SnapshotData>,
     slot: *mut pg_sys::TupleTableSlot,
     memory: PgMemoryContexts,
+    /// See [`skim`].
+    data_from: Hlc,
 }
 
 impl RowReader {
@@ -205,7 +229,7 @@ impl RowReader {
         unsafe {
             let (snapshot, _own) = open(relation, at)?;
             let slot = pg_sys::table_slot_create(relation, core::ptr::null_mut());
-            Ok(RowReader { snapshot, _own, slot, memory: PgMemoryContexts::new("gundb events") })
+            Ok(RowReader { snapshot, _own, slot, memory: PgMemoryContexts::new("gundb events"), data_from: Hlc::MIN })
         }
     }
 
@@ -213,7 +237,7 @@ impl RowReader {
     unsafe fn pass(&mut self, found: Found) -> Result<ControlFlow<()>> {
         let slot = self.slot;
         unsafe {
-            let outcome = self.memory.switch_to(|_| found(&stored(slot)));
+            let outcome = self.memory.switch_to(|_| found(&stored(slot, self.data_from)));
             if !(*self.memory.value()).isReset {
                 self.memory.reset();
             }
@@ -274,11 +298,12 @@ impl IndexWalk {
         }
     }
 
-    /// Like [`walk`] with [`EventScan::Key`].
+    /// Like [`skim`] with [`EventScan::Key`].
     ///
     /// # Safety
     /// The scan has one condition, and its index begins with the key.
-    pub unsafe fn walk_key(&mut self, key: &str, found: Found) -> Result<()> {
+    pub unsafe fn walk_key(&mut self, key: &str, data_from: Hlc, found: Found) -> Result<()> {
+        self.rows.data_from = data_from;
         let text = varlena(key.as_bytes());
         unsafe {
             PgMemoryContexts::For(self.memory).switch_to(|_| self.walk(&mut [equals_text(text)], found)).map(drop)?
@@ -311,14 +336,19 @@ impl IndexWalk {
     }
 }
 
-unsafe fn stored<'a>(slot: *mut pg_sys::TupleTableSlot) -> Stored<'a> {
+unsafe fn stored<'a>(slot: *mut pg_sys::TupleTableSlot, data_from: Hlc) -> Stored<'a> {
     unsafe {
         pg_sys::slot_getsomeattrs(slot, column::COUNT as i32);
         let values = core::slice::from_raw_parts((*slot).tts_values, column::COUNT);
         let nulls = core::slice::from_raw_parts((*slot).tts_isnull, column::COUNT);
+        let hlc = stored_hlc(values[column::HLC].value() as i64);
+        let kind = text_of(values[column::TYPE]);
+        let data = values[column::DATA].cast_mut_ptr();
+        let is_toasted = || pgrx::varlena::varatt_is_1b_e(data) || pgrx::varlena::varatt_is_4b_c(data);
+        let is_skipped = hlc < data_from && is_toasted() && !gundb_core::forget::has_outline(kind);
         Stored {
             mark: EventPosition {
-                hlc: stored_hlc(values[column::HLC].value() as i64),
+                hlc,
                 site: SiteId(Uuid::from_bytes(uuid_bytes(values[column::SITE]))),
                 lane: stored_lane(values[column::LANE].value() as i64),
                 seq: values[column::SEQ].value() as u64,
@@ -328,9 +358,9 @@ unsafe fn stored<'a>(slot: *mut pg_sys::TupleTableSlot) -> Stored<'a> {
             chain: Chain(uuid_bytes(values[column::CHAIN])),
             salt: uuid_bytes(values[column::SALT]),
             id: Uuid::from_bytes(uuid_bytes(values[column::ID])),
-            kind: text_of(values[column::TYPE]),
+            kind,
             key: (!nulls[column::KEY]).then(|| text_of(values[column::KEY])),
-            data: bytes_of(values[column::DATA]),
+            data: if is_skipped { &[] } else { bytes_of(values[column::DATA]) },
             meta: bytes_of(values[column::META]),
         }
     }

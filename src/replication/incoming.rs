@@ -133,17 +133,23 @@ fn exclude_untrusted_streams<'a>(definitions: impl Iterator<Item = &'a Event>) -
 }
 
 /// Buffers a part until the last one has arrived.
-pub fn stage(peer: &str, Stage { transaction: id, index, events, epochs, signatures }: Stage) -> Result<()> {
-    if index == 0 {
+pub fn stage(peer: &str, stage: Stage) -> Result<()> {
+    if catalog::keeps_transfers()? {
+        catalog::change_transfers(peer, stage.change(), run::now_ms())?;
+    } else if stage.index == 0 {
         catalog::delete_buffered_of(peer)?;
     }
+    let Stage { transaction: id, index, events, epochs, signatures, .. } = stage;
     // The last part also contains the transaction's end.
     Part { events, epochs, ends: id.xact, is_last: false, signatures }.keep(&BufferKey::of(peer, id), index, id)
 }
 
 /// Adds the delivery's part to the buffered ones, if it completes any. Returns the transaction and its parts.
 fn complete(peer: &str, delivery: &mut receiver::Delivery) -> Result<Option<(TransactionId, BufferKey)>> {
-    let Some(whole) = delivery.completes else { return Ok(None) };
+    let Some((whole, completion)) = delivery.completes.zip(delivery.change()) else { return Ok(None) };
+    if catalog::keeps_transfers()? {
+        catalog::change_transfers(peer, completion, run::now_ms())?;
+    }
     let under = BufferKey::of(peer, whole);
     let parts = catalog::count_buffered_parts(&under)?;
     if parts == 0 {

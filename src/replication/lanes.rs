@@ -9,6 +9,7 @@ use crate::error::Result;
 use crate::log::stamp;
 use crate::pg::relation;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
+use gundb_core::Hlc;
 use gundb_core::forget::{for_sending, has_outline};
 use gundb_core::page::LaneKey;
 use gundb_core::{Dot, Event, Seq, StreamId};
@@ -18,9 +19,6 @@ use gundb_replication::signatures::Mark;
 use pgrx::pg_sys;
 use std::ops::{ControlFlow, RangeInclusive};
 use uuid::Uuid;
-
-/// Maximum rows per read of coordinates.
-const COORDINATES: usize = 50_000;
 
 /// Reads events of a lane as they are sent, until there are `rows_max` or about `bytes_max`.
 pub fn events(
@@ -32,7 +30,7 @@ pub fn events(
 ) -> Result<Vec<Event>> {
     let expected = (seqs.end() + 1).saturating_sub(*seqs.start());
     let (mut events, mut bytes) = (Vec::with_capacity(rows_max.min(expected as usize)), 0);
-    each(table, lane, seqs, |stored| {
+    each(table, lane, seqs, Hlc::MIN, |stored| {
         let mut event = event(lane.stream, stored)?;
         for_sending(std::slice::from_mut(&mut event), crate::catalog::originals)?;
         bytes += bytes_of(&event);
@@ -42,26 +40,30 @@ pub fn events(
     Ok(events)
 }
 
-/// Reads coordinates of events, up to a limit. Consecutive events that share a transaction and an epoch are represented
-/// by the last one.
+/// Reads the coordinates of the last of the next events that share a transaction and an epoch. It is found by halving,
+/// since each connection of a large transfer asks for it.
 pub fn coordinates(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<Coordinates>> {
-    let (mut rows, mut count) = (Vec::<Coordinates>::new(), 0);
-    each(table, lane, seqs, |Stored { mark, xact, .. }| {
-        let row = Coordinates { seq: mark.seq, hlc: mark.hlc, xact: *xact, epoch: mark.epoch };
-        match rows.last_mut().filter(|last| (last.xact, last.epoch) == (row.xact, row.epoch)) {
-            Some(last) => *last = row,
-            None => rows.push(row),
-        }
-        count += 1;
-        Ok(count < COORDINATES)
+    let from = |seq| {
+        let mut found = None;
+        each(table, lane, seq..=*seqs.end(), Hlc::MAX, |&Stored { mark, xact, .. }| {
+            found = Some(Coordinates { seq: mark.seq, hlc: mark.hlc, xact, epoch: mark.epoch });
+            Ok(false)
+        })
+        .map(|()| found)
+    };
+    let Some(mut last) = from(*seqs.start())? else { return Ok(Vec::new()) };
+    gundb_core::page::transaction_end(last.seq, |seq| {
+        let next = from(seq)?.filter(|next| (next.xact, next.epoch) == (last.xact, last.epoch));
+        last = next.unwrap_or(last);
+        Result::Ok(next.is_some())
     })?;
-    Ok(rows)
+    Ok(vec![last])
 }
 
 /// Reads the fields of events that their proofs depend on.
 pub fn marks(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<Mark>> {
     let mut marks = Vec::new();
-    each(table, lane, seqs, |stored @ &Stored { mark, xact, chain, .. }| {
+    each(table, lane, seqs, Hlc::MAX, |stored @ &Stored { mark, xact, chain, .. }| {
         marks.push(match has_outline(stored.kind) {
             true => Mark::of(&event(lane.stream, stored)?),
             false => Mark { seq: mark.seq, hlc: mark.hlc, xact, epoch: mark.epoch, chain, outline: None },
@@ -74,18 +76,20 @@ pub fn marks(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> 
 /// Reads the dots and the ids of events.
 pub fn ids(table: &StreamTable, lane: &LaneKey, seqs: RangeInclusive<Seq>) -> Result<Vec<(Dot, Uuid)>> {
     let mut ids = Vec::new();
-    each(table, lane, seqs, |stored| {
+    each(table, lane, seqs, Hlc::MAX, |stored| {
         ids.push((stored.mark.dot(lane.stream), stored.id));
         Ok(true)
     })?;
     Ok(ids)
 }
 
-/// Passes events of a lane in their order to `found` until it returns false. A dropped table has none.
+/// Passes events of a lane in their order to `found` until it returns false, as [`scan::skim`] does. A dropped table
+/// has none.
 fn each(
     table: &StreamTable,
     lane: &LaneKey,
     seqs: RangeInclusive<Seq>,
+    data_from: Hlc,
     mut found: impl FnMut(&Stored) -> Result<bool>,
 ) -> Result<()> {
     const LOCK: pg_sys::LOCKMODE = pg_sys::AccessShareLock as pg_sys::LOCKMODE;
@@ -98,7 +102,7 @@ fn each(
         let after = seqs.start().saturating_sub(1);
         let which =
             EventScan::Lane { index: relation::primary_key(relation)?, site: lane.site, lane: lane.lane, after };
-        scan::walk(relation, which, Visibility::Snapshot, |stored| {
+        scan::skim(relation, which, Visibility::Snapshot, data_from, |stored| {
             if stored.mark.seq > *seqs.end() {
                 return Ok(ControlFlow::Break(()));
             }

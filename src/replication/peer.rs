@@ -26,9 +26,10 @@ const BUNDLE_BYTES: u64 = 1024 * 1024;
 const SECONDS: i64 = 366 * 24 * 3_600;
 
 /// Options of a peer with their ranges. The last three are for `gundb run`, for peers that are reached by courier.
-const OPTIONS: [(&str, i64, i64); 5] = [
+const OPTIONS: [(&str, i64, i64); 6] = [
     ("bundle_bytes", 64 * 1024, BUNDLE_BYTES as i64),
     ("compression", 0, 19),
+    ("gather", 0, gundb_replication::session::GATHER_SECONDS_MAX as i64),
     ("interval", 1, SECONDS),
     ("timeout", 1, SECONDS),
     ("resend", 1, SECONDS),
@@ -44,12 +45,14 @@ pub struct Options {
     pub bundle_bytes: u64,
     /// Compression level of zstd; 0 disables compression.
     pub compression: i32,
+    /// Pause after a small bundle.
+    pub gather_ms: u64,
     pub key: Option<Expected>,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { bundle_bytes: BUNDLE_BYTES, compression: 1, key: None }
+        Options { bundle_bytes: BUNDLE_BYTES, compression: 1, gather_ms: 0, key: None }
     }
 }
 
@@ -84,6 +87,7 @@ impl Options {
             match name.as_str() {
                 "bundle_bytes" => options.bundle_bytes = number as u64,
                 "compression" => options.compression = number as i32,
+                "gather" => options.gather_ms = number as u64 * 1_000,
                 _ => {}
             }
         }

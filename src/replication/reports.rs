@@ -7,9 +7,9 @@
 
 use crate::error::{Error, Failure, Result, state};
 use crate::log::run;
-use crate::pg::attempt::short_lock_timeout;
+use crate::pg::attempt;
 use crate::pg::call::ret;
-use crate::pg::{spi, subtransaction};
+use crate::pg::spi;
 use crate::replication::keyring;
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
@@ -20,6 +20,7 @@ use core::ffi::CStr;
 use gundb_core::SiteId;
 use gundb_core::health::{Commands, Finding, Status};
 use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, peers_finding, reports_finding, survey};
+use gundb_core::sync::transfer;
 use gundb_replication::reports::Reporter;
 use gundb_trust::Key;
 use pgrx::pg_sys::{self, Datum};
@@ -66,24 +67,14 @@ impl Reporter<Failure> for Database {
     }
 }
 
-/// Runs `f`, and returns the default after any error but a cancel or a shutdown.
+/// Runs `f` as [`attempt::if_possible`] does, if the extension has reports.
 // benches/instructions.sh finds this function by its name.
 #[inline(never)]
 fn if_possible<T: Default>(f: impl FnOnce() -> Result<T>) -> Result<T> {
     if !catalog::keeps_reports()? {
         return Ok(T::default());
     }
-    let outcome = subtransaction::attempt(|| {
-        let _limited = short_lock_timeout();
-        f()
-    })?;
-    outcome.or_else(|failure| {
-        if failure.sqlstate().starts_with("57") {
-            return Err(failure);
-        }
-        failure.free();
-        Ok(T::default())
-    })
+    attempt::if_possible(f)
 }
 
 /// Returns this site and its name; None if it is no site yet.
@@ -162,7 +153,11 @@ sql_function! {
                 peers_finding(own, held, known, gone, &Commands::SQL)
             })?)?,
             "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
-            _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers or reports").into()),
+            "transfers" => {
+                monitoring::ensure_readable(&["transfer"])?;
+                transfer::finding(&catalog::all_transfers()?, run::now_ms())
+            }
+            _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers, reports or transfers").into()),
         };
         // Other sites have written parts of the message.
         let message = finding.message.replace('\0', "");

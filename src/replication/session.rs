@@ -150,6 +150,11 @@ fn anew(why: &str) -> Error {
         .hint("The worker of the connecting site starts sessions by itself, with gundb.session_hello().")
 }
 
+/// Returns the key of the transfers with a site that has connected. Two sites may connect as the same role.
+fn inbound_buffer_owner(role: &str, theirs: &Hello) -> String {
+    format!("{role}/{}", theirs.site.0)
+}
+
 impl PeerSession {
     /// Begins a session with a site that connected, by the role's grant or by its key alone. Returns the answer.
     fn inbound(caller: Box<Caller>, has_grant: bool) -> Result<(PeerSession, Vec<u8>)> {
@@ -166,7 +171,8 @@ impl PeerSession {
         let grant = grant.or(invited.clone()).ok_or_else(|| internal("a site was let in without terms"))?;
         let (configuration, bound) =
             as_owner(|| Ok((link_configuration::of_grant(&grant, role)?, link_configuration::bound_streams(role)?)))?;
-        let mine = arrival.greet(configuration.hello(&Database::default(), run::now_ms())?);
+        let owner = inbound_buffer_owner(&role_name, theirs);
+        let mine = arrival.greet(configuration.session_hello(&Database::default(), &owner, run::now_ms())?);
         let Hellos { mine, theirs, answer } =
             Hellos::new(&Database::default(), mine, theirs.clone(), &incoming::limits())?;
         let name = theirs.site.0.to_string();
@@ -207,16 +213,14 @@ impl PeerSession {
         if self.server.configuration().accept == Accept::Any {
             catalog::add_definers(&[self.theirs])?;
         }
-        // Parts of a transaction from an earlier session are sent again.
-        catalog::delete_buffered_of(&self.buffer_owner)?;
+        catalog::delete_unlisted_parts(&self.buffer_owner)?;
         self.note(true)
     }
 
     fn begin(greeting: Greeting, kind: PeerKind, bound: Vec<String>, theirs: &Hello) -> Result<PeerSession> {
         let Greeting { said_at, role, generation, removals, peer, configuration, mine, .. } = greeting;
         let buffer_owner = match &kind {
-            // Two sites may connect as the same role.
-            PeerKind::Inbound(role, _) => format!("{role}/{}", theirs.site.0),
+            PeerKind::Inbound(role, _) => inbound_buffer_owner(role, theirs),
             PeerKind::Gateway(name) => name.clone(),
         };
         let flow = Flow { push: mine.push.clone(), pull: theirs.pull.clone() };
@@ -453,7 +457,7 @@ fn greet<T>(
         catalog::ensure_system_table()?;
         link_configuration::of_peer(&peer)
     })?;
-    let mine = configuration.hello(&Database::default(), run::now_ms())?;
+    let mine = configuration.session_hello(&Database::default(), &peer.name, run::now_ms())?;
     let (mine, mut dialled) = Dialled::greet(&Database::default(), &peer.name, mine)?;
     let result;
     (result, dialled.offer) = offer(&peer.name, encode_hello(&mine)).map_err(|why| failure("hello", why))?;
@@ -544,7 +548,7 @@ sql_function! {
         let answer = start(call, |hello| match greeting {
             Some(greeting) => {
                 let mine = greeting.mine.clone();
-                let session = PeerSession::of_peer(greeting, hello)?;
+                let mut session = PeerSession::of_peer(greeting, hello)?;
                 session.server.answer_hello(&Database::default(), mine).map(|answer| (Some(session), answer))
             }
             None => accept(acceptor, hello, has_grant).map_err(|failure| match failure {

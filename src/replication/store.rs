@@ -6,6 +6,7 @@
 use crate::catalog::{self, CurrentStreams};
 use crate::error::{Failure, Result, internal};
 use crate::log::{heads, run};
+use crate::pg::attempt;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
 use crate::replication::keyring;
@@ -15,6 +16,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::page::LaneKey;
 use gundb_core::retention::{Cuts, Hole, RetainedLog, Window, is_tracked};
 use gundb_core::sync::message::Accept;
+use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, Run, Seq, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
@@ -119,6 +121,17 @@ impl Store for Database {
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<()> {
         incoming::stage(&origin.peer, stage)
+    }
+
+    fn transfers(&self, peer: &str) -> Result<Option<Transfers>> {
+        catalog::keeps_transfers()?.then(|| catalog::transfers(peer)).transpose()
+    }
+
+    fn note_transfer(&self, peer: &str, change: Change) -> Result<()> {
+        if !catalog::keeps_transfers()? {
+            return Ok(());
+        }
+        attempt::if_possible(|| catalog::change_transfers(peer, change, run::now_ms()))
     }
 
     /// Returns the next bundle number. Numbers ascend within the run, whichever process exports.

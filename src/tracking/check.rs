@@ -105,7 +105,7 @@ fn fold_next(histories: &Histories, cursor: &mut KeyCursor, tally: &mut Tally) -
 fn next_without_events(histories: &Histories, lookup: &mut Lookup, cursor: &mut BlockCursor) -> Result<Expected> {
     // SAFETY: the relation is open.
     let keys = lookup.keys_in(unsafe { cursor.next(lookup.relation) })?;
-    let without_events = |key: String| Ok(histories.first_events(&key, 1)?.is_empty().then_some((key, None)));
+    let without_events = |key: String| Ok(histories.first_marks(&key, 1)?.is_empty().then_some((key, None)));
     // SAFETY: no subtransaction begins.
     unsafe { histories.with_open_scan(|| keys.into_iter().filter_map(|key| without_events(key).transpose()).collect()) }
 }

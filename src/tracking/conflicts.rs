@@ -13,6 +13,7 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
 use crate::tracking::unfinished::refuse_unfinished;
+use gundb_core::Hlc;
 use gundb_core::Json;
 use gundb_core::tracked::{CLOSES, Change, RowConflict, UPDATED};
 use pgrx::pg_sys::{self, Datum, Oid};
@@ -81,10 +82,13 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         history.conflicts(is_time).iter().for_each(|conflict| found(key, conflict));
         Ok(())
     };
-    match if key.is_none() { catalog::contested_keys(tracked.table, 0)? } else { None } {
-        Some(keys) => keys.iter().try_for_each(|key| histories.each(Some(key), &mut list)),
-        None => histories.each(key, list),
-    }
+    let keys =
+        if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.table, 0)? };
+    let Some(keys) = keys else { return histories.each(None, list) };
+    keys.iter().try_for_each(|key| match catalog::contested_since(tracked.table, key)? {
+        Some(Hlc::MAX) if !histories.is_compared(key)? => Ok(()),
+        since => list(key, histories.contested_changes(key, since)?),
+    })
 }
 
 /// Returns a row of `table_conflicts`.

@@ -14,7 +14,6 @@ use crate::state::stream::Stream;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::table::Tracked;
 use crate::view::contexts::{Contexts, contexts};
-use crate::view::duplicate_ids::{Occurrence, Probe};
 use crate::view::online_build::with_stream;
 use gundb_core::fold::EventPosition;
 use gundb_core::forget::{FORGOTTEN, NO_SALT};
@@ -36,10 +35,10 @@ pub struct Histories<'a> {
     pub stream: &'a Stream,
     /// The cut that the rows follow.
     pub cut: Option<Cut>,
-    relation: pg_sys::Relation,
-    by_key: Oid,
-    at: Visibility,
-    contexts: Contexts,
+    pub(super) relation: pg_sys::Relation,
+    pub(super) by_key: Oid,
+    pub(super) at: Visibility,
+    pub(super) contexts: Contexts,
     /// The only sites whose events count, if the table has no origin.
     only_of: Option<BTreeSet<SiteId>>,
     /// The scan of `by_key` during [`Histories::with_open_scan`].
@@ -146,15 +145,20 @@ impl Histories<'_> {
 
     /// Returns the changes of a key, of all sites.
     pub fn changes(&self, key: &str) -> Result<Vec<Change>> {
-        self.first_of_key(key, usize::MAX, change)
+        self.first_of_key(key, usize::MAX, Hlc::MIN, change)
     }
 
-    /// Returns the first events of a key, of all sites, without decoding them.
-    pub fn first_events(&self, key: &str, count_max: usize) -> Result<Vec<RawChange>> {
-        self.first_of_key(key, count_max, RawChange::of)
+    /// Returns the first events of a key, of all sites, without decoding them. Those before a stamp lack large data.
+    pub fn first_events(&self, key: &str, count_max: usize, data_from: Hlc) -> Result<Vec<RawChange>> {
+        self.first_of_key(key, count_max, data_from, RawChange::of)
     }
 
-    fn first_of_key<T>(&self, key: &str, count_max: usize, read: fn(&Stored) -> T) -> Result<Vec<T>> {
+    /// Returns the positions of the first events of a key, of all sites.
+    pub fn first_marks(&self, key: &str, count_max: usize) -> Result<Vec<EventPosition>> {
+        self.first_of_key(key, count_max, Hlc::MAX, |event| event.mark)
+    }
+
+    fn first_of_key<T>(&self, key: &str, count_max: usize, data_from: Hlc, read: fn(&Stored) -> T) -> Result<Vec<T>> {
         let mut events = Vec::new();
         let mut found = |event: &Stored| {
             events.push(read(event));
@@ -163,26 +167,13 @@ impl Histories<'_> {
         // SAFETY: the relation is open, and the index is the one over keys.
         unsafe {
             match self.open_scan.take() {
-                Some(mut scan) => scan.walk_key(key, &mut found).map(|()| self.open_scan.set(Some(scan)))?,
-                None => scan::walk(self.relation, EventScan::Key { index: self.by_key, key }, self.at, found)?,
+                Some(mut scan) => scan.walk_key(key, data_from, &mut found).map(|()| self.open_scan.set(Some(scan)))?,
+                None => {
+                    scan::skim(self.relation, EventScan::Key { index: self.by_key, key }, self.at, data_from, found)?
+                }
             }
         }
         Ok(events)
-    }
-
-    /// Returns the changes of a key without the updates before a stamp. None if they cannot be found quickly, or if one
-    /// of them may share its id with such an update.
-    pub fn recent_changes(&self, key: &str, from: Hlc) -> Result<Option<Vec<Change>>> {
-        let Some(index) = self.stream.by_key_but_updates else { return Ok(None) };
-        let mut changes = self.read(EventScan::KeyFrom { index: self.by_key, key, from })?;
-        // SAFETY: the relation is open.
-        let mut probe = unsafe { Probe::begin(self.relation, self.stream) };
-        if changes.iter().any(|change| probe.occurrence(&change.id) != Occurrence::Once) {
-            return Ok(None);
-        }
-        let earlier = self.read(EventScan::Key { index, key })?;
-        changes.extend(earlier.into_iter().filter(|change| change.mark.hlc < from));
-        Ok(Some(changes))
     }
 
     /// Returns the position of a key's last event before a stamp, other than a carried row.
@@ -193,7 +184,15 @@ impl Histories<'_> {
             Ok(if last.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         };
         // SAFETY: the relation is open.
-        unsafe { scan::walk(self.relation, EventScan::KeyBefore { index: self.by_key, key, before }, self.at, found)? };
+        unsafe {
+            scan::skim(
+                self.relation,
+                EventScan::KeyBefore { index: self.by_key, key, before },
+                self.at,
+                Hlc::MAX,
+                found,
+            )?
+        };
         Ok(last)
     }
 
@@ -246,7 +245,7 @@ impl Histories<'_> {
         unsafe { scan::walk(self.relation, which, self.at, |event| found(event).map(ControlFlow::Continue)) }
     }
 
-    fn read(&self, which: EventScan) -> Result<Vec<Change>> {
+    pub(super) fn read(&self, which: EventScan) -> Result<Vec<Change>> {
         let mut changes = Vec::new();
         self.walk(which, |event| {
             changes.push(change(event));
@@ -266,12 +265,19 @@ pub struct RawChange {
 }
 
 impl RawChange {
-    fn of(&Stored { id, mark, kind, data, meta, .. }: &Stored) -> RawChange {
+    pub(super) fn of(&Stored { id, mark, kind, data, meta, .. }: &Stored) -> RawChange {
         RawChange { id, mark, kind: kind.to_owned(), data: data.to_vec(), meta: meta.to_vec() }
     }
 
+    /// Returns true if the scan has [left the data out](scan::skim).
+    pub fn lacks_data(&self) -> bool {
+        self.data.is_empty()
+    }
+
+    /// Decodes the event. If it lacks its data, it writes no values.
     pub fn decode(&self) -> Change {
-        decode(self.id, self.mark, &self.kind, jsonb::members(&self.data), &self.meta)
+        let data = if self.lacks_data() { Some(Vec::new()) } else { jsonb::members(&self.data) };
+        decode(self.id, self.mark, &self.kind, data, &self.meta)
     }
 
     /// Like [`Histories::recent_changes`], from all events of a key. Inserts before the stamp lose their values too.

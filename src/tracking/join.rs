@@ -30,7 +30,7 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
     let cut = spi::with_latest_snapshot(|| catalog::cut(stream, CutFor::Rows))?;
     // Closed history still tells that a row was deleted, as far as this site has it.
     let has_events =
-        |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_events(key, 1)?.is_empty()));
+        |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
     let mut examples = Vec::new();
     let given = appending_for_each_key(tracked, |content, key, row, history| {
         let Some(row) = row else { return Ok(None) };

@@ -14,7 +14,7 @@
 //! | `versions`, `rows` | versions of rows; all rows of a table |
 //! | `content`, `told`, `pinned` | the text of values and keys, from rows and events; the settings behind it |
 //! | `conversion` | the text of an event, read by another type than printed it |
-//! | `events`, `histories` | events on their way into the stream; events read by key |
+//! | `events`, `histories`, `recent` | events on their way into the stream; events read by key; only the last ones |
 //! | `merge` | events, written into the table |
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
 //! | `schema` | all tables of a schema, by one call |
@@ -72,6 +72,7 @@ mod once;
 pub mod past;
 pub mod pinned;
 mod reach;
+mod recent;
 pub mod refusal;
 pub mod restored;
 mod rows;

@@ -83,7 +83,7 @@ pub fn refuse_forgotten_rows(tracked: &Tracked) -> Result<()> {
     let (mut gone, mut values) = (Vec::new(), Vec::new());
     with_histories(tracked, Visibility::Latest, |histories| {
         for key in &keys {
-            if histories.first_events(key, 1)?.is_empty()
+            if histories.first_marks(key, 1)?.is_empty()
                 && let Some(of_key) = readable_key(tracked, key)?
             {
                 gone.push(key);

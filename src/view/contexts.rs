@@ -15,7 +15,7 @@ pub fn contexts(stream: StreamId) -> Contexts {
 }
 
 /// Returns the events of a stream that an epoch covers.
-fn seen(epoch: &Epoch, stream: StreamId) -> Result<Option<Clock>> {
+pub fn seen(epoch: &Epoch, stream: StreamId) -> Result<Option<Clock>> {
     let read = || {
         let clock = spi::with_latest_snapshot(|| catalog::epoch_clock(&epoch.site, epoch.run, epoch.number))?;
         Ok::<_, Failure>(clock.map(|clock| clock.restrict_to_streams(|of| of == stream)))

@@ -76,10 +76,12 @@ fn blank(name: &str) -> PeerStatusUpdate {
 impl PeerConnection {
     pub fn new(peer: Peer, secret: Option<String>, configuration: LinkConfiguration) -> PeerConnection {
         let target = Target::parse(&peer.url).map(Arc::new).map_err(|error| error.told());
-        let key = Options::parse(&peer.options).ok().and_then(|options| options.key);
+        let Options { key, gather_ms, .. } = Options::parse(&peer.options).unwrap_or_default();
         PeerConnection {
             note: blank(&peer.name),
-            session: ClientSession::new(&peer.name, configuration, replication::limits()).with_keys(key),
+            session: ClientSession::new(&peer.name, configuration, replication::limits())
+                .with_keys(key)
+                .gathering(gather_ms),
             first_password: None,
             peer,
             secret,
@@ -179,6 +181,7 @@ impl PeerConnection {
         self.session.news_here();
         self.session.news_there();
         self.session.report_now();
+        self.session.hurry();
     }
 
     /// Queues a comparison; its result is stored under the token.
@@ -230,7 +233,7 @@ impl PeerConnection {
             self.note.error = said;
             return Ok(());
         }
-        let transferring = self.connected.filter(|_| self.session.has_progressed() && !self.asked.is_empty());
+        let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
         self.failed(network, fault.told(), now)?;
         self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
         self.note.is_refused = fault.needs_change();
@@ -569,9 +572,9 @@ impl PeerConnection {
     }
 }
 
-/// Begins a session: discards parts of bundles from an earlier session, and trusts the peer's definitions if events of
+/// Begins a session: discards parts that cannot be resumed, and trusts the peer's definitions if events of
 /// any site are accepted from it.
 fn begin(peer: &Peer, theirs: &Hello) -> Result<()> {
-    catalog::delete_buffered_of(&peer.name)?;
+    catalog::delete_unlisted_parts(&peer.name)?;
     if peer.accepts_any { catalog::add_definers(&[theirs.site]) } else { Ok(()) }
 }

@@ -8,6 +8,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::report::{HeldReport, Report};
 use gundb_core::retention::Window;
 use gundb_core::sync::message::Accept;
+use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Epoch, SiteId, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
@@ -79,6 +80,14 @@ impl Store for Transactions {
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), TransactionError> {
         transaction(|| Database::default().stage(origin, stage))
+    }
+
+    fn transfers(&self, peer: &str) -> Result<Option<Transfers>, TransactionError> {
+        transaction(|| Database::default().transfers(peer))
+    }
+
+    fn note_transfer(&self, peer: &str, change: Change) -> Result<(), TransactionError> {
+        transaction(|| Database::default().note_transfer(peer, change))
     }
 
     fn next_bundle_number(&self) -> Result<u64, TransactionError> {

@@ -96,7 +96,7 @@ BEGIN;
 INSERT INTO moves (type) VALUES ('Seen some');
 SELECT type, hlc > (:'s'::jsonb #>> '{transactions,0,ends}')::gundb.hlc AS is_after FROM moves WHERE type = 'Seen some';
 ROLLBACK;
-SELECT events, hlc = (:'s'::jsonb #>> '{transactions,0,ends}')::gundb.hlc AS ends_there FROM gundb.span WHERE site = site(25);
+SELECT events, hlc = (:'s'::jsonb #>> '{transactions,0,ends}')::gundb.hlc AS ends_there FROM gundb.transaction_span WHERE site = site(25);
 
 -- ---------------------------------------------------------------------------------------------------------------------
 -- Stamps in the future, unknown streams
@@ -120,7 +120,7 @@ DO $$ BEGIN
     END LOOP;
 END $$;
 SELECT * FROM held() WHERE site = '7';
-SELECT type, (SELECT count(*) FROM gundb.span s WHERE s.site = p.site AND s.xact = p.xact) AS streams FROM paid p;
+SELECT type, (SELECT count(*) FROM gundb.transaction_span s WHERE s.site = p.site AND s.xact = p.xact) AS streams FROM paid p;
 -- The clock moves past the accepted stamps, but by years only on request.
 \set VERBOSITY sqlstate
 SELECT gundb.accept_pending(dot(6, 2));

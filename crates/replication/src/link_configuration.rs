@@ -59,7 +59,15 @@ impl LinkConfiguration {
             now_ms,
             signing: store.announcement()?.map(|announcement| announcement.encode()).unwrap_or_default(),
             windows: Window::encode(&store.windows()?),
+            transfers: None,
         })
+    }
+
+    /// Returns the first message of a session with the peer of an [`Origin`](crate::Origin).
+    pub fn session_hello<S: Store + ?Sized>(&self, store: &S, peer: &str, now_ms: u64) -> Result<Hello, S::Error> {
+        // The record comes first: a transaction that is completed meanwhile is then in the clock.
+        let transfers = store.transfers(peer)?.map(Box::new);
+        Ok(Hello { transfers, ..self.hello(store, now_ms)? })
     }
 }
 

@@ -1,5 +1,7 @@
 //! A store in memory, for tests of sessions, couriers and transports. It is also the shortest example of a [`Store`].
 
+mod parts;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError, Weak};
 
@@ -10,12 +12,14 @@ use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::retention::Hole;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::sync::message::Hello;
+use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, LaneKey, Limits, Run, Seq, SiteId, StreamId, TransactionId,
 };
 use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
+pub use self::parts::StoredParts;
 use crate::scope::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
 use crate::session::sender::bytes_of;
@@ -52,7 +56,7 @@ pub struct Contents {
     ids: BTreeSet<(StreamId, SiteId, Run, Uuid)>,
     spans: BTreeMap<TransactionId, Hlc>,
     /// Events of an incomplete transaction, by the peer that sends it.
-    parts: BTreeMap<String, Vec<Event>>,
+    parts: BTreeMap<String, StoredParts>,
     buffered: BTreeMap<(BundleId, Option<u64>), BufferedBundle>,
     hellos: BTreeMap<String, Hello>,
     bundle_number: u64,
@@ -139,6 +143,11 @@ impl MemoryStore {
         let listeners = self.contents().listeners.clone();
         listeners.iter().filter_map(Weak::upgrade).for_each(|listener| listener());
         value
+    }
+
+    /// Takes out the stored parts that a delivery completes.
+    pub fn complete(&self, origin: &Origin, delivery: &Delivery) -> Result<Vec<Stage>, StoreError> {
+        Ok(self.contents().parts.entry(origin.peer.clone()).or_default().complete(delivery)?)
     }
 }
 
@@ -306,11 +315,13 @@ impl Store for MemoryStore {
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
-        let Delivery { mut transactions, epochs, refused, completes, .. } = delivery;
+        let parts = self.complete(origin, &delivery)?;
+        let Delivery { mut transactions, mut epochs, refused, completes, .. } = delivery;
+        epochs.extend(parts.iter().flat_map(|part| part.epochs.clone()));
         self.commit(|contents| {
             contents.insert_epochs(epochs);
             if let Some(last_part) = transactions.first_mut().filter(|_| completes.is_some()) {
-                last_part.events.extend(contents.parts.remove(&origin.peer).unwrap_or_default());
+                last_part.events.extend(parts.into_iter().flat_map(|part| part.events));
                 last_part.events.sort_by(Event::cmp_total);
             }
             let delivered = transactions.into_iter().map(|transaction| Incoming { transaction, accepted: false });
@@ -325,13 +336,15 @@ impl Store for MemoryStore {
     }
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), StoreError> {
-        let mut contents = self.contents();
-        if stage.index == 0 {
-            contents.parts.remove(&origin.peer);
-        }
-        contents.parts.entry(origin.peer.clone()).or_default().extend(stage.events);
-        contents.insert_epochs(stage.epochs);
-        Ok(())
+        Ok(self.contents().parts.entry(origin.peer.clone()).or_default().stage(stage)?)
+    }
+
+    fn transfers(&self, peer: &str) -> Result<Option<Transfers>, StoreError> {
+        Ok(Some(self.contents().parts.get(peer).map(|parts| parts.transfers.clone()).unwrap_or_default()))
+    }
+
+    fn note_transfer(&self, peer: &str, change: Change) -> Result<(), StoreError> {
+        Ok(self.contents().parts.entry(peer.to_owned()).or_default().change(change)?)
     }
 
     fn next_bundle_number(&self) -> Result<u64, StoreError> {

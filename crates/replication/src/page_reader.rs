@@ -14,8 +14,8 @@ use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Epoch, Event, LaneKey, Run, STREAM_DECLARED, Seq, SiteId, Transaction, TransactionId};
 
-/// Minimum bytes of a lane's chunk, however many lanes there are.
-const CHUNK_BYTES_MIN: u64 = 64 << 10;
+/// A lane's chunk is at least this fraction of a page, however many lanes there are.
+const CHUNKS_MAX: usize = 16;
 /// Maximum number of events in a page. A transaction with more is sent in parts.
 const EVENTS_MAX: usize = 50_000;
 
@@ -119,6 +119,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
     fn page(mut self) -> Result<Page, S::Error> {
         let mut filter = PageFilter::new(self.scope);
         let mut found = Found::default();
+        let lacking = self.cursors.iter().map(|cursor| cursor.last - cursor.fetched).fold(0, u64::saturating_add);
         self.merge(&mut filter, &mut found)?;
         // Epochs that are not known here are left out; the receiver reports what it lacks.
         let epochs_of = |epochs: &BTreeSet<Epoch>| self.snapshot.epochs(epochs);
@@ -132,14 +133,15 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
                 let stored = runs.difference(known).filter_map(|run| self.last_epoch_held(*run).transpose());
                 *bases = epochs_of(&stored.collect::<Result<_, _>>()?)?;
             }
-            if let Page::Transactions { holes, .. } = &mut page {
+            if let Page::Transactions { holes, lacking: told, .. } = &mut page {
+                *told = lacking;
                 *holes = self.holes.finish();
             }
             return Ok(page);
         };
         let (transaction, ends) = (placed.transaction, placed.greatest_stamp);
         let (epochs, requires) = (epochs_of(&found.epochs)?, filter.requires(ends));
-        Ok(Page::Large { transaction, ends, ranges, epochs, requires, holes: self.holes.finish() })
+        Ok(Page::Large { transaction, ends, ranges, epochs, requires, holes: self.holes.finish(), lacking })
     }
 
     /// Returns the last epoch of a run to which an event refers that the receiver holds.
@@ -209,7 +211,7 @@ impl<'a, S: Snapshot> PageReader<'a, S> {
         merge: &mut Merge,
         filter: &PageFilter<'_>,
     ) -> Result<(Vec<Row>, bool), S::Error> {
-        let share = (self.bytes_max / self.cursors.len().max(1) as u64).max(CHUNK_BYTES_MIN);
+        let share = self.bytes_max.div_ceil(self.cursors.len().clamp(1, CHUNKS_MAX) as u64).max(1);
         // Withheld events pile up until the receiver is updated, so they must not be read for each page.
         let cursor = self.cursors.get_mut(index.0).filter(|cursor| !filter.withholds_rest_of(&cursor.lane));
         let Some(cursor) = cursor else { return Ok((Vec::new(), true)) };

@@ -131,6 +131,8 @@ pub enum Page {
         withheld: Option<Dot>,
         /// Holes before events of the page, and those at which lanes stop because the receiver does not take them.
         holes: Vec<Hole>,
+        /// Approximate number of events that the receiver lacks, those of the page included.
+        lacking: u64,
     },
     /// The next transaction is too large for a bundle.
     Large {
@@ -146,6 +148,8 @@ pub enum Page {
         requires: Clock,
         /// Holes, as for whole transactions.
         holes: Vec<Hole>,
+        /// Approximate number of events that the receiver lacks, those of the transaction included.
+        lacking: u64,
     },
     /// The next events of a large transaction.
     Part {
@@ -188,6 +192,7 @@ impl Page {
             held_back: filter.holds_back(),
             withheld: filter.withheld,
             holes: Vec::new(),
+            lacking: 0,
         })
     }
 }
@@ -241,6 +246,7 @@ impl Page {
             held_back: false,
             withheld: None,
             holes: Vec::new(),
+            lacking: 0,
         }
     }
 }

@@ -15,6 +15,7 @@ use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
+use gundb_core::sync::transfer::{Change, OutOfStep, Transfers};
 use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
 use gundb_trust::signatures::{Announcement, SigningKey};
 use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, tls};
@@ -81,9 +82,19 @@ pub trait Store {
     /// [`crate::signatures::Verifier`] says which may be judged, and [`crate::plan`] what to write.
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, Self::Error>;
 
-    /// Stores a part of a transaction until the last part has come. The first part discards the parts stored for the
-    /// peer before.
+    /// Stores a part of a transaction until the last part has come. A store that keeps [`Store::transfers`] makes
+    /// [`Stage::change`] with it. In any other, the first part discards the parts stored for the peer before.
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), Self::Error>;
+
+    /// Returns the unfinished transfers with the peer of an [`Origin`]; None if the store cannot resume any.
+    fn transfers(&self, _peer: &str) -> Result<Option<Transfers>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Changes that record, if possible: a site whose disk is full must still send.
+    fn note_transfer(&self, _peer: &str, _: Change) -> Result<(), Self::Error> {
+        Ok(())
+    }
 
     /// Returns the number of the next carried bundle. Numbers ascend within the run, and each is returned once.
     fn next_bundle_number(&self) -> Result<u64, Self::Error>;
@@ -182,4 +193,10 @@ pub enum StoreError {
     /// The store is damaged or contains impossible data. Repeating the call does not help; somebody has to look.
     #[error("the store is damaged: {0}")]
     Broken(#[source] Cause),
+}
+
+impl From<OutOfStep> for StoreError {
+    fn from(error: OutOfStep) -> StoreError {
+        StoreError::Unavailable(error.into())
+    }
 }

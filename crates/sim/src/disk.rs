@@ -10,6 +10,7 @@ use std::sync::Weak;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::Part;
 use gundb_core::sync::message::Hello;
+use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{
     Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
 };
@@ -139,7 +140,10 @@ impl gundb_replication::Store for Disk<'_> {
         self.with(|world, node| read(&world.nodes[node].store, query, world.mutation))
     }
 
-    fn apply(&self, _: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
+    fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
+        if let Some(change) = delivery.change() {
+            self.transfers(&origin.peer)?.unwrap_or_default().change(change, 0)?;
+        }
         let events = delivery.transactions.iter().flat_map(|transaction| &transaction.events);
         let brought: Vec<Dot> = events.map(|event| event.dot).collect();
         let before = self.before_spoilt_commit();
@@ -165,10 +169,19 @@ impl gundb_replication::Store for Disk<'_> {
             if world.is_full(node) {
                 return Err(unavailable("the disk is full"));
             }
-            if !is_lost {
-                world.nodes[node].stage((self.link, self.end), stage);
-            }
-            Ok(())
+            let parts = world.nodes[node].store.parts.entry((self.link, self.end)).or_default();
+            Ok(if is_lost { parts.change(stage.change()) } else { parts.stage(stage) }?)
+        })
+    }
+
+    fn transfers(&self, _: &str) -> Result<Option<Transfers>, StoreError> {
+        let stored = self.read_store(|store| Some(store.parts.get(&(self.link, self.end))?.transfers.clone()));
+        Ok(Some(stored.unwrap_or_default()))
+    }
+
+    fn note_transfer(&self, _: &str, change: Change) -> Result<(), StoreError> {
+        self.with(|world, node| {
+            Ok(world.nodes[node].store.parts.entry((self.link, self.end)).or_default().change(change)?)
         })
     }
 

@@ -9,8 +9,10 @@ use crate::pg::scan::{self, EventScan, Scan, Stored, Visibility};
 use crate::pg::spi;
 use crate::state::stream::Stream;
 use crate::tracking::histories::with_histories;
-use crate::tracking::merge::batch::{self, Batch, Job, ROWS_AT_ONCE};
+use crate::tracking::merge::batch::{self, Batch, ROWS_AT_ONCE};
 use crate::tracking::merge::informed::Informed;
+use crate::tracking::merge::job::Job;
+use crate::tracking::merge::queue::Queue;
 use crate::tracking::merge::row::{Arrived, Lack};
 use crate::tracking::merge::slips;
 use crate::tracking::{blank, table};
@@ -19,18 +21,19 @@ use gundb_core::{Event, Hlc, Lane, SiteId};
 use pgrx::pg_sys;
 use std::ops::ControlFlow;
 
-/// Brings a stream's tracked table, if it has one, up to date with what was stored in each lane after the given seq.
+/// Brings a stream's tracked table up to date with what was stored in each lane after the given seq.
 /// `events` include all of those, if they are still in memory.
 ///
 /// # Safety
 /// `relation` is the stream's open table.
 pub unsafe fn bring_in(
+    queue: &Queue,
+    table: pg_sys::Oid,
     relation: pg_sys::Relation,
     stream: &Stream,
     lanes: &[(SiteId, Lane, u64)],
     events: Option<&[&Event]>,
 ) -> Result<()> {
-    let Some(table) = table::of_stream(&stream.name)? else { return Ok(()) };
     if !catalog::shares_tables()? {
         return Ok(());
     }
@@ -40,7 +43,7 @@ pub unsafe fn bring_in(
             // SAFETY: the caller's promise.
             unsafe {
                 scan::walk(relation, which, Visibility::Latest, |event| {
-                    let late = Lateness { hlc: event.mark.hlc, dot: event.mark.dot(stream.id), since: None, tries: 0 };
+                    let late = Lateness::new(event.mark.hlc, event.mark.dot(stream.id));
                     event
                         .key
                         .filter(|_| event.kind != CARRIED)
@@ -52,7 +55,7 @@ pub unsafe fn bring_in(
     };
     let obstacle = match stream.by_key {
         None => Some(AttemptError::new(b"55000", format!("run CREATE INDEX ON {} (key, hlc);", stream.label))),
-        Some(_) if !batch::try_lock(table)? => Some(batch::locked("table")),
+        Some(_) if !batch::lock(queue, table)? => Some(batch::locked("table")),
         Some(_) => spi::with_latest_snapshot(|| catalog::awaited_cut(stream.id))?
             .map(|_| AttemptError::new(b"GD007", "a cut of the table's history has not arrived".to_owned())),
     };
@@ -78,10 +81,10 @@ pub unsafe fn bring_in(
     with_histories(&tracked, Visibility::Latest, |histories| {
         let arrived =
             Arrived { after, since: since.unwrap_or(Hlc::MIN), informed: Informed::collect(histories, lanes, events)? };
-        let mut batch = Batch::new(histories);
+        let mut batch = Batch::new(histories).queueing(queue)?;
         each_key(&mut |key, late, event| {
             let values = arrived.informed.as_ref().and_then(|informed| informed.values(histories, event));
-            batch.add(Job { key, lack: Lack::Events(&arrived), late: Some(late), values })
+            batch.add(Job { late: Some(late), values, ..Job::new(key, Lack::Events(&arrived)) })
         })?;
         batch.finish()?;
         slips::note(histories, lanes)
@@ -92,8 +95,6 @@ pub unsafe fn bring_in(
 pub fn mark_late(stream: &str, events: &[Event]) -> Result<()> {
     let Some(table) = table::of_stream(stream)? else { return Ok(()) };
     let why = AttemptError::new(b"55000", "its events were restamped".to_owned());
-    let late = |event: &Event| {
-        Some((event.key.clone()?, Lateness { hlc: event.hlc, dot: event.dot, since: None, tries: 0 }, why.clone()))
-    };
+    let late = |event: &Event| Some((event.key.clone()?, Lateness::new(event.hlc, event.dot), why.clone()));
     batch::file(table, &events.iter().filter_map(late).collect::<Vec<_>>())
 }

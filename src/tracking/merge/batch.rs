@@ -11,30 +11,24 @@ use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::merge::holders::Holder;
+use crate::tracking::merge::job::Job;
 use crate::tracking::merge::made_up;
+use crate::tracking::merge::queue::{self, Blocker, Obstacle, Queue};
 use crate::tracking::merge::row::{self, Lack, Outcome};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::sums;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, is_unfinished};
+use gundb_core::Hlc;
 use gundb_core::tracked::Change;
-use gundb_core::{Event, Json, SiteId};
+use gundb_core::{Event, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::time::Instant;
 
 /// Rows that are written in one subtransaction.
 pub const ROWS_AT_ONCE: usize = 1_000;
-
-/// A row to write.
-pub struct Job<'a> {
-    pub key: String,
-    pub lack: Lack<'a>,
-    /// The first event that the row lacks, if that is known.
-    pub late: Option<Lateness>,
-    /// The values of the row's one new event, if that is [informed](super::informed).
-    pub values: Option<Vec<(String, Json)>>,
-}
 
 /// Takes the locks that writing a table's rows needs. Returns false if that would take more than a moment.
 pub fn try_lock(table: Oid) -> Result<bool> {
@@ -42,6 +36,28 @@ pub fn try_lock(table: Oid) -> Result<bool> {
     let is_free = unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::RowExclusiveLock as i32) };
     let waited = || attempt(LockTimeout::Short, || advisory::lock_rows(table, pg_sys::ExclusiveLock));
     Ok(is_free && !is_unfinished(table) && (advisory::try_lock_rows(table) || waited()?.is_ok()))
+}
+
+/// Like [`try_lock`], but waits in the queue.
+pub fn lock(queue: &Queue, table: Oid) -> Result<bool> {
+    if is_unfinished(table) {
+        return Ok(false);
+    }
+    let mut since = None;
+    // SAFETY: conditional, so it never waits.
+    let is_free = || unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::RowExclusiveLock as i32) };
+    let lock = || {
+        catalog::lock(table, pg_sys::RowExclusiveLock)?;
+        advisory::lock_rows(table, pg_sys::ExclusiveLock)
+    };
+    while !(is_free() && advisory::try_lock_rows(table)) {
+        let obstacle = Obstacle { table, key: None, blocker: Blocker::OfTable(table) };
+        if !queue.wait(obstacle, *since.get_or_insert_with(Instant::now), Some(lock))? {
+            return Ok(false);
+        }
+    }
+    queue::table_was_free(table);
+    Ok(true)
 }
 
 /// Returns the reason for which a row or table that somebody has locked is late.
@@ -63,7 +79,7 @@ pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> R
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
         let is_locked = try_lock(tracked.table)?;
-        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Columns(properties), late: None, values: None }) {
+        for job in keys.into_iter().map(|key| Job::new(key, Lack::Columns(properties))) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -72,15 +88,15 @@ pub fn rewrite(tracked: &Tracked, keys: Vec<String>, properties: &[String]) -> R
 
 /// Writes these rows as their events give them now. `cause` is the event that they lack if they cannot be written.
 pub fn refresh(table: Oid, keys: BTreeSet<String>, cause: Option<&Event>) -> Result<()> {
-    let late = cause.map(|event| Lateness { hlc: event.hlc, dot: event.dot, since: None, tries: 0 });
+    let late = cause.map(|event| Lateness::new(event.hlc, event.dot));
     let is_locked = !keys.is_empty() && try_lock(table)?;
-    if let Some(late) = late.filter(|_| !is_locked) {
-        return file(table, &keys.into_iter().map(|key| (key, late, locked("table"))).collect::<Vec<_>>());
+    if let Some(late) = late.as_ref().filter(|_| !is_locked) {
+        return file(table, &keys.into_iter().map(|key| (key, late.clone(), locked("table"))).collect::<Vec<_>>());
     }
     let Some(tracked) = table::find(table)? else { return Ok(()) };
     with_histories(&tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
-        for job in keys.into_iter().map(|key| Job { key, lack: Lack::Anything, late, values: None }) {
+        for job in keys.into_iter().map(|key| Job { late: late.clone(), ..Job::new(key, Lack::Anything) }) {
             if is_locked { batch.add(job)? } else { batch.put_off(job, locked("table"))? }
         }
         batch.finish().map(drop)
@@ -103,13 +119,12 @@ pub fn rewrite_spoken(tracked: &Tracked, properties: &[String]) -> Result<()> {
 fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) -> bool) -> Result<()> {
     with_histories(tracked, Visibility::Latest, |histories| {
         let mut batch = Batch::new(histories);
-        histories.each(None, |key, changes| {
-            if is_wanted(&changes) {
-                batch.add(Job { key: key.to_owned(), lack, late: None, values: None })
-            } else {
-                Ok(())
-            }
-        })?;
+        histories.each(
+            None,
+            |key, changes| {
+                if is_wanted(&changes) { batch.add(Job::new(key.to_owned(), lack)) } else { Ok(()) }
+            },
+        )?;
         batch.finish().map(drop)
     })
 }
@@ -117,6 +132,8 @@ fn rewrite_where(tracked: &Tracked, lack: Lack, is_wanted: impl Fn(&[Change]) ->
 /// Rows on their way into a table that [`try_lock`] has locked.
 pub struct Batch<'a> {
     histories: &'a Histories<'a>,
+    /// None if busy rows are late at once.
+    queue: Option<&'a Queue>,
     jobs: Vec<Job<'a>>,
     /// Keys of `jobs`.
     waiting: HashSet<String>,
@@ -125,8 +142,8 @@ pub struct Batch<'a> {
     /// Rows that wait for unique values.
     blocked: BTreeMap<String, (Job<'a>, Vec<Holder>)>,
     late: Vec<(String, Lateness, AttemptError)>,
-    /// Keys of written rows that may have conflicts.
-    contested: Vec<String>,
+    /// Keys of written rows that may have conflicts, by the least stamp of their new events.
+    contested: BTreeMap<Option<Hlc>, Vec<String>>,
     /// Reasons for late rows, by the site that began the table apart.
     apart: BTreeMap<SiteId, AttemptError>,
     /// Keys of rows with values that this site has made up; None if they are listed as late instead.
@@ -136,12 +153,45 @@ pub struct Batch<'a> {
 impl<'a> Batch<'a> {
     pub fn new(histories: &'a Histories<'a>) -> Batch<'a> {
         let (jobs, waiting, done, blocked, late, contested, apart) = Default::default();
-        Batch { histories, jobs, waiting, done, blocked, late, contested, apart, made_up: None }
+        Batch { histories, queue: None, jobs, waiting, done, blocked, late, contested, apart, made_up: None }
     }
 
     /// Returns a batch that may append events, since none are being stored meanwhile.
     pub fn appending(histories: &'a Histories<'a>) -> Batch<'a> {
         Batch { made_up: Some(Vec::new()), ..Batch::new(histories) }
+    }
+
+    /// Makes the batch wait for busy rows, first for those that were in the way before.
+    pub fn queueing(mut self, queue: &'a Queue) -> Result<Batch<'a>> {
+        self.queue = Some(queue);
+        for key in queue.first_rows(self.histories.tracked.table) {
+            let find = |writer: &mut Writer| writer.key_row(key).and_then(|key| writer.find(&key));
+            // A row that is refused will be refused again in its turn.
+            self.writing(|writer| self.while_busy(writer, key, find, |found| *found == Found::Busy))?.ok();
+        }
+        Ok(self)
+    }
+
+    /// Works on a row, and again after each wait for it.
+    fn while_busy<T>(
+        &self,
+        writer: &mut Writer,
+        key: &str,
+        work: impl Fn(&mut Writer) -> Result<T>,
+        is_busy: impl Fn(&T) -> bool,
+    ) -> Result<T> {
+        let mut since = None;
+        loop {
+            let outcome = writer.for_row(&work)?;
+            let Some(queue) = self.queue.filter(|_| is_busy(&outcome)) else { return Ok(outcome) };
+            let blocker = Blocker::Transaction(writer.busy.map_or(pg_sys::InvalidTransactionId, |busy| busy.by));
+            let obstacle = Obstacle { table: writer.tracked.table, key: Some(key.to_owned()), blocker };
+            let waiter = &mut *writer;
+            let lock = waiter.busy.and_then(|busy| busy.lock).map(|lock| move || waiter.wait_for(lock));
+            if !queue.wait(obstacle, *since.get_or_insert_with(Instant::now), lock)? {
+                return Ok(outcome);
+            }
+        }
     }
 
     pub fn add(&mut self, job: Job<'a>) -> Result<()> {
@@ -180,12 +230,16 @@ impl<'a> Batch<'a> {
             return Ok(());
         }
         if shared::database()?.deferred(DeferredWork::TableRows).may_exist() {
-            let entries = catalog::take_late_rows(table, jobs.iter().map(|job| job.key.as_str()))?;
+            let mut entries = catalog::take_late_rows(table, jobs.iter().map(|job| job.key.as_str()))?;
             for job in &mut jobs {
-                if let Some(late) = entries.get(&job.key) {
-                    (job.lack, job.late) = (Lack::Anything, Some(Lateness { tries: late.tries + 1, ..*late }));
+                if let Some(late) = entries.remove(&job.key) {
+                    job.add_entry(self.histories, late)?;
                 }
             }
+        }
+        if self.queue.is_some() && queue::is_contended(table) {
+            // Applications that lock several rows mostly do so in the order of their keys.
+            jobs.sort_by_cached_key(|job| (job.key.parse::<i64>().ok(), job.key.clone()));
         }
         // After a refusal each half is tried by itself, so that one refused row costs the others few attempts.
         let mut groups = vec![jobs];
@@ -207,14 +261,19 @@ impl<'a> Batch<'a> {
     /// Lists the late rows and the contested keys so far.
     fn file(&mut self) -> Result<()> {
         let Histories { tracked, stream, .. } = self.histories;
-        catalog::note_contested(tracked.table, stream.id, &core::mem::take(&mut self.contested))?;
+        for (since, keys) in core::mem::take(&mut self.contested) {
+            catalog::note_contested_since(tracked.table, stream.id, &keys, since)?;
+        }
         file(tracked.table, &core::mem::take(&mut self.late))
     }
 
     fn attempt(&self, jobs: &[Job]) -> Result<core::result::Result<Vec<Outcome>, AttemptError>> {
         self.writing(|writer| {
             let write = |job: &Job| {
-                writer.for_row(|writer| row::write(writer, self.histories, &job.key, job.lack, job.values.as_deref()))
+                let write = |writer: &mut Writer| {
+                    row::write(writer, self.histories, &job.key, job.lack(), job.values.as_deref())
+                };
+                self.while_busy(writer, &job.key, write, |outcome| matches!(outcome, Outcome::Busy))
             };
             // SAFETY: only triggers begin subtransactions here, and they do not use these histories.
             unsafe { self.histories.with_open_scan(|| jobs.iter().map(write).collect()) }
@@ -222,12 +281,16 @@ impl<'a> Batch<'a> {
     }
 
     fn writing<T>(&self, f: impl FnOnce(&mut Writer) -> Result<T>) -> Result<core::result::Result<T, AttemptError>> {
-        attempt(LockTimeout::Short, || with_writer(self.histories.tracked, Triggers::Replica, f))
+        let write = || with_writer(self.histories.tracked, Triggers::Replica, f);
+        match self.queue {
+            Some(queue) => queue.attempt(write),
+            None => attempt(LockTimeout::Short, write),
+        }
     }
 
     fn note(&mut self, job: Job<'a>, outcome: Outcome) -> Result<()> {
         if matches!(outcome, Outcome::Written { is_contested: true, .. }) {
-            self.contested.push(job.key.clone());
+            self.contested.entry(job.arrived().map(|arrived| arrived.since)).or_default().push(job.key.clone());
         }
         match outcome {
             Outcome::Written { apart: Some(site), .. } => {
@@ -242,10 +305,18 @@ impl<'a> Batch<'a> {
                 Some(keys) => keys.push(job.key),
                 None => return self.put_off(job, made_up::reason()),
             },
-            Outcome::Written { is_long, .. } => self.done.extend(is_long.then_some(job.key)),
-            Outcome::Busy => return self.put_off(job, locked("row")),
+            Outcome::Written { is_long, .. } => {
+                // With other events as the new ones, a large value could make the history count as long.
+                let is_done = is_long || job.listed.is_some() || job.arrived().is_none() && job.late.is_some();
+                self.done.extend(is_done.then_some(job.key));
+            }
+            Outcome::Busy => {
+                let lacks = job.arrived().map(|arrived| arrived.firsts(self.histories.stream.id));
+                return self
+                    .put_off(Job { late: job.late.map(|late| Lateness { lacks, ..late }), ..job }, locked("row"));
+            }
             Outcome::Blocked(holders) => {
-                self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, ..job }, holders));
+                self.blocked.insert(job.key.clone(), (Job { lack: Lack::Anything, listed: None, ..job }, holders));
             }
         }
         Ok(())
@@ -257,13 +328,7 @@ impl<'a> Batch<'a> {
         match self.writing(|writer| writer.key_row(&job.key).and_then(|key| writer.find(&key)))? {
             Ok(Found::Row) => {
                 for properties in tracked.groups() {
-                    self.attempt(&[Job {
-                        key: job.key.clone(),
-                        lack: Lack::Columns(&properties),
-                        late: None,
-                        values: None,
-                    }])?
-                    .ok();
+                    self.attempt(&[Job::new(job.key.clone(), Lack::Columns(&properties))])?.ok();
                 }
             }
             // No row can have this key, and none should.
@@ -285,7 +350,7 @@ impl<'a> Batch<'a> {
             None => {
                 let last = self.histories.changes(&key)?.pop();
                 let mark = last.ok_or_else(|| internal("a late row has no events"))?.mark;
-                Lateness { hlc: mark.hlc, dot: mark.dot(self.histories.stream.id), since: None, tries: 0 }
+                Lateness::new(mark.hlc, mark.dot(self.histories.stream.id))
             }
         };
         self.late.push((key, late, why));

@@ -29,6 +29,29 @@ pub struct Holder {
     pub is_busy: bool,
 }
 
+/// A row that another transaction has locked or is writing.
+#[derive(Clone, Copy)]
+pub struct Busy {
+    pub by: pg_sys::TransactionId,
+    /// Its committed version, and the lock that is wanted. None if there is nothing to queue for.
+    pub lock: Option<(ItemPointerData, pg_sys::LockTupleMode::Type)>,
+}
+
+impl Busy {
+    /// Describes the version in a slot.
+    ///
+    /// # Safety
+    /// The slot holds a row of a heap.
+    pub unsafe fn of(slot: Slot, mode: Option<pg_sys::LockTupleMode::Type>) -> Busy {
+        // SAFETY: the caller's promise.
+        unsafe {
+            let header = (*(*pg_sys::ExecFetchSlotHeapTuple(slot, false, null_mut())).t_data).t_choice.t_heap;
+            let by = if header.t_xmax == pg_sys::InvalidTransactionId { header.t_xmin } else { header.t_xmax };
+            Busy { by, lock: mode.map(|mode| ((*slot).tts_tid, mode)) }
+        }
+    }
+}
+
 /// An open scan of a table's key, for one row after the other.
 pub struct KeyScan {
     index: Index,
@@ -47,13 +70,19 @@ impl KeyScan {
     ///
     /// # Safety
     /// The key has a value for each of its columns, and the slot is one of the table's.
-    pub unsafe fn find(&self, key: &[Option<Datum>], slot: Slot) -> Result<Option<(ItemPointerData, bool)>> {
-        let mut row = None;
+    pub unsafe fn find(&self, key: &[Option<Datum>], slot: Slot) -> Result<Option<(ItemPointerData, Option<Busy>)>> {
+        let mut row: Option<(_, Option<Busy>)> = None;
         // SAFETY: the caller's promise.
         unsafe {
             self.scan.run(&mut self.index.conditions(key), slot, |is_busy, _| {
                 // A second version exists only while somebody changes the row.
-                row = Some(((*slot).tts_tid, is_busy || row.is_some()));
+                let busy = (is_busy || row.is_some()).then(|| {
+                    let is_committed = (*(*self.scan.scan).xs_snapshot).xmin == pg_sys::InvalidTransactionId;
+                    let earlier = row.and_then(|(_, busy)| busy).filter(|_| !is_committed);
+                    let mode = is_committed.then_some(pg_sys::LockTupleMode::LockTupleNoKeyExclusive);
+                    earlier.unwrap_or_else(|| Busy::of(slot, mode))
+                });
+                row = Some(((*slot).tts_tid, busy));
                 Ok(())
             })?;
         }

@@ -5,8 +5,10 @@ use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::tracking::histories::with_histories;
-use crate::tracking::merge::batch::{self, Batch, Job};
+use crate::tracking::merge::batch::{self, Batch};
 use crate::tracking::merge::clash;
+use crate::tracking::merge::job::Job;
+use crate::tracking::merge::queue::{self, Queue};
 use crate::tracking::merge::row::Lack;
 use crate::tracking::table::{self, Tracked};
 use pgrx::pg_sys::{self, Oid};
@@ -50,15 +52,19 @@ fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
     if keys.is_empty() {
         return Ok(());
     }
+    queue::write_tables(&mut [(tracked.table, keys)], |queue, _, keys| write_in(queue, tracked, keys))
+}
+
+fn write_in(queue: &Queue, tracked: &Tracked, keys: &[String]) -> Result<()> {
     with_histories(tracked, Visibility::Latest, |histories| {
         if histories.is_incomplete()? {
             return Ok(());
         }
-        let mut keys = BTreeSet::from_iter(keys);
+        let mut keys = BTreeSet::from_iter(keys.iter().cloned());
         for round in 1.. {
-            let mut batch = Batch::appending(histories);
-            keys.into_iter()
-                .try_for_each(|key| batch.add(Job { key, lack: Lack::Anything, late: None, values: None }))?;
+            let mut batch = Batch::appending(histories).queueing(queue)?;
+            let lack = if round == 1 { Lack::Listed } else { Lack::Anything };
+            keys.into_iter().try_for_each(|key| batch.add(Job::new(key, lack)))?;
             keys = batch.finish()?;
             if keys.is_empty() || round == ROUNDS_MAX {
                 break;

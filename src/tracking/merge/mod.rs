@@ -1,16 +1,18 @@
 //! Brings the rows of a tracked table to what their events give.
 //!
 //! Must hold: one transaction at a time does this for a table, and it locks a row before it reads the row's events. It
-//! waits for no row. A row that cannot be written is listed as late in the same transaction, and holds up no other.
+//! waits for a row only within a budget. A row that cannot be written is listed as late in the same transaction, and
+//! holds up no other.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `arrival` | events that have just arrived |
 //! | `informed` | arriving updates whose rows' histories need not be read |
 //! | `slips` | events of devices that the table ignores |
+//! | `queue` | waits for locked rows and tables |
 //! | `late` | further attempts at late rows |
 //! | `batch` | many rows: refusals, and rows that wait for each other's unique values |
-//! | `row` | one row |
+//! | `job`, `row` | the events that one row lacks; its new values |
 //! | `clash`, `numbers` | events that settle clashes; free numbers for them |
 //! | `made_up` | events for values that only this site's defaults have given |
 //! | `writer` | the table, open for writing as logical replication writes |
@@ -23,9 +25,11 @@ mod clash;
 mod holders;
 mod informed;
 mod input;
+mod job;
 mod late;
 mod made_up;
 mod numbers;
+mod queue;
 mod row;
 mod slips;
 mod writer;
@@ -34,4 +38,5 @@ pub use arrival::{bring_in, mark_late};
 pub use batch::{refresh, rewrite, rewrite_all, rewrite_spoken};
 pub use input::Input;
 pub use late::{retry, retry_due};
+pub use queue::write_tables;
 pub use writer::table_being_written;

@@ -2,12 +2,13 @@
 
 use crate::error::Result;
 use crate::tracking::content::{Row, is_same};
-use crate::tracking::histories::{Histories, RawChange};
+use crate::tracking::histories::{Histories, History, RawChange};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::writer::{Found, Writer};
 use gundb_core::fold::EventPosition;
 use gundb_core::tracked::{CARRIED, Change, Patch, merge_crdts, number};
+use gundb_core::{Clock, Dot, StreamId};
 use gundb_core::{Hlc, Json, Lane, SiteId};
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ const LONG_HISTORY: usize = 8;
 /// Changes of columns by their properties.
 pub type Patches<'a> = BTreeMap<&'a str, Patch<'a>>;
 
-/// Events that have just arrived.
+/// Events that have just arrived, or that a late row lacks.
 pub struct Arrived {
     /// The last seq of each lane before them.
     pub after: BTreeMap<(SiteId, Lane), u64>,
@@ -27,6 +28,25 @@ pub struct Arrived {
 }
 
 impl Arrived {
+    /// Returns the events from these on. None if one of these is gone.
+    pub fn from_firsts(histories: &Histories, firsts: &Clock) -> Result<Option<Arrived>> {
+        let after = firsts.iter().map(|first| ((first.site, first.lane), first.seq - 1)).collect();
+        Ok(histories.least_stamp(firsts)?.map(|since| Arrived { after, since, informed: None }))
+    }
+
+    /// Returns the first event in each lane.
+    pub fn firsts(&self, stream: StreamId) -> Clock {
+        self.after.iter().map(|(&(site, lane), after)| Dot { site, stream, lane, seq: after + 1 }).collect()
+    }
+
+    /// Adds events that have arrived later.
+    pub fn and(mut self, later: &Arrived) -> Arrived {
+        for (lane, after) in &later.after {
+            self.after.entry(*lane).or_insert(*after);
+        }
+        Arrived { since: self.since.min(later.since), ..self }
+    }
+
     fn has(&self, mark: &EventPosition) -> bool {
         self.after.get(&(mark.site, mark.lane)).is_some_and(|after| mark.seq > *after)
     }
@@ -36,6 +56,8 @@ impl Arrived {
 #[derive(Clone, Copy)]
 pub enum Lack<'a> {
     Anything,
+    /// The events that its entry among the late rows names.
+    Listed,
     Events(&'a Arrived),
     /// The values of these properties. The row is neither inserted nor deleted.
     Columns(&'a [String]),
@@ -86,11 +108,11 @@ pub fn write(
         (Lack::Events(arrived), Some(values)) if is_informed(arrived) => {
             let row = with_values(writer, &key_row, values)?;
             if cfg!(debug_assertions) {
-                let of_history = wanted(writer, histories, key, &key_row, lack)?.row;
+                let folded = wanted(writer, histories, key, &key_row, lack)?.row;
                 // SAFETY: rows of the table.
                 let is_equal =
                     |other: Row| writer.tracked.columns.iter().all(|column| unsafe { is_same(column, &other, &row) });
-                assert!(of_history.is_some_and(is_equal), "an informed update differs from the history of row {key}");
+                assert!(folded.is_some_and(is_equal), "an informed update differs from the history of row {key}");
             }
             Wanted { row: Some(row), is_long: false, apart: None, is_contested: false, is_made_up: false }
         }
@@ -133,54 +155,81 @@ pub fn write(
 
 /// Returns the row that a key should have, made of the one that the writer has found.
 pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &Row, lack: Lack) -> Result<Wanted> {
+    let Lack::Events(arrived) = lack else {
+        return of_history(writer, histories, key_row, lack, histories.changes(key)?);
+    };
+    let first = histories.first_events(key, LONG_HISTORY, arrived.since)?;
+    let is_long = first.len() >= LONG_HISTORY || first.iter().any(RawChange::lacks_data);
+    let recent = match is_long {
+        _ if writer.old.is_none() => None,
+        true => histories.recent_changes(key, arrived.since)?,
+        // A row with a short history may be written again for the same events, so it cannot take amounts.
+        false if writer.tracked.ever_summed.is_empty() => RawChange::decode_recent(&first, arrived.since),
+        false => None,
+    };
+    if let Some(recent) = recent {
+        let earlier = match is_long {
+            true => histories.last_before(key, arrived.since)?,
+            false => {
+                let marks = first.iter().filter(|event| event.kind != CARRIED).map(|event| event.mark);
+                marks.filter(|mark| mark.hlc < arrived.since).max()
+            }
+        };
+        let since = recent.iter().filter(|change| change.mark.hlc >= arrived.since);
+        let is_contested = histories.are_contested(earlier, since);
+        let (apart, history) = (apart_in(histories, &recent), histories.history(recent));
+        let patches = history.recent_patches(|mark| arrived.has(mark), &writer.tracked.ever_summed);
+        histories.check()?;
+        if let Some(patches) = patches {
+            let row = Some(patched(writer, key_row, &patches)?);
+            return Ok(Wanted { row, is_long, apart, is_contested, is_made_up: false });
+        }
+    }
+    let changes = match is_long {
+        true => counting_changes(writer, histories, key, arrived)?,
+        false => first.iter().map(RawChange::decode).collect(),
+    };
+    Ok(Wanted { is_long, ..of_history(writer, histories, key_row, lack, changes)? })
+}
+
+/// Returns the changes of a key, if possible without those of lives that have ended.
+fn counting_changes(writer: &Writer, histories: &Histories, key: &str, arrived: &Arrived) -> Result<Vec<Change>> {
+    let Some((ended, changes)) = histories.last_lives(key, arrived.since)? else { return histories.changes(key) };
+    let history = histories.history(changes.clone());
+    if histories.is_compared(key)? {
+        let values = |history: &History| {
+            let cells = history.row()?.cells.into_iter();
+            Some(Vec::from_iter(cells.map(|(column, cell)| (column.to_owned(), cell.value().into_owned()))))
+        };
+        assert_eq!(values(&history), values(&histories.of(key)?), "the last lives of row {key}");
+    }
+    // A row that is still that of an earlier life may have values of which the later events say nothing.
+    let is_replaced = || {
+        let mut columns = writer.tracked.value_columns();
+        history.row().is_none_or(|row| columns.all(|column| row.cells.contains_key(column.property.as_str())))
+    };
+    if writer.old.is_none() || ended < arrived.since || is_replaced() { Ok(changes) } else { histories.changes(key) }
+}
+
+fn apart_in(histories: &Histories, changes: &[Change]) -> Option<SiteId> {
+    changes.iter().map(|one| one.mark.site).find(|site| histories.is_apart(site))
+}
+
+/// Like [`wanted`], from all changes of the key that can count.
+fn of_history(
+    writer: &mut Writer,
+    histories: &Histories,
+    key_row: &Row,
+    lack: Lack,
+    changes: Vec<Change>,
+) -> Result<Wanted> {
     let arrived = match lack {
         Lack::Events(arrived) if writer.old.is_some() => Some(arrived),
         _ => None,
     };
-    let is_new = |mark: &EventPosition| arrived.is_none_or(|arrived| arrived.has(mark));
-    let apart_in = |changes: &[Change]| changes.iter().map(|one| one.mark.site).find(|site| histories.is_apart(site));
-    let changes = match arrived {
-        None => histories.changes(key)?,
-        Some(arrived) => {
-            let (first, summed) = (histories.first_events(key, LONG_HISTORY)?, &writer.tracked.ever_summed);
-            let is_long = first.len() >= LONG_HISTORY;
-            let recent = match is_long {
-                true => histories.recent_changes(key, arrived.since)?,
-                // A row with a short history may be written again for the same events, so it cannot take amounts.
-                false if summed.is_empty() => RawChange::decode_recent(&first, arrived.since),
-                false => None,
-            };
-            if let Some(recent) = recent {
-                let earlier = match is_long {
-                    true => histories.last_before(key, arrived.since)?,
-                    false => first
-                        .iter()
-                        .filter(|event| event.kind != CARRIED)
-                        .map(|event| event.mark)
-                        .filter(|mark| mark.hlc < arrived.since)
-                        .max(),
-                };
-                let since = recent.iter().filter(|change| change.mark.hlc >= arrived.since);
-                let is_contested = histories.are_contested(earlier, since);
-                let (apart, history) = (apart_in(&recent), histories.history(recent));
-                let patches = history.recent_patches(is_new, summed);
-                histories.check()?;
-                if let Some(patches) = patches {
-                    return Ok(Wanted {
-                        row: Some(patched(writer, key_row, &patches)?),
-                        is_long,
-                        apart,
-                        is_contested,
-                        is_made_up: false,
-                    });
-                }
-            }
-            if is_long { histories.changes(key)? } else { first.iter().map(RawChange::decode).collect() }
-        }
-    };
     let (is_long, is_contested) = (changes.len() >= LONG_HISTORY, histories.are_contested(None, changes.iter()));
-    let (apart, history) = (apart_in(&changes), histories.history(changes));
-    let mut patches = history.patches(is_new);
+    let (apart, history) = (apart_in(histories, &changes), histories.history(changes));
+    let mut patches = history.patches(|mark| arrived.is_none_or(|arrived| arrived.has(mark)));
     histories.check()?;
     // Patches for a row that is there, and only gets updates, name no other columns than these updates.
     let lacks_event = |patch: Option<&Patch>| patch.map_or(arrived.is_none(), |patch| *patch == Patch::Reset);

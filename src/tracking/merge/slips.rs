@@ -43,7 +43,7 @@ fn slip(histories: &Histories, event: &Stored) -> Result<Option<String>> {
     else {
         return Ok(part);
     };
-    let is_first = histories.first_events(key, 1)?.first().is_some_and(|first| first.mark == event.mark);
+    let is_first = histories.first_marks(key, 1)? == [event.mark];
     Ok((is_first && histories.changes(key)?.iter().all(|other| other.carried.is_none()))
         .then(|| "an event, since no row has its key".to_owned()))
 }

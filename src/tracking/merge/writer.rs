@@ -12,6 +12,7 @@ use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::{attribute, find_key};
 use crate::pg::spi;
 use crate::tracking::content::{Content, Row, is_same};
+use crate::tracking::merge::holders::Busy;
 use crate::tracking::merge::holders::{self, Holder, KeyScan};
 use crate::tracking::merge::input::Input;
 use crate::tracking::table::Tracked;
@@ -80,6 +81,8 @@ pub struct Writer<'a> {
     pub content: Content<'a>,
     /// The row that was found, if any.
     pub old: Option<Row>,
+    /// The last row that was in the way, since the last [`Writer::find`].
+    pub busy: Option<Busy>,
     relation: pg_sys::Relation,
     by_key: KeyScan,
     estate: *mut EState,
@@ -137,6 +140,7 @@ impl<'a> Writer<'a> {
                 input: Input::of(tracked, (*estate).es_query_cxt),
                 content: Content::of(tracked),
                 old: None,
+                busy: None,
                 by_key: KeyScan::begin(info, key)?,
                 old_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
                 other_slot: pg_sys::table_slot_create(relation, &raw mut (*estate).es_tupleTable),
@@ -196,11 +200,13 @@ impl<'a> Writer<'a> {
     pub fn find(&mut self, row: &Row) -> Result<Found> {
         let key = self.tracked.key.iter().map(|number| row.value(&self.tracked.columns[*number])).collect::<Vec<_>>();
         self.old = None;
+        self.busy = None;
         // SAFETY: the table's own index and slot.
-        let Some((place, is_busy)) = (unsafe { self.by_key.find(&key, self.old_slot)? }) else {
+        let Some((place, busy)) = (unsafe { self.by_key.find(&key, self.old_slot)? }) else {
             return Ok(Found::Nothing);
         };
-        let is_locked = !is_busy && self.lock(place, pg_sys::LockTupleMode::LockTupleNoKeyExclusive)?;
+        self.busy = busy;
+        let is_locked = busy.is_none() && self.lock(place, pg_sys::LockTupleMode::LockTupleNoKeyExclusive)?;
         Ok(if is_locked { Found::Row } else { Found::Busy })
     }
 
@@ -210,18 +216,39 @@ impl<'a> Writer<'a> {
         self.old_place().map_or(Ok(true), |place| self.lock(place, pg_sys::LockTupleMode::LockTupleExclusive))
     }
 
-    fn lock(&mut self, mut place: ItemPointerData, mode: pg_sys::LockTupleMode::Type) -> Result<bool> {
-        // SAFETY: a version of a row of the open table, which the slot holds afterwards.
+    fn lock(&mut self, place: ItemPointerData, mode: pg_sys::LockTupleMode::Type) -> Result<bool> {
+        let is_locked = self.lock_version(place, mode, pg_sys::LockWaitPolicy::LockWaitSkip, 0)?;
+        // SAFETY: the slot holds the version, also if it could not be locked.
+        unsafe {
+            self.old = is_locked.then(|| Row::of_slot(self.old_slot));
+            self.busy = (!is_locked).then(|| Busy::of(self.old_slot, Some(mode)));
+        }
+        Ok(is_locked)
+    }
+
+    /// Queues for the lock of a busy row, and follows its updates, as a statement does.
+    pub fn wait_for(&mut self, (place, mode): (ItemPointerData, pg_sys::LockTupleMode::Type)) -> Result<()> {
+        let flags = pg_sys::TUPLE_LOCK_FLAG_FIND_LAST_VERSION as u8;
+        self.lock_version(place, mode, pg_sys::LockWaitPolicy::LockWaitBlock, flags).map(drop)
+    }
+
+    fn lock_version(
+        &mut self,
+        mut place: ItemPointerData,
+        mode: pg_sys::LockTupleMode::Type,
+        policy: pg_sys::LockWaitPolicy::Type,
+        flags: u8,
+    ) -> Result<bool> {
+        // SAFETY: a committed version of a row of the open table, which the writer's snapshot keeps from being pruned.
         unsafe {
             let lock = (*(*self.relation).rd_tableam).tuple_lock.ok_or_else(|| internal("cannot lock rows"))?;
             let (snapshot, command) = ((*self.estate).es_snapshot, pg_sys::GetCurrentCommandId(true));
-            let (skip, mut failure) = (pg_sys::LockWaitPolicy::LockWaitSkip, pg_sys::TM_FailureData::default());
+            let mut failure = pg_sys::TM_FailureData::default();
             let result = try_pg(|| {
-                lock(self.relation, &mut place, snapshot, self.old_slot, command, mode, skip, 0, &mut failure)
+                lock(self.relation, &mut place, snapshot, self.old_slot, command, mode, policy, flags, &mut failure)
             })?;
-            self.old = (result == pg_sys::TM_Result::TM_Ok).then(|| Row::of_slot(self.old_slot));
+            Ok(result == pg_sys::TM_Result::TM_Ok)
         }
-        Ok(self.old.is_some())
     }
 
     /// Returns the position of the row that was found.
@@ -307,6 +334,7 @@ impl<'a> Writer<'a> {
                 holders::of_row(self.info, self.estate, index, self.new_slot, self.other_slot, |is_busy| {
                     let (other, place) = (Row::of_slot(self.other_slot), (*self.other_slot).tts_tid);
                     if !self.content.has_same_key(&new, &other) {
+                        self.busy = self.busy.or_else(|| is_busy.then(|| Busy::of(self.other_slot, None)));
                         found.push(Holder { constraint, key: self.content.key(&other)?, place, is_busy });
                     }
                     Ok(())

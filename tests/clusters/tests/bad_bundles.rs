@@ -144,5 +144,6 @@ fn hello() -> Vec<u8> {
         abridgement: Default::default(),
         signing: Vec::new(),
         windows: Vec::new(),
+        transfers: None,
     })
 }

@@ -188,6 +188,7 @@ fn later_hello() -> Vec<u8> {
         abridgement: Default::default(),
         signing: Vec::new(),
         windows: Vec::new(),
+        transfers: None,
     })
 }
 

@@ -132,7 +132,7 @@ async fn state(session: &Session) -> Vec<(&'static str, Vec<Vec<String>>)> {
         ("history", "SELECT * FROM gundb.history('orders', 'A')"),
         ("runs", "SELECT DISTINCT * FROM gundb.own_run ORDER BY started"),
         ("epochs", "SELECT DISTINCT site, run, number, clock::text FROM gundb.epoch ORDER BY 1, 2, 3"),
-        ("spans", "SELECT * FROM gundb.span ORDER BY site, xact, stream"),
+        ("spans", "SELECT * FROM gundb.transaction_span ORDER BY site, xact, stream"),
         ("mark", "SELECT last_value FROM gundb.hlc_mark"),
         (
             "triggers",

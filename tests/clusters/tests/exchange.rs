@@ -41,6 +41,7 @@ fn nobody() -> Hello {
         abridgement: Default::default(),
         signing: Vec::new(),
         windows: Vec::new(),
+        transfers: None,
     }
 }
 

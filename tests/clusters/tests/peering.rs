@@ -174,6 +174,7 @@ fn hello() -> String {
         abridgement: Default::default(),
         signing: Vec::new(),
         windows: Vec::new(),
+        transfers: None,
     }))
 }
 

@@ -1,6 +1,6 @@
 # Transactions over two streams, one of which is rolled back to a savepoint, which releases the lane to other sessions.
 #
-# gundb.span, which contains a transaction's number of events in each stream, must count only events that exist and
+# gundb.transaction_span, which contains a transaction's number of events in each stream, must count only events that exist and
 # belong to the transaction.
 
 setup
@@ -31,7 +31,7 @@ teardown
       FROM (SELECT site, xact, tableoid, count(*) AS events, max(hlc) AS hlc, count(*) OVER (PARTITION BY site, xact) AS streams
               FROM gundb.event GROUP BY site, xact, tableoid) AS e
       LEFT JOIN gundb.stream_table t ON t.relid = e.tableoid
-      LEFT JOIN gundb.span s ON s.site = e.site AND s.xact = e.xact AND s.stream = gundb.stream_id(t.name);
+      LEFT JOIN gundb.transaction_span s ON s.site = e.site AND s.xact = e.xact AND s.stream = gundb.stream_id(t.name);
 }
 
 permutation one_order one_undone one_commit two_moves

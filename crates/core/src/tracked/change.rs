@@ -131,6 +131,11 @@ impl Change {
                 || causality.happened_before(mark, &self.mark))
     }
 
+    /// Returns the stamp from which on the author's row lacked the events of other sites, if it was late.
+    pub fn late_since(&self) -> Option<Hlc> {
+        self.late_since
+    }
+
     /// Returns true if the change can only be in conflict with a concurrent one.
     pub fn is_plain(&self) -> bool {
         self.late_since.is_none() && self.clash.is_none() && self.action != Action::Revert

@@ -84,6 +84,18 @@ impl<'c, C: Causality> History<'c, C> {
         !earlier.iter().all(|change| last.knew_of(change, self.causality)) || !self.conflicts(|_| false).is_empty()
     }
 
+    /// Returns None unless the row [is contested](History::is_contested). Of two changes that are in conflict, now or
+    /// after changes that follow the last, the later one is not before the stamp returned.
+    pub fn contested_since(&self) -> Option<crate::Hlc> {
+        let last = self.changes.last().filter(|_| self.is_contested())?.mark.hlc;
+        Some(
+            self.conflicts(|_| false)
+                .iter()
+                .map(|one| one.winner.mark.hlc.max(one.other.mark.hlc))
+                .fold(last, Ord::min),
+        )
+    }
+
     fn overwritten<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
         let mut unseen: BTreeMap<&str, Vec<Cell<'a>>> = BTreeMap::new();
         for change in self.changes.iter().filter(|change| fold.counts(change)) {

@@ -12,6 +12,7 @@ use gundb_trust::{Code, Expected, Invite, Joining};
 use serde_json::json;
 
 use crate::command::peers::file;
+use crate::command::progress::{transfers_of_database, transfers_of_store, with_transfers};
 use crate::command::retention::parse_stream_and_keep;
 use crate::command::{Context, gateway};
 use crate::durable::write_private;
@@ -57,7 +58,10 @@ impl Join {
         }
         let retentions = self.retentions(invite)?;
         let outcome = match context.url() {
-            Some(url) => self.at_database(url, &code, invite.zip(address), &retentions)?,
+            Some(url) => {
+                let join = || self.at_database(url, &code, invite.zip(address), &retentions);
+                with_transfers(context.out.is_json(), || transfers_of_database(url), join)?
+            }
             None => self.at_edge(context, &code, invite, address, &retentions)?,
         };
         let Some(Invite { name, inviter_name, has_password, .. }) = invite else {
@@ -193,10 +197,12 @@ impl Join {
         let passwords = [invite.password(), invite.own_password(secret)];
         login.iter().try_for_each(|login| login.choose(&passwords[0], &passwords[1]))?;
         let mut outcome = None;
-        let synced =
+        let exchange = || {
             sync::sync_once(store, Edge::limits(), &config, std::slice::from_ref(name), self.timeout(), |one| {
                 outcome = Some(one.clone());
-            });
+            })
+        };
+        let synced = with_transfers(context.out.is_json(), || transfers_of_store(store, &config), exchange);
         let is_done = outcome.as_ref().is_some_and(|outcome| outcome.is_done);
         login.iter().try_for_each(|login| {
             if is_done { login.set(&passwords[1]) } else { login.choose(&passwords[1], &passwords[0]) }

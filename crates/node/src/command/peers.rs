@@ -9,6 +9,7 @@ use gundb_core::health::Status;
 use gundb_core::restamp::duration_text;
 use gundb_replication::SharedStore;
 
+use crate::command::progress::{transfers_of_database, transfers_of_store, with_transfers};
 use crate::command::{Context, gateway, output::Output, run, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Result};
 use crate::http;
@@ -154,10 +155,14 @@ impl Sync {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let timeout = Duration::from_secs(self.timeout);
         let mut told = Ok(());
+        let is_json = context.out.is_json();
         if let Some(url) = database(context) {
-            let synced = gateway::sync_once(&url, Edge::limits(), &self.peers, timeout, |outcome| {
-                tell(&mut context.out, &mut told, outcome);
-            });
+            let exchange = || {
+                gateway::sync_once(&url, Edge::limits(), &self.peers, timeout, |outcome| {
+                    tell(&mut context.out, &mut told, outcome);
+                })
+            };
+            let synced = with_transfers(is_json, || transfers_of_database(&url), exchange);
             told?;
             return Ok(synced?);
         }
@@ -169,15 +174,18 @@ impl Sync {
         }
         let store: SharedStore = edge.clone();
         let (mut ahead, mut with_gap) = (None, Vec::new());
-        let synced = sync::sync_once(&store, Edge::limits(), &configuration, &self.peers, timeout, |outcome| {
-            let corrected = at_gap(&edge, outcome);
-            tell(&mut context.out, &mut told, corrected.as_ref().unwrap_or(outcome));
-            with_gap.extend(corrected.map(|outcome| outcome.peer));
-            let ahead_ms = outcome.details["clock_ahead_ms"].as_u64().unwrap_or(0);
-            if u128::from(ahead_ms) > Edge::DRIFT_MAX.as_millis() {
-                ahead = Some((outcome.peer.clone(), ahead_ms));
-            }
-        });
+        let exchange = || {
+            sync::sync_once(&store, Edge::limits(), &configuration, &self.peers, timeout, |outcome| {
+                let corrected = at_gap(&edge, outcome);
+                tell(&mut context.out, &mut told, corrected.as_ref().unwrap_or(outcome));
+                with_gap.extend(corrected.map(|outcome| outcome.peer));
+                let ahead_ms = outcome.details["clock_ahead_ms"].as_u64().unwrap_or(0);
+                if u128::from(ahead_ms) > Edge::DRIFT_MAX.as_millis() {
+                    ahead = Some((outcome.peer.clone(), ahead_ms));
+                }
+            })
+        };
+        let synced = with_transfers(is_json, || transfers_of_store(&store, &configuration), exchange);
         drop(store);
         match ahead {
             Some((peer, ahead_ms)) => {

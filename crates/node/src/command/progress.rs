@@ -1,20 +1,26 @@
-//! Progress bars for people at a terminal.
+//! Progress bars for people at a terminal, and the progress of transfers.
 //!
 //! Invariants: a bar is drawn only if standard error is a terminal, and never with `--json`. It is removed before any
 //! other output.
 
-use std::io::{IsTerminal, Read, stderr};
+use std::io::{IsTerminal, Read, Write, stderr};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
+use gundb_core::sync::transfer;
+use gundb_replication::SharedStore;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::command::Context;
+use crate::peers::config::Config;
 use crate::progress::Progress;
+use crate::site::postgres::connection::Connection;
+use crate::store::transaction::now_ms;
 
 /// Work that takes less time gets no bar.
 const AFTER: Duration = Duration::from_millis(300);
 const EVERY: Duration = Duration::from_millis(100);
+const TRANSFERS_EVERY: Duration = Duration::from_secs(5);
 
 /// Unit of the progress.
 #[derive(Debug, Clone, Copy)]
@@ -57,6 +63,35 @@ impl Context {
             value
         })
     }
+}
+
+/// Runs an exchange, and prints the message of the health check `transfers` every few seconds while it changes. These
+/// are whole lines, since the exchange prints its results meanwhile.
+pub fn with_transfers<T>(is_json: bool, read: impl Fn() -> Option<String> + Send, exchange: impl FnOnce() -> T) -> T {
+    std::thread::scope(|scope| {
+        let (_running, ended) = channel::<()>();
+        scope.spawn(move || {
+            let mut last = String::new();
+            while !is_json && ended.recv_timeout(TRANSFERS_EVERY) == Err(RecvTimeoutError::Timeout) {
+                if let Some(message) = read().filter(|message| *message != last && message != transfer::NO_TRANSFER) {
+                    let _ = writeln!(stderr(), "{message}");
+                    last = message;
+                }
+            }
+        });
+        exchange()
+    })
+}
+
+/// Reads that message from a database.
+pub fn transfers_of_database(url: &str) -> Option<String> {
+    Connection::dial(url, None).ok()?.value("SELECT message FROM gundb.check_health('transfers')", &[]).ok()
+}
+
+/// Reads that message from an edge store, for the peers that it dials.
+pub fn transfers_of_store(store: &SharedStore, config: &Config) -> Option<String> {
+    let all = Vec::from_iter(config.peers.iter().filter_map(|peer| store.transfers(&peer.name).ok()?));
+    Some(transfer::finding(&all, now_ms()).message)
 }
 
 fn begin(what: &'static str, counted: Counted) -> ProgressBar {

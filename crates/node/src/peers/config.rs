@@ -88,6 +88,8 @@ pub struct Peer {
     pub bundle_bytes: Option<u64>,
     /// Level of zstd, or 0 for no compression.
     pub compression: Option<i32>,
+    /// For sessions: seconds for which changes are gathered after a small bundle.
+    pub gather: Option<u64>,
     /// For couriers: seconds between rounds.
     pub interval: Option<u64>,
     /// For commands: maximum seconds of one run.
@@ -341,6 +343,11 @@ impl Config {
 }
 
 impl Peer {
+    /// Returns the pause after a small bundle.
+    pub fn gather_ms(&self) -> u64 {
+        self.gather.unwrap_or(0).min(gundb_replication::session::GATHER_SECONDS_MAX) * 1_000
+    }
+
     pub fn is_courier(&self) -> bool {
         self.url().is_ok_and(|url| !url.is_session())
     }

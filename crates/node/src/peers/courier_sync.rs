@@ -542,6 +542,7 @@ fn newcomer(mine: &Hello) -> Hello {
         clock: Clock::new(),
         signing: Vec::new(),
         windows: Vec::new(),
+        transfers: None,
         ..mine.clone()
     }
 }

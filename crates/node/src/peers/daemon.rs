@@ -294,6 +294,7 @@ impl Daemon {
                 name: name.clone(),
                 url,
                 key: peer.key,
+                gather_ms: peer.gather_ms(),
                 store,
                 states,
                 network: self.network.handle().clone(),

@@ -31,6 +31,7 @@ pub(super) struct SessionWorker {
     pub(super) url: PeerUrl,
     /// The key that the peer must have.
     pub(super) key: Option<Expected>,
+    pub(super) gather_ms: u64,
     pub(super) store: SharedStore,
     pub(super) states: States,
     pub(super) network: Handle,
@@ -62,7 +63,8 @@ struct Peer {
 impl SessionWorker {
     /// Runs until it is stopped.
     pub(super) fn run(self, configuration: LinkConfiguration) {
-        let session = ClientSession::new(&self.name, configuration, self.limits).with_keys(self.key);
+        let session =
+            ClientSession::new(&self.name, configuration, self.limits).with_keys(self.key).gathering(self.gather_ms);
         Peer {
             worker: self,
             session,
@@ -135,6 +137,7 @@ impl Peer {
                 self.session.news_here();
                 self.session.news_there();
                 self.session.report_now();
+                self.session.hurry();
                 if self.connection.is_none() {
                     self.redial = Redial::now();
                 }
@@ -294,8 +297,9 @@ impl Peer {
     /// or its run have changed.
     fn closed(&mut self, fault: &Fault) {
         if !fault.begins_anew() || self.session.peer().is_none() {
-            let transferring = self.connected.filter(|_| self.session.has_progressed() && !self.asked.is_empty());
-            self.failed(&sentence(fault));
+            let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
+            let is_break = matches!(fault, Fault::Lost { .. }) && self.session.peer().is_some();
+            self.end(&sentence(fault), is_break.then(|| self.session.has_progressed()));
             self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
             return;
         }
@@ -318,10 +322,16 @@ impl Peer {
 
     /// Ends the session and records the reason.
     fn failed(&mut self, why: &str) {
+        self.end(why, None);
+    }
+
+    /// Like [`Peer::failed`]. `has_progressed` is set if the line has broken.
+    fn end(&mut self, why: &str, has_progressed: Option<bool>) {
         self.away();
         let name = self.worker.name.clone();
         let mut is_new = false;
         self.worker.states.note(&name, |state| {
+            state.count_break(has_progressed);
             is_new = state.error.as_deref() != Some(why);
             state.phase = Phase::Waiting;
             (state.synced, state.waits) = (false, None);

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+/// Breaks without progress after which a single sync gives up. The smallest bundles have been tried by then.
+const BREAKS_MAX: u32 = 5;
 /// Maximum characters of a peer's reason that are repeated.
 const REASON_MAX: usize = 300;
 
@@ -47,6 +49,8 @@ pub struct PeerState {
     pub since_ms: u64,
     /// Last error, until an exchange succeeds again.
     pub error: Option<String>,
+    /// Number of connections since the last progress, if the line has broken the last one in the middle of a transfer.
+    pub breaks: Option<u32>,
     /// Reason if this session cannot exchange everything.
     pub waits: Option<String>,
     /// True if that reason is a refusal for lack of an earlier event, which may still arrive.
@@ -88,7 +92,14 @@ pub struct PeerState {
 impl PeerState {
     /// Returns true if an exchange has finished, successfully or not.
     pub fn is_over(&self) -> bool {
-        self.synced || self.error.is_some() || self.waits.is_some()
+        let goes_on = self.breaks.is_some_and(|breaks| breaks < BREAKS_MAX);
+        self.synced || self.error.is_some() && !goes_on || self.waits.is_some()
+    }
+
+    /// Notes the end of a connection. `has_progressed` is None unless the line has broken a transfer.
+    pub(super) fn count_break(&mut self, has_progressed: Option<bool>) {
+        self.breaks =
+            has_progressed.map(|is_made| if is_made { 0 } else { self.breaks.unwrap_or(0).saturating_add(1) });
     }
 
     /// Updates the status from the peer's hello.

@@ -12,6 +12,7 @@ use crate::peers::now_ms;
 use crate::peers::state::PeerState;
 use gundb_core::bundle::WireLimits;
 use gundb_core::quantity;
+use gundb_core::sync::transfer;
 use gundb_replication::{SharedStore, left_streams};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -205,7 +206,15 @@ fn sessions(
         if is_over || Instant::now() >= until {
             daemon.stop();
             let state = |peer: &&Peer| states.get(&peer.name).cloned().unwrap_or_default();
-            return Ok(peers.iter().map(|peer| exchanged(&peer.name, &state(peer), timeout)).collect());
+            let outcome = |peer: &&Peer| {
+                let mut outcome = exchanged(&peer.name, &state(peer), timeout);
+                let how_far = transfer::finding(store.transfers(&peer.name)?.as_slice(), now_ms()).message;
+                if !outcome.is_done && how_far != transfer::NO_TRANSFER {
+                    outcome.said = format!("{}. {how_far}", outcome.said.trim_end_matches('.'));
+                }
+                Ok(outcome)
+            };
+            return peers.iter().map(outcome).collect();
         }
         std::thread::sleep(LOOKS_EVERY);
     }

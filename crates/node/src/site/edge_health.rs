@@ -8,6 +8,7 @@ use gundb_core::page::transaction_end;
 use gundb_core::report::Disk;
 use gundb_core::restamp::ahead_ms;
 use gundb_core::retention::RetainedLog;
+use gundb_core::sync::transfer;
 use gundb_core::{Clock, Dot, self_check};
 use gundb_trust::Tool;
 
@@ -42,6 +43,7 @@ pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
         .into_iter()
         .chain(judged)
         .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?, retention::finding(edge)?])
+        .chain([transfer::finding(&edge.transfers_with(peers.iter().map(|peer| peer.name.as_str()))?, now_ms)])
         .chain(disk(edge, now_ms)?)
         .chain(outdated_view(edge).or(shared_views(edge)?))
         .collect())

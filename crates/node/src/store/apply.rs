@@ -15,10 +15,10 @@ use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::retention::Hole;
 use gundb_core::sync::message::Accept;
 use gundb_core::{
-    Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, Lane, LaneKey, Run, SiteId, StreamId, StreamName, Transaction,
+    Chain, Clock, Dot, Epoch, EpochRecord, Hlc, Lane, LaneKey, Run, SiteId, StreamId, StreamName, Transaction,
     TransactionId,
 };
-use gundb_replication::session::receiver::{Delivery, Stage};
+use gundb_replication::session::receiver::Delivery;
 use gundb_replication::signatures::{Signatures, Verifier};
 use gundb_replication::{ApplyState, Origin, Pending, PendingId, Plan, plan};
 use gundb_trust::Change;
@@ -135,7 +135,7 @@ pub struct Applied {
 
 /// Applies a delivery and the pending transactions that it unblocks.
 pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: Delivery) -> Result<Applied> {
-    let mut delivery = completed(writing, origin, delivery)?;
+    let mut delivery = super::transfers::completed(writing, origin, delivery)?;
     let mut verifier = Verifier::new(&Keys::of(&*writing), origin)?;
     let holes = verifier.check(&Keys::of(&*writing), &mut delivery)?;
     signatures::write(writing, holes)?;
@@ -325,7 +325,7 @@ pub fn waiting_transactions(reader: &impl Reader) -> Result<Vec<Transaction>> {
 }
 
 /// Encodes a transaction, or a part of one, as a bundle.
-fn framed(transaction: Transaction, epochs: Vec<EpochRecord>, signatures: Vec<u8>) -> Vec<u8> {
+pub(super) fn framed(transaction: Transaction, epochs: Vec<EpochRecord>, signatures: Vec<u8>) -> Vec<u8> {
     let id = transaction.id;
     let whole = |EpochRecord { epoch, clock }| EpochPart { epoch, base: None, clock };
     let bundle = Bundle {
@@ -337,57 +337,13 @@ fn framed(transaction: Transaction, epochs: Vec<EpochRecord>, signatures: Vec<u8
         transactions: vec![transaction],
         part: None,
     };
-    encode_bundle(&SignedBundle { bundle, signatures }, KEPT_LEVEL)
+    encode_bundle(&SignedBundle { bundle, signatures, backlog: 0 }, KEPT_LEVEL)
 }
 
-fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>, Signatures)> {
-    let SignedBundle { bundle, signatures } = decode_signed_bundle(bytes, &limits()).map_err(Error::damaged)?;
+pub(super) fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>, Signatures)> {
+    let SignedBundle { bundle, signatures, .. } = decode_signed_bundle(bytes, &limits()).map_err(Error::damaged)?;
     let epochs = bundle.epochs.into_iter().map(|part| EpochRecord { epoch: part.epoch, clock: part.clock });
     let transaction = bundle.transactions.into_iter().next();
     let transaction = transaction.ok_or_else(|| Error::damaged("a transaction that is kept is empty"))?;
     Ok((transaction, epochs.collect(), Signatures::decode(&signatures)))
-}
-
-/// Stores a part of a transaction until the last part arrives.
-pub fn stage(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, stage: Stage) -> Result<()> {
-    if stage.index == 0 {
-        delete_parts(writing, &origin.peer)?;
-    }
-    writing.change();
-    // A part has its events lane by lane, and a stored bundle needs them in total order.
-    let mut events = stage.events;
-    events.sort_unstable_by(Event::cmp_total);
-    let bytes = framed(Transaction::new(stage.transaction, events), stage.epochs, stage.signatures);
-    writing.tables.part.insert((origin.peer.as_str(), stage.index), bytes.as_slice())?;
-    Ok(())
-}
-
-fn delete_parts(writing: &mut StoreTransaction<'_, '_>, peer: &str) -> Result<()> {
-    writing.change();
-    writing.tables.part.retain_in((peer, 0)..=(peer, u64::MAX), |_, _| false)?;
-    Ok(())
-}
-
-/// Adds the stored parts to a delivery that completes their transaction.
-fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delivery: Delivery) -> Result<Delivery> {
-    let Some(whole) = delivery.completes else { return Ok(delivery) };
-    let (mut events, mut epochs) = (Vec::new(), Vec::new());
-    for bytes in writing.tables.parts(&origin.peer)? {
-        let (part, told, signatures) = unframed(&bytes)?;
-        if part.id == whole {
-            events.extend(part.events);
-            epochs.extend(told);
-            delivery.signatures.append(signatures);
-        }
-    }
-    delete_parts(writing, &origin.peer)?;
-    epochs.append(&mut delivery.epochs);
-    delivery.epochs = epochs;
-    if let Some(last) = delivery.transactions.first_mut() {
-        events.append(&mut last.events);
-        // Parts arrive lane by lane.
-        events.sort_unstable_by(Event::cmp_total);
-        last.events = events;
-    }
-    Ok(delivery)
 }

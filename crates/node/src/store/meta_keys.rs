@@ -29,6 +29,11 @@ pub fn hello_key(peer: &str) -> String {
     format!("said by {peer}")
 }
 
+/// Key of the unfinished transfers with a peer.
+pub fn transfers(peer: &str) -> String {
+    format!("transfers with {peer}")
+}
+
 /// Key that exists if a stream contains reverts.
 pub fn has_reverts(stream: StreamId) -> String {
     format!("reverting {stream}")

@@ -29,6 +29,7 @@
 //! | `read`, `page` | single events and digests; pages of events |
 //! | `consume` | durable consumers |
 //! | `sync` | the store's interface for sessions and couriers |
+//! | `transfers` | unfinished transfers, and parts of transactions |
 
 pub(crate) mod append;
 pub(crate) mod apply;
@@ -53,6 +54,7 @@ mod signatures;
 mod sync;
 pub mod tables;
 pub mod transaction;
+mod transfers;
 mod writer;
 pub mod writer_state;
 

@@ -9,6 +9,7 @@ use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
+use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Epoch, StreamId};
 use gundb_replication::reports::Reporter;
 use gundb_replication::scope::{Page, Query};
@@ -26,7 +27,7 @@ use crate::error::{Error, Result};
 use crate::store::reader::Reader;
 use crate::store::tables::letter_bytes;
 use crate::store::writer::Shown;
-use crate::store::{Edge, apply, meta_keys};
+use crate::store::{Edge, apply, meta_keys, transfers};
 
 impl Store for Edge {
     type Error = StoreError;
@@ -71,7 +72,23 @@ impl Store for Edge {
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), StoreError> {
         let origin = origin.clone();
-        Ok(self.writer.call(true, move |writing| apply::stage(writing, &origin, stage.clone()))?)
+        Ok(self.writer.call(true, move |writing| transfers::stage(writing, &origin, stage.clone()))?)
+    }
+
+    fn transfers(&self, peer: &str) -> Result<Option<Transfers>, StoreError> {
+        Ok(Some(transfers::read(&self.snapshot()?, peer)?))
+    }
+
+    fn note_transfer(&self, peer: &str, change: Change) -> Result<(), StoreError> {
+        let must_last = match &change {
+            Change::Sending(Some(backlog)) | Change::Receiving(Some(backlog)) => backlog.unconfirmed.is_some(),
+            _ => true,
+        };
+        let peer = peer.to_owned();
+        let now_ms = self.now_ms();
+        // A store that cannot be written must still send its events.
+        let _ = self.writer.call(must_last, move |writing| transfers::change(writing, &peer, change.clone(), now_ms));
+        Ok(())
     }
 
     fn next_bundle_number(&self) -> Result<u64, StoreError> {

@@ -14,7 +14,7 @@
 //! | `definer` | a site whose definitions are trusted | nothing |
 //! | `pending` | greatest stamp, site, run, first stamp, first dot (86 bytes) | a waiting transaction, as a bundle |
 //! | `refused` | dot, chain (64 bytes) | the kind and the reason, encoded by `refusal` |
-//! | `part` | peer, index | a part of a transaction, as a bundle |
+//! | `part` | peer and transaction, index | a part of a transaction, as a bundle |
 //! | `letter` | site, run, number, part, accept (39 bytes) | a bundle that arrived too early |
 //! | `view` | name | group and definition, as JSON |
 //! | `row` | group, the row's key | the row's state, encoded by `gundb_core::fold` |

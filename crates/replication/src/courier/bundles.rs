@@ -84,7 +84,7 @@ pub fn forbids(bundle: &Bundle, accept: Accept) -> Option<String> {
 /// Returns the content of a bundle that was carried here, to be applied. None if it contains epochs that only a session
 /// can read.
 pub fn delivery(bundle: impl Into<SignedBundle>) -> Option<Delivery> {
-    let SignedBundle { bundle, signatures } = bundle.into();
+    let SignedBundle { bundle, signatures, .. } = bundle.into();
     let signatures = Signatures::decode(&signatures);
     let epochs = EpochDeltas::default().decode(&bundle.epochs, |_| None)?;
     Some(Delivery { transactions: bundle.transactions, epochs, signatures, ..Delivery::default() })

@@ -13,10 +13,12 @@ use std::collections::VecDeque;
 use crate::reports;
 use crate::session::client::{PULLS_MAX, RETRY_MS};
 use crate::session::exchange::{IDLE_MS_MAX, IDLE_STEP_MS, both};
+use crate::session::gathering::Gathering;
 use crate::session::has_come;
+use crate::session::progress::Progress;
 use crate::session::sender::HOLD_MS;
 use gundb_core::bundle::{
-    Frame, Kind, WireError, WireLimits, decode_bundle, decode_receipt, encode_receipt, encode_reports,
+    Frame, Kind, WireError, WireLimits, decode_receipt, decode_signed_bundle, encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Receipt, Refused};
 
@@ -94,6 +96,8 @@ struct Direction {
     idle: u64,
     /// Time of the last pull.
     pulled_ms: u64,
+    gathering: Gathering,
+    progress: Progress,
 }
 
 impl Bridge {
@@ -106,6 +110,33 @@ impl Bridge {
     /// Makes the session carry reports, which both ends must be able to read.
     pub fn with_reports(self) -> Bridge {
         Bridge { reporting: Reporting::Due(0), ..self }
+    }
+
+    /// Makes each direction pause for this long after a small bundle, so that later changes share one.
+    pub fn gathering(mut self, pause_ms: u64) -> Bridge {
+        self.from_here.gathering = Gathering::new(pause_ms);
+        self.from_there.gathering = Gathering::new(pause_ms);
+        self
+    }
+
+    /// Ends those pauses until everything is exchanged, since somebody waits for that.
+    pub fn hurry(&mut self) {
+        self.from_here.gathering.hurry();
+        self.from_there.gathering.hurry();
+    }
+
+    /// Begins the next session of the same two ends.
+    pub fn begin_anew(&mut self, has_reports: bool) {
+        self.from_here.begin_anew();
+        self.from_there.begin_anew();
+        self.refusal = None;
+        self.retry_at = None;
+        self.reporting = if has_reports { Reporting::Due(0) } else { Reporting::Off };
+    }
+
+    /// Returns whether this session has brought events that no earlier one has.
+    pub fn has_progressed(&self) -> bool {
+        self.from_here.progress.is_made() || self.from_there.progress.is_made()
     }
 
     /// Carries reports at once.
@@ -171,6 +202,7 @@ impl Bridge {
             self.retry_at = self.retry_at.or(Some(now_ms + RETRY_MS));
         }
         let direction = self.from(end.other());
+        direction.progress.answered(&receipt);
         direction.pushes = direction.pushes.saturating_sub(1);
         direction.owed = Some(match direction.owed.take() {
             Some(owed) => both(owed, receipt),
@@ -198,7 +230,7 @@ impl Bridge {
     /// Returns when to call [`Bridge::poll`] again though nothing happens. Times that have passed are left out: what
     /// was due then waits for an answer.
     pub fn wakes_at(&self, now_ms: u64) -> Option<u64> {
-        let moments = [&self.from_here, &self.from_there].into_iter().flat_map(Direction::moments);
+        let moments = [&self.from_here, &self.from_there].into_iter().flat_map(|direction| direction.moments(now_ms));
         let reports_at = if let Reporting::Due(at_ms) = self.reporting { Some(at_ms) } else { None };
         moments.chain(self.retry_at).chain(reports_at).filter(|at_ms| *at_ms > now_ms).min()
     }
@@ -223,7 +255,16 @@ impl Direction {
             flowing: false,
             idle: 0,
             pulled_ms: 0,
+            gathering: Gathering::default(),
+            progress: Progress::default(),
         }
+    }
+
+    fn begin_anew(&mut self) {
+        self.progress.closed();
+        self.gathering.hurry();
+        *self =
+            Direction { progress: std::mem::take(&mut self.progress), gathering: self.gathering, ..Direction::new() };
     }
 
     /// Returns the next bundle to push.
@@ -240,7 +281,10 @@ impl Direction {
         let is_told = self.news && has_come(self.news_at(), IDLE_MS_MAX, now_ms);
         // While events flow, pull ahead; otherwise one pull is enough.
         let has_room = if self.flowing { self.pulls + self.pushes < PULLS_MAX } else { self.pulls == 0 };
-        if !has_room || !(is_told || self.flowing || self.owed.is_some()) {
+        if self.is_quiet() {
+            self.gathering.quiet();
+        }
+        if self.gathering.holds(now_ms) || !has_room || !(is_told || self.flowing || self.owed.is_some()) {
             return None;
         }
         if is_told && !self.flowing {
@@ -257,7 +301,16 @@ impl Direction {
         self.flowing = false;
         let Some(bytes) = bundle else { return };
         // If a bundle cannot be decoded, the end that receives it reports the error.
-        let asks = decode_bundle(&bytes, limits).ok().filter(|bundle| bundle.transactions.is_empty());
+        let decoded = decode_signed_bundle(&bytes, limits).ok();
+        if let Some(bundle) = &decoded {
+            if bundle.is_announcement() {
+                self.flowing = true;
+                return;
+            }
+            self.progress.pushed(bundle);
+            self.gathering.passed(bundle, bundle.backlog, now_ms);
+        }
+        let asks = decoded.filter(|bundle| bundle.transactions.is_empty());
         // Only the last question counts: a bundle with events that follows it asks the same.
         self.question = asks.map(|_| (bytes.clone(), now_ms + HOLD_MS));
         if self.question.is_none() {
@@ -271,9 +324,9 @@ impl Direction {
         stands && self.question.is_none() && self.owed.is_none() && !self.news && !self.flowing
     }
 
-    fn moments(&self) -> impl Iterator<Item = u64> {
+    fn moments(&self, now_ms: u64) -> impl Iterator<Item = u64> {
         let question = self.question.as_ref().map(|(_, at_ms)| *at_ms);
-        self.news.then(|| self.news_at()).into_iter().chain(question)
+        self.news.then(|| self.news_at()).into_iter().chain(question).chain(self.gathering.until(now_ms))
     }
 
     /// Returns when to pull for news: soon, unless recent pulls for news brought nothing.

@@ -21,6 +21,7 @@ use crate::withheld;
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, SignedBundle};
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
+use gundb_core::sync::transfer::Change;
 use gundb_core::{Clock, STREAM_DECLARED};
 
 /// Maximum number of pulls in flight.
@@ -95,6 +96,8 @@ pub struct Client {
     whole_clock_max: Option<u64>,
     /// True if the server end needed the whole clock at the last hello.
     needs_whole_clock: bool,
+    /// Pause after a small bundle.
+    pub(super) gather_ms: u64,
 }
 
 #[derive(Debug, Default)]
@@ -171,6 +174,20 @@ impl Client {
         }
     }
 
+    /// Gathers no changes until everything is exchanged.
+    pub(super) fn hurry(&mut self) {
+        if let Some(session) = self.session_mut() {
+            session.pushes.hurry();
+            session.pulls.hurry();
+        }
+    }
+
+    /// Returns the changes of the peer's [transfers](crate::Store::transfers) that are still to be recorded.
+    pub(super) fn take_changes(&mut self) -> Vec<Change> {
+        let Some(session) = self.session_mut() else { return Vec::new() };
+        session.receiver.take_changes().into_iter().chain(session.sender.take_change()).collect()
+    }
+
     /// Begins the session anew, since the filters have changed, or refused events may pass now.
     pub fn renew(&mut self) {
         if matches!(self.state, State::Making | State::Saying { .. } | State::Live(_)) {
@@ -199,7 +216,9 @@ impl Client {
                 self.needs_whole_clock = is_old || hellos.is_none();
                 self.state = match (agreed, hellos) {
                     (Err(mismatch), _) => State::Unlike(mismatch),
-                    (Ok(_), Some((mine, theirs))) => State::Live(Box::new(Exchange::new(&mine, theirs, self.refused))),
+                    (Ok(_), Some((mine, theirs))) => {
+                        State::Live(Box::new(Exchange::new(&mine, theirs, self.refused, self.gather_ms)))
+                    }
                     (Ok(_), None) => State::Wanted(0),
                 };
             }
@@ -286,6 +305,10 @@ impl Client {
                     return None;
                 }
                 let Some(turn) = session.sender.turn(now_ms) else {
+                    if self.calls.is_empty() && session.is_idle() && !session.news {
+                        session.pushes.quiet();
+                        session.pulls.quiet();
+                    }
                     // Only a new hello can give the notice, or take it back.
                     let notice = session.sender.notice();
                     if notice == self.notice || !self.calls.is_empty() || !session.is_idle() {
@@ -316,6 +339,11 @@ impl Client {
     /// Returns whether events are delayed for a moment, so that not everything is exchanged though no call is open.
     pub fn delays(&self) -> bool {
         self.session().is_some_and(Exchange::delays)
+    }
+
+    pub(super) fn is_busy(&self) -> bool {
+        !self.calls.is_empty()
+            || self.session().is_some_and(|session| !session.is_idle() || session.sender.backlog() > 0)
     }
 
     /// Returns the server end's hello, while there is a session.

@@ -149,6 +149,17 @@ impl ClientSession {
         ClientSession { keys: Some(Keys { expected, dialled: None, second_call: None }), ..self }
     }
 
+    /// Makes each direction pause for this long after a small bundle, so that later changes share one.
+    pub fn gathering(mut self, pause_ms: u64) -> ClientSession {
+        self.client.gather_ms = pause_ms;
+        self
+    }
+
+    /// Ends those pauses until everything is exchanged, since somebody waits for that.
+    pub fn hurry(&mut self) {
+        self.client.hurry();
+    }
+
     /// Notes that there is a connection.
     pub fn connected(&mut self) {
         self.client.connected();
@@ -234,6 +245,9 @@ impl ClientSession {
             let local = StoreState::of(store);
             let action = self.client.poll(now_ms, &local);
             local.checked()?;
+            for change in self.client.take_changes() {
+                store.note_transfer(&self.origin.peer, change).map_err(SessionError::Store)?;
+            }
             let outcome = match action {
                 None => {
                     let until_ms = self.client.wakes_at(now_ms).into_iter().chain(self.reports_at()).min();
@@ -244,7 +258,10 @@ impl ClientSession {
                 Some(Action::Greet) => {
                     (self.reporting, self.signer) = (Reporting::default(), None);
                     self.progress.greeted();
-                    let mut mine = self.configuration.hello(store, now_ms).map_err(SessionError::Store)?;
+                    let mut mine = self
+                        .configuration
+                        .session_hello(store, &self.origin.peer, now_ms)
+                        .map_err(SessionError::Store)?;
                     if let Some(keys) = &mut self.keys {
                         let greeted = Dialled::greet(store, &self.origin.peer, mine).map_err(SessionError::Store)?;
                         (mine, keys.dialled) = (greeted.0, Some(greeted.1));
@@ -262,7 +279,10 @@ impl ClientSession {
                     }
                     Outcome::Applied(verdicts)
                 }),
-                Some(Action::Stage(stage)) => self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged),
+                Some(Action::Stage(stage)) => {
+                    stage.events.last().into_iter().for_each(|last| self.progress.took_part(last.dot));
+                    self.guard.stage(store, &self.origin, stage).map(|()| Outcome::Staged)
+                }
             };
             self.outcome = Some(outcome.map_err(SessionError::Store)?);
             return Ok(None);
@@ -437,6 +457,11 @@ impl ClientSession {
         self.progress.is_made()
     }
 
+    /// Returns whether calls are unanswered, or events are known to be left.
+    pub fn is_busy(&self) -> bool {
+        self.client.is_busy()
+    }
+
     /// Returns the site and the run in this end's last hello.
     pub fn spoke_as(&self) -> Option<(SiteId, Run)> {
         self.spoke_as
@@ -463,7 +488,8 @@ impl ClientSession {
             }
             (Call::Push(bundle), _) => {
                 self.progress.pushed(&bundle);
-                let bundle = self.signer().attach(bundle);
+                let mut bundle = self.signer().attach(bundle);
+                bundle.backlog = self.client.sender().map_or(0, |sender| sender.backlog());
                 self.exchanged.sent += bundle.event_count();
                 Request::Push(self.guard.channel.seal(encode_bundle(&bundle, self.configuration.compression)))
             }

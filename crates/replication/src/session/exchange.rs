@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use crate::scope::Page;
 use crate::session::client::{Action, PULLS_MAX, RETRY_MS, RETRY_SOON_MS};
+use crate::session::gathering::Gathering;
 use crate::session::has_come;
 use crate::session::receiver::{Check, LocalState, Receiver};
 use crate::session::sender::{GATHER_MS, HOLD_MS, Sender};
@@ -42,6 +43,8 @@ pub(super) struct Exchange {
     pub(super) sender: Sender,
     pub(super) receiver: Receiver,
     pub(super) theirs: Hello,
+    pub(super) pushes: Gathering,
+    pub(super) pulls: Gathering,
     /// The next page to push.
     ready: Option<Queued<Page>>,
     /// Pulled bundles that have not been checked yet.
@@ -73,11 +76,13 @@ pub(super) struct Exchange {
 pub(super) type FirstRefused = (LaneKey, Seq);
 
 impl Exchange {
-    pub(super) fn new(mine: &Hello, theirs: Hello, refused_before: Option<FirstRefused>) -> Exchange {
+    pub(super) fn new(mine: &Hello, theirs: Hello, refused_before: Option<FirstRefused>, gather_ms: u64) -> Exchange {
         Exchange {
             sender: Sender::new(mine, &theirs),
             receiver: Receiver::new(mine, &theirs),
             theirs: Hello { clock: Clock::new(), ..theirs },
+            pushes: Gathering::new(gather_ms),
+            pulls: Gathering::new(gather_ms),
             ready: None,
             arrived: VecDeque::new(),
             raced_ms: None,
@@ -106,19 +111,22 @@ impl Exchange {
         if until_ms.is_some() {
             self.sender.remove_held(&mut page);
         }
-        self.sender.page(page, now_ms)
+        self.sender.page(page, now_ms).inspect(|bundle| self.pushes.passed(bundle, self.sender.backlog(), now_ms))
     }
 
     /// Returns whether the sender may make another bundle now.
-    pub(super) fn may_send(&self, now_ms: u64) -> bool {
+    pub(super) fn may_send(&mut self, now_ms: u64) -> bool {
         // Whatever follows a dropped bundle is dropped too.
         let awaits_receipt = self.has_raced(now_ms) && self.sender.has_in_flight();
-        !awaits_receipt && self.sender.gathers_until().is_none_or(|at_ms| has_come(at_ms, GATHER_MS, now_ms))
+        !self.pushes.holds(now_ms)
+            && !awaits_receipt
+            && self.sender.gathers_until().is_none_or(|at_ms| has_come(at_ms, GATHER_MS, now_ms))
     }
 
     /// Returns whether events are delayed in either direction.
     pub(super) fn delays(&self) -> bool {
-        self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
+        let gathers = self.pulls.is_pausing() || self.pushes.is_pausing() && self.sender.has_news();
+        gathers || self.sender.waits() || self.ready.is_some() || !self.arrived.is_empty()
     }
 
     /// Makes a pull due now, however many have brought nothing.
@@ -153,7 +161,9 @@ impl Exchange {
 
     pub(super) fn bundle(&mut self, bundle: Option<SignedBundle>, now_ms: u64) {
         match bundle {
+            Some(bundle) if bundle.is_announcement() => self.flowing = true,
             Some(bundle) => {
+                self.pulls.passed(&bundle, bundle.backlog, now_ms);
                 let asks = bundle.transactions.is_empty();
                 self.flowing = !asks;
                 self.idle = if asks { self.idle } else { 0 };
@@ -214,7 +224,10 @@ impl Exchange {
         let is_due = self.pull_at.is_some_and(|at_ms| has_come(at_ms, HOLD_MS, now_ms));
         let owes = self.owed.is_some() && self.pull_at.is_none();
         let is_told = self.news && has_come(self.news_at(), IDLE_MS_MAX, now_ms);
-        if pulls + self.arrived.len() >= self.window || !(is_told || self.flowing || owes || is_due) {
+        if self.pulls.holds(now_ms)
+            || pulls + self.arrived.len() >= self.window
+            || !(is_told || self.flowing || owes || is_due)
+        {
             return None;
         }
         if is_told && !self.flowing {
@@ -237,7 +250,8 @@ impl Exchange {
         let delayed =
             [self.ready.as_ref().and_then(|page| page.until_ms), self.arrived.front().and_then(|next| next.until_ms)];
         let race_ends = self.raced_ms.filter(|_| self.sender.has_in_flight()).map(|raced_ms| raced_ms + RACE_MS);
-        moments.into_iter().chain(delayed).chain([race_ends]).flatten().filter(|at_ms| *at_ms > now_ms).min()
+        let pauses = [race_ends, self.pushes.until(now_ms), self.pulls.until(now_ms)];
+        moments.into_iter().chain(delayed).chain(pauses).flatten().filter(|at_ms| *at_ms > now_ms).min()
     }
 
     /// Returns whether the session is to begin anew, so that refused events are offered again.

@@ -11,7 +11,10 @@
 //! | module | contents |
 //! |---|---|
 //! | [`sender`] | the sending end of a direction |
+//! | `large`, `pace` | a transaction that it sends in parts; the size of its bundles |
 //! | [`receiver`] | the receiving end of a direction |
+//! | `delivery`, `intake` | its requests to the store; its account of a transfer |
+//! | `gathering` | pauses after small bundles |
 //! | [`client`] | the client end of a session |
 //! | `exchange` | the client's state of one session |
 //! | [`server`] | the server end of a session |
@@ -25,9 +28,14 @@ pub mod abridgement;
 pub mod bridge;
 pub mod client;
 pub(crate) mod client_session;
+mod delivery;
 mod exchange;
+mod gathering;
 pub mod handshake;
+mod intake;
+mod large;
 pub mod negotiation;
+mod pace;
 mod progress;
 pub mod receiver;
 pub mod sender;
@@ -37,6 +45,9 @@ pub(crate) mod server_session;
 // Earlier names.
 pub use client as dialler;
 pub use server as answerer;
+
+/// Maximum of the option `gather`. Longer pauses would look like a peer that is silent or falls behind.
+pub const GATHER_SECONDS_MAX: u64 = 60;
 
 /// Returns whether a moment has come that was set `ahead_ms` ahead. If it seems further ahead than that, the wall clock
 /// went back since, and the moment counts as come.

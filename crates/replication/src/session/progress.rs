@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     /// The last events of the bundles that any connection has delivered. Events that wait at the peer are not in its
-    /// hello, so each connection delivers them again.
+    /// hello, and a site before 0.5.0 keeps no parts, so each connection delivers those again.
     delivered: Clock,
-    /// The last event of each unanswered bundle that ends a transaction, by the bundle's number.
+    /// The last event of each unanswered bundle, by the bundle's number.
     unanswered: BTreeMap<u64, Dot>,
     has_pushed: bool,
     has_delivered: bool,
@@ -30,9 +30,7 @@ impl Progress {
     pub fn pushed(&mut self, bundle: &Bundle) {
         let Some(last) = bundle.transactions.last().and_then(|transaction| transaction.events.last()) else { return };
         self.has_pushed = true;
-        if bundle.part.as_ref().is_none_or(|part| part.is_last) {
-            self.unanswered.insert(bundle.number, last.dot);
-        }
+        self.unanswered.insert(bundle.number, last.dot);
     }
 
     pub fn answered(&mut self, receipt: &Receipt) {
@@ -41,6 +39,12 @@ impl Progress {
             self.delivered.extend([last]);
             self.has_delivered |= receipt.refusals.is_empty();
         }
+    }
+
+    /// Notes a part that ends with this event.
+    pub fn took_part(&mut self, last: Dot) {
+        self.has_taken |= !self.delivered.covers(&last);
+        self.delivered.advance(&last);
     }
 
     pub fn took_events(&mut self) {

@@ -10,13 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::epoch_deltas::EpochDeltas;
 use crate::session::abridgement::{Relevance, is_abridged};
+pub use crate::session::delivery::{Delivery, Stage};
+use crate::session::intake::Intake;
 use crate::signatures::Signatures;
 use gundb_core::apply::{BlockedTransactions, Verdict, firsts};
 use gundb_core::bundle::{Bundle, From, Part, SignedBundle};
 use gundb_core::sync::filter::Flow;
 use gundb_core::sync::message::{Abridgement, Accept, Hello, Outcome, Receipt, Refused};
+use gundb_core::sync::transfer::{Change, Partial};
 use gundb_core::{
-    Clock, Dot, Epoch, EpochRecord, Event, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
+    Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
 };
 use uuid::Uuid;
 
@@ -60,6 +63,9 @@ pub struct Receiver {
     /// may have been lost.
     refusals: BTreeMap<LaneKey, Refused>,
     parts: Option<Parts>,
+    intake: Intake,
+    /// True if both ends can resume a transaction. The digest of a part then covers the parts before it.
+    resumes: bool,
     pending: Option<Pending>,
     shown: Clock,
 }
@@ -67,10 +73,8 @@ pub struct Receiver {
 /// A transaction that comes in parts.
 #[derive(Debug)]
 struct Parts {
-    transaction: TransactionId,
-    next: u64,
+    partial: Partial,
     first: Vec<Dot>,
-    content: Clock,
     forbidden: Option<String>,
 }
 
@@ -85,6 +89,8 @@ struct Pending {
     /// Ids of the bundle's events, by which refusals name them.
     ids: Vec<(Dot, Uuid)>,
     refusals: Vec<Refused>,
+    /// Number of events, their greatest stamp, and the backlog after them.
+    progress: (u64, Option<Hlc>, u64),
 }
 
 /// The next step for a bundle.
@@ -96,39 +102,6 @@ pub enum Check {
     Stage(Stage),
     /// Do nothing with the bundle: this is the answer.
     Answer(Receipt),
-}
-
-/// Transactions to be applied.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Delivery {
-    /// The transactions, in causal order.
-    pub transactions: Vec<Transaction>,
-    /// The epochs that their events refer to.
-    pub epochs: Vec<EpochRecord>,
-    /// Transactions refused earlier, for [`gundb_core::apply::Receiver::refused`].
-    pub refused: BlockedTransactions,
-    /// Set if the only transaction is the last part of this one, whose other parts are stored.
-    pub completes: Option<TransactionId>,
-    /// The sender repeats transactions that are refused for a gap, as in a session. If not set, transactions with
-    /// stamps too far ahead wait, however many they are.
-    pub comes_again: bool,
-    /// The signatures of the bundle.
-    pub signatures: Signatures,
-}
-
-/// A part of a transaction, to be stored.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stage {
-    /// The transaction.
-    pub transaction: TransactionId,
-    /// Index among the parts. Index 0 discards the parts stored for this peer before.
-    pub index: u64,
-    /// The events of the part.
-    pub events: Vec<Event>,
-    /// The epochs that the events refer to, unless they came with an earlier part.
-    pub epochs: Vec<EpochRecord>,
-    /// The encoded [`Signatures`] of the part. They are verified when the last part has come.
-    pub signatures: Vec<u8>,
 }
 
 /// Returns why a peer with accept = own may not bring something of another site.
@@ -153,6 +126,8 @@ impl Receiver {
             refused: BlockedTransactions::default(),
             refusals: BTreeMap::new(),
             parts: None,
+            intake: Intake::new(mine, theirs),
+            resumes: mine.transfers.is_some() && theirs.transfers.is_some(),
             pending: None,
             shown: Clock::new(),
         }
@@ -171,7 +146,7 @@ impl Receiver {
             let Dot { site, stream, lane, seq } = event.dot;
             let end = |clock: &Clock| clock.get(site, stream, lane);
             let goes_on = |end: Seq| end.saturating_add(1) >= seq;
-            let begun = || self.parts.as_ref().is_some_and(|parts| goes_on(end(&parts.content)));
+            let begun = || self.partial(event.transaction()).is_some_and(|partial| goes_on(end(&partial.content)));
             if goes_on(end(&shown)) || goes_on(end(&self.received)) || goes_on(end(holds)) || begun() {
                 shown.advance(&event.dot);
             }
@@ -181,13 +156,13 @@ impl Receiver {
 
     /// Checks a bundle.
     pub fn check(&mut self, bundle: impl Into<SignedBundle>, local: &impl LocalState) -> Check {
-        let SignedBundle { bundle, signatures } = bundle.into();
+        let SignedBundle { bundle, signatures, backlog } = bundle.into();
         let holds = local.clock();
         let told = self.tell(&holds, local);
         self.shown = self.shown_by(&bundle.transactions, &holds);
         let number = bundle.number;
         let answer = |outcome, holds| Check::Answer(Receipt { number, outcome, refusals: Vec::new(), holds });
-        let Some(requires) = self.fits(&bundle) else { return self.again(number, told) };
+        let Some(requires) = self.fits(&bundle, local) else { return self.again(number, told) };
         let missing = self.missing(requires, number, &holds);
         if !missing.is_empty() {
             return answer(Outcome::Early(missing), told);
@@ -198,17 +173,27 @@ impl Receiver {
         // A peer with accept = own may not bring epochs of other sites either.
         epochs.retain(|record| self.accept == Accept::Any || record.epoch.site == self.peer.0);
         if bundle.part.is_none() && bundle.transactions.is_empty() && signatures.is_empty() {
+            self.intake.took(0, None, backlog);
             return answer(Outcome::Taken, told);
         }
         let events = bundle.transactions.iter().flat_map(|transaction| &transaction.events);
         let ids = events.map(|event| (event.dot, event.id)).collect();
-        let mut pending =
-            Pending { number, holds, told, content: Clock::new(), delivered: Vec::new(), ids, refusals: Vec::new() };
+        let progress = (bundle.event_count(), bundle.transactions.last().map(Transaction::greatest_stamp), backlog);
+        let mut pending = Pending {
+            number,
+            holds,
+            told,
+            content: Clock::new(),
+            delivered: Vec::new(),
+            ids,
+            refusals: Vec::new(),
+            progress,
+        };
         let closed = self.closed_streams(&bundle.transactions, local);
         if let Some(part) = bundle.part {
             return self.part(part, bundle.transactions, epochs, signatures, pending, &closed);
         }
-        self.parts = None;
+        self.abandon_parts();
         let signatures = Signatures::decode(&signatures);
         let mut delivery = Delivery { epochs, signatures, comes_again: true, ..Delivery::default() };
         for transaction in bundle.transactions {
@@ -291,7 +276,14 @@ impl Receiver {
         self.refusals.first_key_value().map(|(lane, refused)| (*lane, refused.dot.seq))
     }
 
+    /// Returns the changes to record.
+    pub(super) fn take_changes(&mut self) -> Vec<Change> {
+        self.intake.take_changes()
+    }
+
     fn taken(&mut self, pending: Pending) -> Receipt {
+        let (events, ends, backlog) = pending.progress;
+        self.intake.took(events, ends, backlog);
         self.received = self.received.join(&pending.content);
         let refusals = least(pending.refusals);
         Receipt { number: pending.number, outcome: Outcome::Taken, refusals, holds: pending.told }
@@ -366,19 +358,54 @@ impl Receiver {
     }
 
     /// Returns the events that a bundle requires, or None if the bundle does not continue what has been received.
-    fn fits<'a>(&self, bundle: &'a Bundle) -> Option<&'a Clock> {
+    fn fits<'a>(&self, bundle: &'a Bundle, local: &impl LocalState) -> Option<&'a Clock> {
         let From::Session { digest, requires } = &bundle.from else { return None };
-        // Senders before version 4 hash the whole clock.
-        let is_digest = *digest == self.received.tree_digest() || *digest == self.received.digest();
-        let fits = (bundle.site, bundle.run) == self.peer && is_digest;
-        (fits && self.is_next_part(bundle)).then_some(requires)
+        let before = match (bundle.part, bundle.transactions.as_slice()) {
+            (None, _) | (Some(Part { index: 0, .. }), [_]) => None,
+            (Some(part), [one]) => {
+                // Stored parts have passed the filter of an earlier session.
+                let is_closed = |(_, stream)| local.stream_name(stream).is_some_and(|name| !self.flow.matches(&name));
+                if self.intake.stored(one.id).is_some_and(|partial| partial.content.origins().any(is_closed)) {
+                    return None;
+                }
+                Some(self.partial(one.id).filter(|partial| partial.parts == part.index)?)
+            }
+            (Some(_), _) => return None,
+        };
+        let is_digest = match before.filter(|_| self.resumes) {
+            Some(before) => *digest == self.received.join(&before.content).tree_digest(),
+            // Senders before version 4 hash the whole clock.
+            None => *digest == self.received.tree_digest() || *digest == self.received.digest(),
+        };
+        ((bundle.site, bundle.run) == self.peer && is_digest).then_some(requires)
     }
 
-    fn is_next_part(&self, bundle: &Bundle) -> bool {
-        let Some(part) = bundle.part else { return true };
-        let [transaction] = bundle.transactions.as_slice() else { return false };
-        let is_next = |parts: &Parts| (parts.transaction, parts.next) == (transaction.id, part.index);
-        part.index == 0 || self.parts.as_ref().is_some_and(is_next)
+    /// Returns the parts of a transaction that have come, in this session or in earlier ones.
+    fn partial(&self, transaction: TransactionId) -> Option<&Partial> {
+        let begun = self.parts.as_ref().map(|parts| &parts.partial).filter(|begun| begun.transaction == transaction);
+        begun.or_else(|| self.intake.stored(transaction))
+    }
+
+    fn abandon_parts(&mut self) {
+        if let Some(parts) = self.parts.take() {
+            self.intake.abandoned(parts.partial.transaction);
+        }
+    }
+
+    /// Takes the parts that a part of this transaction follows.
+    fn parts_before(&mut self, part: Part, transaction: &Transaction, holds: &Clock) -> Parts {
+        let begun = self.parts.take_if(|parts| parts.partial.transaction == transaction.id);
+        self.abandon_parts();
+        let resumed = self.intake.take(transaction.id).map(|partial| {
+            let known = holds.join(&self.received);
+            let first = |dot: Dot| Dot { seq: dot.seq.min(known.get(dot.site, dot.stream, dot.lane) + 1), ..dot };
+            Parts { first: partial.content.iter().map(first).collect(), partial, forbidden: None }
+        });
+        begun.or(resumed).filter(|_| part.index > 0).unwrap_or_else(|| {
+            let ends = transaction.greatest_stamp();
+            let partial = Partial { transaction: transaction.id, ends, parts: 0, events: 0, content: Clock::new() };
+            Parts { partial, first: Vec::new(), forbidden: None }
+        })
     }
 
     fn part(
@@ -394,29 +421,28 @@ impl Receiver {
         let Some(transaction) = transactions.into_iter().next() else {
             return Check::Answer(self.taken(pending));
         };
-        let begun = self.parts.take().filter(|_| part.index > 0);
-        let mut parts = begun.unwrap_or_else(|| Parts {
-            transaction: transaction.id,
-            next: 0,
-            first: Vec::new(),
-            content: Clock::new(),
-            forbidden: None,
-        });
+        let mut parts = self.parts_before(part, &transaction, &pending.holds);
+        let stored_events = parts.partial.events;
         let id = transaction.id;
         parts.forbidden = parts.forbidden.take().or_else(|| self.forbids(&transaction, closed));
         // The first event that comes of a lane stands for the lane.
-        let mut new = self.first_missing(&transaction.events, &parts.content, &pending.holds);
+        let mut new = self.first_missing(&transaction.events, &parts.partial.content, &pending.holds);
         let is_begun = |dot: &Dot| parts.first.iter().any(|first| Dot { seq: dot.seq, ..*first } == *dot);
         new.retain(|dot| !is_begun(dot));
         parts.first.extend(new);
-        parts.content.extend(transaction.events.iter().map(|event| event.dot));
-        parts.next += 1;
-        pending.content = if part.is_last { parts.content.clone() } else { Clock::new() };
+        parts.partial.content.extend(transaction.events.iter().map(|event| event.dot));
+        parts.partial.parts += 1;
+        parts.partial.events += transaction.events.len() as u64;
+        let partial = parts.partial.clone();
+        pending.content = if part.is_last { parts.partial.content.clone() } else { Clock::new() };
         let is_forbidden = parts.forbidden.is_some();
         match (part.is_last, parts.forbidden.clone()) {
             (true, Some(why)) => self.refuse(&mut pending, &id, parts.first, &why, false),
             (true, None) => pending.delivered.push((id, parts.first)),
             (false, _) => self.parts = Some(parts),
+        }
+        if part.is_last && (is_forbidden || part.index == 0) {
+            self.intake.abandoned(id);
         }
         if is_forbidden {
             return Check::Answer(self.taken(pending));
@@ -427,9 +453,24 @@ impl Receiver {
             // If this is the only part, any stored parts were left by an earlier session.
             let completes = (part.index > 0).then_some(id);
             let (transactions, signatures) = (vec![transaction], Signatures::decode(&signatures));
-            Check::Apply(Delivery { transactions, epochs, refused, completes, comes_again: true, signatures })
+            Check::Apply(Delivery {
+                transactions,
+                epochs,
+                refused,
+                completes,
+                stored_events,
+                comes_again: true,
+                signatures,
+            })
         } else {
-            Check::Stage(Stage { transaction: id, index: part.index, events: transaction.events, epochs, signatures })
+            Check::Stage(Stage {
+                transaction: id,
+                index: part.index,
+                events: transaction.events,
+                epochs,
+                signatures,
+                partial,
+            })
         }
     }
 }

@@ -10,10 +10,13 @@ use crate::epoch_deltas::EpochDeltas;
 use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::abridgement::is_abridged;
 use crate::session::has_come;
+use crate::session::large::Large;
+use crate::session::pace::{Load, Pace};
 use crate::{left_streams, recovery, row_security, withheld};
 use gundb_core::bundle::{Bundle, EpochPart, From, Part};
 use gundb_core::sync::message::{Abridgement, Hello, Outcome, Receipt, Refused};
-use gundb_core::{Clock, Dot, EpochRecord, Event, Hlc, LaneKey, SiteId, StreamId, Transaction, TransactionId};
+use gundb_core::sync::transfer::{Change, Partial};
+use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, SiteId, StreamId, Transaction};
 
 /// Approximate maximum bytes of a bundle before compression.
 pub const BUNDLE_BYTES: u64 = 1 << 20;
@@ -57,6 +60,13 @@ pub struct Sender {
     awaits_holds: bool,
     deltas: EpochDeltas,
     large: Option<Large>,
+    /// The parts that the receiver had stored at its hello; None unless both ends can resume a transaction.
+    partials: Option<Vec<Partial>>,
+    /// True once a transaction was resumed.
+    has_resumed: bool,
+    pace: Pace,
+    /// The number of events that are ready after the last bundle, as the receiver was told.
+    backlog: u64,
     /// Streams that the receiver gets from another peer, each with the site that writes the events and the time until
     /// which this is assumed.
     elsewhere: BTreeMap<(SiteId, StreamId), u64>,
@@ -85,22 +95,9 @@ pub struct Sender {
 struct Sent {
     number: u64,
     content: Clock,
-    bytes: u64,
+    load: Load,
     /// Events that were held back and that the bundle may depend on.
     requires: Clock,
-}
-
-/// A transaction that is sent in parts.
-#[derive(Debug)]
-struct Large {
-    transaction: TransactionId,
-    ends: Hlc,
-    ranges_left: Vec<Range>,
-    content: Clock,
-    epochs: Vec<EpochRecord>,
-    requires: Clock,
-    /// The index of the next part.
-    next: u64,
 }
 
 /// The sender's next request.
@@ -131,6 +128,10 @@ impl Sender {
             awaits_holds: matches!(theirs.abridgement, Abridgement::Summary(_)),
             deltas: EpochDeltas::default(),
             large: None,
+            partials: mine.transfers.as_ref().and(theirs.transfers.as_ref()).map(|theirs| theirs.partials.clone()),
+            has_resumed: false,
+            pace: Pace::new(mine, theirs),
+            backlog: mine.transfers.as_ref().and_then(|mine| mine.sending.as_ref()).map_or(0, |sending| sending.left),
             elsewhere: BTreeMap::new(),
             requested: Clock::new(),
             refusal: None,
@@ -156,15 +157,17 @@ impl Sender {
 
     /// Returns what the sender wants done now, if anything.
     pub fn turn(&mut self, now_ms: u64) -> Option<Turn> {
-        let bytes: u64 = self.on_the_way.iter().map(|sent| sent.bytes).sum();
-        if self.reading.is_some() || self.on_the_way.len() >= BUNDLES_MAX || bytes >= BYTES_MAX {
+        let is_stored = |dot: &Dot| self.partials.iter().flatten().any(|partial| partial.content.covers(dot));
+        self.pace.start(|dot| self.holds.covers(dot) || is_stored(dot));
+        let bytes = self.on_the_way.iter().map(|sent| sent.load.bytes).sum();
+        if self.reading.is_some() || self.on_the_way.len() >= BUNDLES_MAX || !self.pace.has_room(bytes) {
             return None;
         }
         let query = match &self.large {
             Some(large) => Query::Part {
                 transaction: large.transaction,
                 ranges: large.ranges_left.clone(),
-                bytes_max: self.bundle_bytes(),
+                bytes_max: self.pace.bundle_bytes(),
             },
             None if self.news => self.next_query(now_ms),
             None => {
@@ -180,6 +183,11 @@ impl Sender {
     /// Returns when [`Sender::turn`] is to be called again though nothing happens.
     pub fn wakes_at(&self) -> Option<u64> {
         self.held_back_ms.map(|since| since + HOLD_MS)
+    }
+
+    /// Returns whether there may be events that have not been read.
+    pub(super) fn has_news(&self) -> bool {
+        self.news
     }
 
     /// Returns until when new events may wait for more.
@@ -201,32 +209,45 @@ impl Sender {
             return None;
         }
         match page {
-            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld, holes } => {
+            Page::Transactions { transactions, epochs, bases, requires, more, held_back, withheld, holes, lacking } => {
                 // The peer takes this for a refusal, which must stop nothing that it sends.
                 let stopped =
                     holes.iter().find(|hole| !hole.is_taken()).map(|hole| Dot { seq: SEQ_MAX, ..hole.anchor });
                 self.withheld = withheld.or(stopped);
                 self.news |= more;
                 self.held_back_ms = if held_back { self.held_back_ms.or(Some(now_ms)) } else { None };
-                if transactions.is_empty() {
-                    return None;
-                }
                 let events = || transactions.iter().flat_map(|transaction| &transaction.events);
+                let Some(first) = events().next().map(|event| event.dot) else {
+                    return if more { None } else { self.end_of_backlog() };
+                };
                 let count = events().count() as u64;
                 let (content, bytes) = (events().map(|event| event.dot).collect(), events().map(bytes_of).sum());
                 let epochs = self.deltas.encode(epochs, &bases);
                 let bundle = self.bundle(transactions, epochs, None, requires.clone());
-                self.sent(content, bytes, requires);
+                let left = if more { lacking.saturating_sub(count) } else { 0 };
+                self.sent(first, content, Load { bytes, events: count, left, lasts: true }, requires);
                 self.gather_ms = (!more).then_some(now_ms + GATHER_MS.min(count / GATHER_EVENTS));
                 Some(bundle)
             }
-            Page::Large { transaction, ends, ranges, epochs, requires, .. } => {
-                let content = ranges.iter().map(Range::last_dot).collect();
-                self.large = Some(Large { transaction, ends, ranges_left: ranges, content, epochs, requires, next: 0 });
+            Page::Large { transaction, ends, ranges: ranges_left, epochs, requires, lacking, .. } => {
+                let content = Clock::new();
+                let mut large = Large { transaction, ends, ranges_left, content, epochs, requires, next: 0, lacking };
+                let stored = self.partials.iter().flatten().find(|partial| partial.transaction == transaction);
+                self.has_resumed |= stored.is_some_and(|stored| large.resume(stored));
+                self.large = Some(large);
                 None
             }
             Page::Part { events, ranges_left } => self.part(events, ranges_left),
         }
+    }
+
+    /// Notes that nothing is left to send. Returns a bundle that says so, if the receiver expects more.
+    fn end_of_backlog(&mut self) -> Option<Bundle> {
+        match self.on_the_way.back_mut() {
+            Some(last) => last.load.left = 0,
+            None => self.pace.finished(),
+        }
+        (std::mem::take(&mut self.backlog) > 0 && self.theirs.transfers.is_some()).then(|| self.ask())
     }
 
     fn part(&mut self, events: Vec<Event>, ranges_left: Vec<Range>) -> Option<Bundle> {
@@ -237,15 +258,28 @@ impl Sender {
             return None;
         }
         let part = Part { index: large.next, is_last: ranges_left.is_empty() };
-        let bytes = events.iter().map(bytes_of).sum();
+        let first = events.first()?.dot;
+        large.lacking = large.lacking.saturating_sub(events.len() as u64);
+        let load = Load {
+            bytes: events.iter().map(bytes_of).sum(),
+            events: events.len() as u64,
+            left: large.lacking,
+            lasts: part.is_last || self.partials.is_some(),
+        };
+        let before = large.content.clone();
+        large.content.extend(events.iter().map(|event| event.dot));
         let transaction = Transaction { id: large.transaction, events, ends: large.ends };
         let epochs = self.deltas.encode(std::mem::take(&mut large.epochs), &[]);
-        let bundle = self.bundle(vec![transaction], epochs, Some(part), large.requires.clone());
+        let mut bundle = self.bundle(vec![transaction], epochs, Some(part), large.requires.clone());
+        // Parts vary in size, so an index alone does not say what a part follows.
+        if let (From::Session { digest, .. }, Some(_)) = (&mut bundle.from, &self.partials) {
+            *digest = self.presumed.join(&before).tree_digest();
+        }
         if part.is_last {
             self.news = true;
-            self.sent(large.content, bytes, large.requires);
+            self.sent(first, large.content, load, large.requires);
         } else {
-            self.sent(Clock::new(), bytes, large.requires.clone());
+            self.sent(first, Clock::new(), load, large.requires.clone());
             self.large = Some(Large { ranges_left, next: large.next + 1, ..large });
         }
         Some(bundle)
@@ -280,6 +314,13 @@ impl Sender {
             sent.number < receipt.number || sent.number == receipt.number && receipt.outcome == Outcome::Taken
         }) {
             self.received.extend(sent.content.iter());
+            self.pace.delivered(sent.load);
+            if sent.load.left == 0
+                && self.backlog == 0
+                && (self.on_the_way.is_empty() || !self.pace.awaits(&self.received))
+            {
+                self.pace.finished();
+            }
         }
         match &receipt.outcome {
             Outcome::Taken => {}
@@ -290,10 +331,27 @@ impl Sender {
                 self.requested.extend(required);
                 // The receiver may have lacked the base of an epoch.
                 self.scope.runs_with_base = None;
+                // The receiver's parts may no longer be those of its hello.
+                self.partials.iter_mut().filter(|_| self.has_resumed).for_each(Vec::clear);
                 self.begin_at(received.clone());
             }
             Outcome::Early(_) => self.begin_at(self.received.clone()),
         }
+    }
+
+    /// Returns the approximate number of events that are ready after the last bundle.
+    pub fn backlog(&self) -> u64 {
+        self.backlog
+    }
+
+    /// Returns true if the last bundle is the first of a transfer in this connection, and that is still to be recorded.
+    pub(super) fn begins_transfer(&self) -> bool {
+        self.pace.begins()
+    }
+
+    /// Returns the change to record before the next bundle leaves.
+    pub(super) fn take_change(&mut self) -> Option<Change> {
+        self.pace.take_change()
     }
 
     /// Returns whether a bundle with events has not been answered yet.
@@ -388,11 +446,7 @@ impl Sender {
             *runs = self.deltas.runs().collect();
         }
         let after = self.presumed.join(&self.holds);
-        Query::Next { after, scope: self.scope.clone(), bytes_max: self.bundle_bytes() }
-    }
-
-    fn bundle_bytes(&self) -> u64 {
-        BUNDLE_BYTES.min(self.mine.bundle_bytes_max).min(self.theirs.bundle_bytes_max)
+        Query::Next { after, scope: self.scope.clone(), bytes_max: self.pace.bundle_bytes() }
     }
 
     fn bundle(
@@ -409,9 +463,11 @@ impl Sender {
         Bundle { site: self.mine.site, run: self.mine.run, number: self.number, from, epochs, transactions, part }
     }
 
-    fn sent(&mut self, content: Clock, bytes: u64, requires: Clock) {
+    fn sent(&mut self, first: Dot, content: Clock, load: Load, requires: Clock) {
+        self.pace.sent(first, load);
+        self.backlog = load.left;
         self.presumed.extend(content.iter());
-        self.on_the_way.push_back(Sent { number: self.number, content, bytes, requires });
+        self.on_the_way.push_back(Sent { number: self.number, content, load, requires });
     }
 }
 

@@ -10,6 +10,7 @@ use crate::session::sender::{HOLD_MS, Sender, Turn};
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::{Bundle, SignedBundle};
 use gundb_core::sync::message::{Hello, Mismatch, Receipt};
+use gundb_core::sync::transfer::Change;
 
 // Earlier name.
 pub use self::Server as Answerer;
@@ -68,6 +69,11 @@ impl Server {
         self.turn(now_ms)
     }
 
+    /// Takes the receipt of a pull whose answer is ready.
+    pub(super) fn receipt(&mut self, receipt: &Receipt, now_ms: u64) {
+        self.sender.receipt(receipt, now_ms);
+    }
+
     /// Takes a page that was read.
     pub fn read(&mut self, page: Page, now_ms: u64) -> Pulled {
         let is_large = matches!(page, Page::Large { .. } | Page::Part { .. });
@@ -76,6 +82,11 @@ impl Server {
             None => self.later(now_ms),
             some => Pulled::Answer(some),
         }
+    }
+
+    /// Returns the changes of the peer's [transfers](crate::Store::transfers) that are still to be recorded.
+    pub(super) fn take_changes(&mut self) -> Vec<Change> {
+        self.receiver.take_changes().into_iter().chain(self.sender.take_change()).collect()
     }
 
     /// The sending end.

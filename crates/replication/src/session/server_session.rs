@@ -16,7 +16,7 @@ use crate::signatures::Signer;
 use crate::{LinkConfiguration, Origin, SessionError, Store, withheld};
 use gundb_core::apply::{Refusal, Verdict};
 use gundb_core::bundle::{
-    Frame, Kind, SignedBundle, WireLimits, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
+    Bundle, Frame, Kind, SignedBundle, WireLimits, decode_receipt, decode_reports, decode_signed_bundle, encode_bundle,
     encode_hello, encode_receipt, encode_reports,
 };
 use gundb_core::sync::message::{Hello, Mismatch, Receipt, Refused};
@@ -66,6 +66,8 @@ struct OpenSession {
     theirs: Hello,
     told: SentReports,
     signer: Signer,
+    /// A bundle that was announced, for the next pull.
+    announced: Option<SignedBundle>,
 }
 
 /// The store as the receiving end of a session reads it. Nothing is read unless it is asked for, and the clock is read
@@ -151,11 +153,12 @@ impl ServerSession {
             self.origin = Origin { peer: terms.name.clone(), accept: self.configuration.accept };
         }
         let theirs = arrival.hello().clone();
-        let mine = arrival.greet(self.configuration.hello(store, now_ms).map_err(SessionError::Store)?);
-        let Hellos { mine, theirs, answer } =
-            Hellos::new(store, mine, theirs, &self.limits).map_err(SessionError::Store)?;
         // Two sites may connect under one name.
         let origin = Origin { peer: format!("{}/{}", self.origin.peer, theirs.site), ..self.origin.clone() };
+        let mine = self.configuration.session_hello(store, &origin.peer, now_ms).map_err(SessionError::Store)?;
+        let mine = arrival.greet(mine);
+        let Hellos { mine, theirs, answer } =
+            Hellos::new(store, mine, theirs, &self.limits).map_err(SessionError::Store)?;
         self.begin_as(origin, &mine, theirs)?;
         let answer =
             self.answer_hello(store, answer).map_err(SessionError::Store).and_then(|mine| Ok(arrival.answer(mine)?));
@@ -170,7 +173,9 @@ impl ServerSession {
     }
 
     /// Encodes this site's hello for the session that has just begun, with a notice if events are [withheld].
-    pub fn answer_hello<S: Store + ?Sized>(&self, store: &S, mut mine: Hello) -> Result<Vec<u8>, S::Error> {
+    pub fn answer_hello<S: Store + ?Sized>(&mut self, store: &S, mut mine: Hello) -> Result<Vec<u8>, S::Error> {
+        // On a bad line, no other call may get through.
+        self.session.iter_mut().try_for_each(|session| session.note_transfers(store))?;
         if let Some(session) = self.session.as_ref().filter(|session| withheld::notice(&session.theirs).is_some()) {
             let sender = session.server.sender();
             let query =
@@ -194,7 +199,8 @@ impl ServerSession {
         let server = Server::hello(mine, &theirs)?;
         let theirs = Hello { clock: Clock::new(), ..theirs };
         let signer = Signer::for_session(&theirs.signing);
-        self.session = Some(OpenSession { server, origin, theirs, told: SentReports::default(), signer });
+        self.session =
+            Some(OpenSession { server, origin, theirs, told: SentReports::default(), signer, announced: None });
         Ok(())
     }
 
@@ -278,6 +284,10 @@ impl ServerSession {
 }
 
 impl OpenSession {
+    fn note_transfers<S: Store + ?Sized>(&mut self, store: &S) -> Result<(), S::Error> {
+        self.server.take_changes().into_iter().try_for_each(|change| store.note_transfer(&self.origin.peer, change))
+    }
+
     fn push<S: Store + ?Sized>(
         &mut self,
         store: &S,
@@ -285,6 +295,7 @@ impl OpenSession {
         bundle: SignedBundle,
         exchanged: &mut Exchanged,
     ) -> Result<Receipt, SessionError<S::Error>> {
+        self.note_transfers(store).map_err(SessionError::Store)?;
         let local = StoreState::of(store);
         let check = self.server.push(bundle, &local);
         local.checked()?;
@@ -300,6 +311,7 @@ impl OpenSession {
                 self.server.applied(&verdicts)
             }
         };
+        self.note_transfers(store).map_err(SessionError::Store)?;
         receipt.ok_or(SessionError::NoSession)
     }
 
@@ -309,6 +321,10 @@ impl OpenSession {
         receipt: Option<&Receipt>,
         now_ms: u64,
     ) -> Result<Option<SignedBundle>, SessionError<S::Error>> {
+        if let Some(bundle) = self.announced.take() {
+            receipt.into_iter().for_each(|receipt| self.server.receipt(receipt, now_ms));
+            return Ok(Some(bundle));
+        }
         let mut pulled = self.server.pull(receipt, now_ms);
         loop {
             match pulled {
@@ -316,8 +332,24 @@ impl OpenSession {
                     let page = self.signer.read(store, &query).map_err(SessionError::Store)?;
                     pulled = self.server.read(page, now_ms);
                 }
-                Pulled::Answer(bundle) => return Ok(bundle.map(|bundle| self.signer.attach(bundle))),
+                Pulled::Answer(bundle) => return self.answer(store, bundle).map_err(SessionError::Store),
             }
         }
+    }
+
+    fn answer<S: Store + ?Sized>(
+        &mut self,
+        store: &S,
+        bundle: Option<Bundle>,
+    ) -> Result<Option<SignedBundle>, S::Error> {
+        let begins_transfer = self.server.sender().begins_transfer();
+        self.note_transfers(store)?;
+        let Some(bundle) = bundle else { return Ok(None) };
+        let bundle = SignedBundle { backlog: self.server.sender().backlog(), ..self.signer.attach(bundle) };
+        if !(begins_transfer && store.is_database() && self.theirs.transfers.is_some()) {
+            return Ok(Some(bundle));
+        }
+        // A database commits after it has sent the answer, so a break would roll the record of the transfer back.
+        Ok(Some(self.announced.insert(bundle).announcement()))
     }
 }

@@ -150,7 +150,7 @@ impl Signer {
             signatures.holes.extend(self.holes.iter().filter(|hole| !hole.is_taken() || sent.contains(&hole.anchor)));
             self.told_holes.clone_from(&self.holes);
         }
-        SignedBundle { bundle, signatures: signatures.encode() }
+        SignedBundle { bundle, signatures: signatures.encode(), backlog: 0 }
     }
 
     /// Makes the proofs for a page. [`Store::sign`] calls this.

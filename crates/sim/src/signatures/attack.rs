@@ -40,7 +40,7 @@ impl Attack {
     ];
 
     /// Alters a bundle of a relay. Returns None if the bundle gives no occasion.
-    pub fn strike(self, relay: &Site, SignedBundle { bundle, signatures }: &mut SignedBundle) -> Option<()> {
+    pub fn strike(self, relay: &Site, SignedBundle { bundle, signatures, .. }: &mut SignedBundle) -> Option<()> {
         let is_other = |transaction: &&mut Transaction| bundle.site == relay.id && transaction.id.site != relay.id;
         let transaction = bundle.transactions.iter_mut().rfind(is_other)?;
         let later = Hlc::tick(transaction.greatest_stamp(), 0)?;

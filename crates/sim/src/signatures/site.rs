@@ -8,6 +8,7 @@ use gundb_core::apply::{Problem, Refusal, Verdict};
 use gundb_core::bundle::Part;
 use gundb_core::retention::{Hole, Window};
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction};
 use gundb_replication::memory::{MemoryStore, NewEvent};
 use gundb_replication::scope::{Page, Query};
@@ -59,7 +60,6 @@ pub struct State {
     pub definers: BTreeSet<SiteId>,
     pub random: Random,
     notes: BTreeMap<String, String>,
-    parts: Vec<Delivery>,
 }
 
 impl Site {
@@ -68,8 +68,8 @@ impl Site {
         let (id, mut random) = (SiteId(Uuid::from_u128(number as u128 + 1)), Random::new(seed));
         let run = Run::new(random.between(1, 1 << 40)).expect("a run");
         let store = MemoryStore::new(Identity { site: id, run, name: name_of(id) }, &STREAMS);
-        let (secrets, blocks, evidence, alarms, definers, notes, parts) = Default::default();
-        let state = RefCell::new(State { secrets, blocks, evidence, alarms, definers, random, notes, parts });
+        let (secrets, blocks, evidence, alarms, definers, notes) = Default::default();
+        let state = RefCell::new(State { secrets, blocks, evidence, alarms, definers, random, notes });
         Site { id, store, release, keeps_parts: false, mutation: None, retention: Retention::default(), state }
     }
 
@@ -194,9 +194,13 @@ impl Store for Site {
     }
 
     fn apply(&self, origin: &Origin, mut delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
-        let mut parts = Vec::new();
+        let as_delivery = |stage: Stage| {
+            let transactions = vec![Transaction::new(stage.transaction, stage.events)];
+            let signatures = Signatures::decode(&stage.signatures);
+            Delivery { transactions, epochs: stage.epochs, signatures, ..Delivery::default() }
+        };
+        let mut parts = Vec::from_iter(self.store.complete(origin, &delivery)?.into_iter().map(as_delivery));
         if delivery.completes.take().is_some() {
-            parts = std::mem::take(&mut self.state.borrow_mut().parts);
             let last = delivery.clone();
             for mut part in parts.clone() {
                 delivery.transactions[0].events.append(&mut part.transactions[0].events);
@@ -212,12 +216,16 @@ impl Store for Site {
         }
     }
 
-    fn stage(&self, _: &Origin, stage: Stage) -> Result<(), StoreError> {
-        let (parts, signatures) = (&mut self.state.borrow_mut().parts, Signatures::decode(&stage.signatures));
-        parts.truncate(stage.index as usize);
-        let transactions = vec![Transaction::new(stage.transaction, stage.events)];
-        parts.push(Delivery { transactions, epochs: stage.epochs, signatures, ..Delivery::default() });
-        Ok(())
+    fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), StoreError> {
+        self.store.stage(origin, stage)
+    }
+
+    fn transfers(&self, peer: &str) -> Result<Option<Transfers>, StoreError> {
+        Ok(self.store.transfers(peer)?.filter(|_| !matches!(self.release, Release::Old)))
+    }
+
+    fn note_transfer(&self, peer: &str, change: transfer::Change) -> Result<(), StoreError> {
+        self.store.note_transfer(peer, change)
     }
 
     fn next_bundle_number(&self) -> Result<u64, StoreError> {

@@ -137,6 +137,7 @@ impl Site {
             abridgement: Default::default(),
             signing: Vec::new(),
             windows: Vec::new(),
+            transfers: None,
         })
     }
 

@@ -7,7 +7,7 @@
 use crate::peers::gateway::exchange::{Ended, Exchange, begin};
 use crate::peers::gateway::{Commands, Database, database_error, sentence};
 use crate::peers::state::Phase;
-use gundb_replication::session::bridge::End;
+use gundb_replication::session::bridge::{Bridge, End};
 use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link::Session;
@@ -22,6 +22,7 @@ const ANEW: Duration = Duration::from_millis(200);
 pub(super) struct BridgedPeer {
     pub(super) name: String,
     pub(super) url: GrpcTarget,
+    pub(super) bridge: Bridge,
     pub(super) database: Database,
     pub(super) commands: Commands,
     pub(super) redial: Redial,
@@ -47,7 +48,11 @@ impl BridgedPeer {
                 () = self.commands.sync_now.notified() => self.redial = Redial::now(),
             }
             let begun = Instant::now();
+            self.bridge.begin_anew(false);
             let ended = self.session(&mut database).await;
+            let resuming =
+                if let Ended::Failed(End::There, fault) = &ended { Redial::resuming(fault, begun) } else { None };
+            let has_progressed = self.bridge.has_progressed();
             let (error, is_database_lost) = match ended {
                 Ended::Anew => (None, false),
                 Ended::Failed(End::Here, fault) => (Some(database_error(&fault)), !is_answer(&fault)),
@@ -58,7 +63,9 @@ impl BridgedPeer {
                 Some(_) => self.redial.failed(begun.elapsed(), self.database.reconnect_max),
                 None => self.redial.at = Instant::now() + ANEW,
             }
+            self.redial = resuming.filter(|_| has_progressed).unwrap_or(self.redial);
             self.database.states.note(&self.name, |state| {
+                state.count_break(resuming.filter(|_| state.phase == Phase::Connected).map(|_| has_progressed));
                 (state.phase, state.synced) = (Phase::Waiting, false);
                 state.error.clone_from(&error);
             });
@@ -115,7 +122,7 @@ impl BridgedPeer {
             database: session,
             there: &mut there,
             begun,
-            limits,
+            bridge: &mut self.bridge,
             keep_alive: self.database.keep_alive,
             sync_now: &self.commands.sync_now,
         };

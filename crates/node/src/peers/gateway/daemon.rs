@@ -12,6 +12,7 @@ use crate::peers::gateway::{Commands, Database, database_error, grant};
 use crate::peers::state::States;
 use gundb_core::bundle::decode_hello;
 use gundb_replication::LinkConfiguration;
+use gundb_replication::session::bridge::Bridge;
 use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};
@@ -201,7 +202,8 @@ impl Gateway {
         let builder = std::thread::Builder::new().name(format!("gundb {}", name.chars().take(8).collect::<String>()));
         let began = if let PeerUrl::Grpc(url) = url {
             let (network, url) = (database.network.clone(), GrpcTarget { by_key: configured.key.is_some(), ..url });
-            let bridged = BridgedPeer { name, url, database, commands, redial, said };
+            let bridge = Bridge::new(database.limits).gathering(configured.gather_ms());
+            let bridged = BridgedPeer { name, url, bridge, database, commands, redial, said };
             builder.spawn(move || network.block_on(bridged.run()))
         } else {
             let courier_sync = self.courier_sync(&peer, &configured, url, session).await?;
@@ -262,5 +264,11 @@ pub(super) fn configured(peer: &ServedPeer) -> Result<Peer, String> {
     let seconds = |name: &str| options.get(name).and_then(serde_json::Value::as_u64);
     let document = serde_json::json!({ "name": peer.name, "url": peer.url, "key": options.get("key") });
     let configured: Peer = serde_json::from_value(document).map_err(|error| error.to_string())?;
-    Ok(Peer { interval: seconds("interval"), timeout: seconds("timeout"), resend: seconds("resend"), ..configured })
+    Ok(Peer {
+        gather: seconds("gather"),
+        interval: seconds("interval"),
+        timeout: seconds("timeout"),
+        resend: seconds("resend"),
+        ..configured
+    })
 }

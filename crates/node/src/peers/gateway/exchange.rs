@@ -43,7 +43,7 @@ pub(super) struct Exchange<'a> {
     pub(super) database: &'a mut link::Session,
     pub(super) there: &'a mut grpc::client::Session,
     pub(super) begun: Begun,
-    pub(super) limits: WireLimits,
+    pub(super) bridge: &'a mut Bridge,
     pub(super) keep_alive: Duration,
     pub(super) sync_now: &'a Notify,
 }
@@ -78,7 +78,7 @@ impl Exchange<'_> {
     /// Runs until something ends the session. `tell` gets the sync status: true once a complete exchange was recorded,
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
-        let Exchange { peer, database, there, begun, limits, keep_alive, sync_now } = self;
+        let Exchange { peer, database, there, begun, bridge, keep_alive, sync_now } = self;
         let Begun { mut channel, round_trip_ms, has_reports, withheld } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
@@ -95,7 +95,7 @@ impl Exchange<'_> {
         let here = converse(database, &mut here_calls, Some(keep_alive), hear(End::Here));
         let there = converse(there, &mut there_calls, Some(keep_alive), hear(End::There));
         tokio::pin!(here, there);
-        let mut bridge = if has_reports { Bridge::new(limits).with_reports() } else { Bridge::new(limits) };
+        bridge.begin_anew(has_reports);
         let mut progress = Progress::new();
         let mut noting: Option<Noting> = None;
         // Without reports, nothing else would make an idle peer give a sign of life.
@@ -191,6 +191,7 @@ impl Exchange<'_> {
                     bridge.news(End::Here);
                     bridge.news(End::There);
                     bridge.report_now();
+                    bridge.hurry();
                     (progress.is_awaited, progress.is_due) = (true, true);
                 }
                 () = sleep_until(until) => {

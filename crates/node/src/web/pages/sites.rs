@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::health::Status;
+use gundb_core::sync::transfer::NO_TRANSFER;
 use maud::{Markup, html};
 
 use crate::web::form::{address, field, filled};
@@ -13,7 +15,7 @@ use crate::web::parts::table::{Column, table};
 use crate::web::parts::{EXCLAMATION, MAGNIFIER, empty, link_button, search};
 use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
-use crate::web::text::{bytes, count, name, number};
+use crate::web::text::{bytes, count, message, name, number};
 use crate::web::viewer::Viewer;
 
 /// Maximum problems on the first page, and on a page of problems alone.
@@ -52,9 +54,13 @@ fn heading(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
 
 fn summary(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     let problems = &viewer.summary.problems;
+    // A transfer that is stuck is among the problems.
+    let transfers = viewer.overview().checks.iter().find(|finding| finding.check == "transfers");
+    let transfers = transfers.filter(|finding| finding.status == Status::Ok && finding.message != NO_TRANSFER);
     html! {
         (heading(viewer, sites))
         (figures(viewer, sites))
+        @if let Some(transfers) = transfers { p.lead { (message(&transfers.message, usize::MAX)) } }
         div.stack { @for problem in problems.iter().take(PROBLEMS_FIRST) { (viewer.problem(problem, None)) } }
         @if problems.len() > PROBLEMS_FIRST {
             p.paging {

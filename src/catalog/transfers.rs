@@ -1,0 +1,59 @@
+//! The unfinished transfers with each peer, in `gundb.transfer`.
+//!
+//! Must hold: whoever changes the parts that a peer's session has sent holds the lock of the peer's row.
+
+use super::peers::{ask, change};
+use crate::catalog::{BufferKey, count_buffered_parts, delete_buffered, delete_buffered_of, own_table};
+use crate::error::{Error, Result, state};
+use crate::pg::spi::{Mode, Row, arg};
+use gundb_core::sync::transfer::{Change, Transfers};
+
+/// Returns false before the extension is updated.
+pub fn keeps_transfers() -> Result<bool> {
+    Ok(own_table("transfer")?.is_some())
+}
+
+fn decoded(row: Row) -> Option<Transfers> {
+    Transfers::decode(row.text(1)?.as_bytes())
+}
+
+/// Returns the records of all peers.
+pub fn all_transfers() -> Result<Vec<Transfers>> {
+    let statement = "SELECT state FROM gundb.transfer ORDER BY peer";
+    ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(decoded).collect()))
+}
+
+/// Returns a peer's record, without the transactions of which somebody has deleted parts.
+pub fn transfers(peer: &str) -> Result<Transfers> {
+    let statement = "SELECT state FROM gundb.transfer WHERE peer = $1 FOR UPDATE";
+    let found = ask(|spi| Ok(spi.run(statement, &[arg::text(peer)], Mode::Latest, 0)?.first().and_then(decoded)))?;
+    let mut transfers = found.unwrap_or_default();
+    for partial in std::mem::take(&mut transfers.partials) {
+        if count_buffered_parts(&BufferKey::of(peer, partial.transaction))? == partial.parts {
+            transfers.partials.push(partial);
+        }
+    }
+    Ok(transfers)
+}
+
+/// Changes a peer's record, and deletes the parts that it no longer lists.
+pub fn change_transfers(peer: &str, what: Change, now_ms: u64) -> Result<()> {
+    const LOCK: &str = "INSERT INTO gundb.transfer AS t VALUES ($1, '{}')
+                        ON CONFLICT (peer) DO UPDATE SET state = t.state RETURNING state";
+    let found = ask(|spi| Ok(spi.run(LOCK, &[arg::text(peer)], Mode::Latest, 0)?.first().and_then(decoded)))?;
+    let mut transfers = found.unwrap_or_default();
+    let obsolete = transfers.change(what, now_ms).map_err(|why| Error::new(state::WRONG_STATE, why.to_string()))?;
+    obsolete.into_iter().try_for_each(|transaction| delete_buffered(&BufferKey::of(peer, transaction)))?;
+    let statement = match transfers.is_empty() {
+        true => "DELETE FROM gundb.transfer WHERE peer = $1",
+        false => "UPDATE gundb.transfer SET state = $2 WHERE peer = $1",
+    };
+    change(statement, &[arg::text(peer), arg::text(&transfers.encode())]).map(drop)
+}
+
+/// Deletes a peer's parts if it has no record: they are from a dump, or from an earlier release.
+pub fn delete_unlisted_parts(peer: &str) -> Result<()> {
+    const UNLISTED: &str =
+        "DELETE FROM gundb.inbox WHERE peer = $1 AND NOT EXISTS (SELECT FROM gundb.transfer t WHERE t.peer = $1)";
+    if keeps_transfers()? { change(UNLISTED, &[arg::text(peer)]).map(drop) } else { delete_buffered_of(peer) }
+}
