@@ -57,9 +57,15 @@ SELECT pg_catalog.pg_extension_config_dump('gundb.table_late', '');
 -- --------------------------------------------------------------------------------------------------------------------
 
 CREATE FUNCTION gundb.table_sequences("table" regclass) RETURNS TABLE ("column" name, sequence regclass)
-    LANGUAGE sql STABLE PARALLEL SAFE ROWS 1
+    LANGUAGE plpgsql STABLE PARALLEL SAFE ROWS 1
     SET search_path = pg_catalog, pg_temp
+    -- One plan for the session, with index lookups only: this runs for each of hundreds of tables.
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off
+    SET jit = off
 AS $$
+#variable_conflict use_column
+BEGIN
+    RETURN QUERY
     SELECT a.attname, s.seqrelid::regclass
       FROM (SELECT d.refobjsubid, d.objid FROM pg_depend d
              WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = $1 AND d.classid = d.refclassid
@@ -69,7 +75,8 @@ AS $$
              WHERE f.adrelid = $1 AND d.refclassid = 'pg_class'::regclass) u (attnum, sequence)
       JOIN pg_sequence s ON s.seqrelid = u.sequence AND s.seqincrement > 0 AND NOT s.seqcycle
       JOIN pg_attribute a ON a.attrelid = $1 AND a.attnum = u.attnum
-      JOIN pg_type t ON t.oid = a.atttypid AND t.typcategory = 'N'
+      JOIN pg_type t ON t.oid = a.atttypid AND t.typcategory = 'N';
+END
 $$;
 COMMENT ON FUNCTION gundb.table_sequences(regclass) IS
     'Returns the ascending sequences from which the numeric columns of a table take values.';

@@ -5,15 +5,24 @@
 -- ====================================================================================================================
 
 CREATE FUNCTION gundb.table_foreign_keys("table" regclass) RETURNS SETOF oid
-    LANGUAGE sql STABLE PARALLEL SAFE ROWS 2
+    LANGUAGE plpgsql STABLE PARALLEL SAFE ROWS 2
     SET search_path = pg_catalog, pg_temp
+    -- One plan for the session, with index lookups only: this runs for each of hundreds of tables.
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off
+    SET jit = off
 AS $$
+#variable_conflict use_column
+BEGIN
+    RETURN QUERY
     SELECT k.oid FROM pg_constraint k
-     WHERE k.contype = 'f' AND k.conparentid = 0 AND k.convalidated
+     -- A foreign key has triggers on both of its tables, and pg_constraint has no index for the parent.
+     WHERE k.oid = ANY (ARRAY(SELECT t.tgconstraint FROM pg_trigger t WHERE t.tgrelid = $1))
+       AND k.contype = 'f' AND k.conparentid = 0 AND k.convalidated
        AND (k.conrelid = $1 OR k.confrelid = $1 AND NOT EXISTS (
                 SELECT FROM pg_trigger t WHERE t.tgrelid = k.conrelid AND t.tgfoid = to_regproc('gundb.track')))
        AND has_table_privilege(k.conrelid, 'SELECT') AND has_table_privilege(k.confrelid, 'SELECT')
-       AND NOT row_security_active(k.confrelid)
+       AND NOT row_security_active(k.confrelid);
+END
 $$;
 COMMENT ON FUNCTION gundb.table_foreign_keys(regclass) IS
     'Part of gundb.orphans: returns the foreign keys that it checks.';

@@ -15,6 +15,10 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 140-version.sql
 
+-- replace 410-shared-tables.sql table_sequences
+
+-- replace 460-orphans.sql table_foreign_keys
+
 -- replace 420-tracked-schemas.sql track_schema
 
 -- replace 450-clashes.sql orphans_by

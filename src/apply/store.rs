@@ -12,10 +12,11 @@ use crate::state::change_log::{self, Change};
 use crate::state::deferred::DeferredWork;
 use crate::state::shared::Database;
 use crate::state::{last_writers, transaction};
+use crate::tracking::concerned::Concerned;
 use crate::{catalog, tracking, view};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
-use pgrx::{PgMemoryContexts, pg_sys};
+use pgrx::{PgMemoryContexts, };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Moves this site's clock and its stored mark past `greatest`, before events with stamps up to that are stored.
@@ -143,7 +144,7 @@ impl StoredLanes {
         // Definitions come first, since they say how tables take the other events.
         if let Some(((clock, lanes), open)) = streams.remove(&system_stream()).zip(local.stream(system_stream())) {
             begin(&open, &clock)?;
-            invalidate_definitions()?;
+            invalidate_definitions(&Concerned::read(open.stream.table, &lanes)?)?;
             transaction::defer_work(database, DeferredWork::MissingTables);
             update_views(&open, &lanes)?;
         }
@@ -164,12 +165,12 @@ impl StoredLanes {
     }
 }
 
-/// Makes all sessions reload the definitions of streams.
-fn invalidate_definitions() -> Result<()> {
-    for stream in catalog::streams()? {
-        // SAFETY: the table exists. If it is dropped meanwhile, no cache entry is left to invalidate.
-        unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };
+/// Makes all sessions reload the definitions of streams, and the declarations of their tables.
+fn invalidate_definitions(concerned: &Concerned) -> Result<()> {
+    if concerned.is_everything || !concerned.streams.is_empty() {
+        let streams = catalog::streams()?.into_iter().map(|stream| (stream.table, stream.name));
+        let tables = streams.chain(catalog::tracked_tables()?).filter(|(_, name)| concerned.has_stream(name));
+        tables.for_each(|(table, _)| crate::pg::relation::invalidate(table));
     }
-    catalog::tracked_tables()?.into_iter().for_each(|(table, _)| tracking::table::invalidate(table));
     Ok(())
 }

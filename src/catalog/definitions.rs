@@ -347,18 +347,6 @@ pub fn staged_streams(all: bool) -> Result<BTreeSet<StreamId>> {
     })
 }
 
-/// Returns whether a stream's table lacks its stamp trigger, which means that a restore is in progress. A restore
-/// creates the tables first, then loads the data and creates the triggers last, this one after all others.
-pub fn is_being_restored() -> Result<bool> {
-    spi::connect(|spi| {
-        let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_inherits i
-                                         WHERE i.inhparent = 'gundb.event'::pg_catalog.regclass
-                                           AND NOT EXISTS (SELECT FROM gundb.stream_table t WHERE t.relid = i.inhrelid))";
-        let rows = spi.run(statement, &[], Mode::Latest, 1)?;
-        Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
-    })
-}
-
 /// A stream without a table here, declared by a trusted definer.
 pub struct Declared {
     pub name: String,

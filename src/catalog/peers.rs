@@ -263,6 +263,7 @@ pub fn add_definers(sites: &[gundb_core::SiteId]) -> Result<()> {
             // SAFETY: the table was looked up in this transaction.
             unsafe { pg_sys::CacheInvalidateRelcacheByRelid(stream.table) };
         }
+        super::tracked_tables()?.into_iter().for_each(|(table, _)| crate::pg::relation::invalidate(table));
         transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
     }
     Ok(())

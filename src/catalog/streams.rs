@@ -72,6 +72,8 @@ impl core::ops::Deref for CurrentStreams {
 thread_local! {
     /// Result of [`current_streams`], with the value of `CHANGES` before it was read.
     static CURRENT: RefCell<Option<(u64, Rc<CurrentStreams>)>> = const { RefCell::new(None) };
+    /// The value of `CHANGES` before [`is_being_restored`] last found no restore.
+    static WHOLE_AT: Cell<Option<u64>> = const { Cell::new(None) };
     /// Number of changes of any table.
     static CHANGES: Cell<u64> = const { Cell::new(0) };
 }
@@ -90,7 +92,21 @@ pub fn current_streams() -> Result<Rc<CurrentStreams>> {
     Ok(all)
 }
 
-/// Invalidates the cache of [`current_streams`].
+/// Returns whether a stream's table lacks its stamp trigger, which means that a restore is in progress. A restore
+/// creates the tables first, then loads the data and creates the triggers last, this one after all others.
+pub fn is_being_restored() -> Result<bool> {
+    if has_all_invalidations()? && WHOLE_AT.get() == Some(CHANGES.get()) {
+        return Ok(false);
+    }
+    let changes = CHANGES.get();
+    let statement = "SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = 'gundb.event'::pg_catalog.regclass
+                     EXCEPT SELECT relid FROM gundb.stream_table";
+    let is_whole = spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Latest, 1)?.is_empty()))?;
+    WHOLE_AT.set(is_whole.then_some(changes));
+    Ok(!is_whole)
+}
+
+/// Invalidates the caches of [`current_streams`] and [`is_being_restored`].
 pub fn clear_stream_cache() {
     CHANGES.set(CHANGES.get() + 1);
 }

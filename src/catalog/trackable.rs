@@ -58,12 +58,14 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
         "
         SELECT c.relname::text, c.relkind::text, c.relpersistence::text, a.amname::text,
                c.relrowsecurity AND c.relforcerowsecurity,
-               EXISTS (SELECT FROM pg_catalog.pg_inherits i WHERE c.oid IN (i.inhrelid, i.inhparent)),
+               EXISTS (SELECT FROM pg_catalog.pg_inherits i WHERE i.inhrelid = $1)
+                   OR c.relhassubclass AND EXISTS (SELECT FROM pg_catalog.pg_inherits i WHERE i.inhparent = $1),
                n.nspname IN ('gundb', 'pg_catalog', 'pg_toast', 'information_schema'),
                coalesce(
                    (SELECT pg_catalog.min(pg_catalog.quote_ident(k.attname)) FROM pg_catalog.pg_attribute k, pg_catalog.pg_depend o
                      WHERE k.attrelid = c.oid AND k.attnotnull AND o.refobjid = c.oid AND o.refobjsubid = k.attnum
-                       AND o.classid = c.tableoid AND o.objid IN (SELECT seqrelid FROM pg_catalog.pg_sequence)),
+                       AND o.refclassid = c.tableoid AND o.classid = c.tableoid
+                       AND (SELECT true FROM pg_catalog.pg_sequence s WHERE s.seqrelid = o.objid)),
                    (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(k.attname), ', ' ORDER BY k.attnum)
                       FROM pg_catalog.pg_attribute k
                      WHERE k.attrelid = c.oid AND k.attnum > 0 AND NOT k.attisdropped

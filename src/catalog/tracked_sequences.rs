@@ -102,10 +102,26 @@ impl Sequence {
         Ok(self.position()? > self.bounds.last - self.increment)
     }
 
+    /// Returns the bounds with which the sequence counts in a block.
+    pub fn bounds_for(&self, block: Option<Block>) -> Block {
+        let bounds = block.map(|block| Block { last: block.last.min(self.type_max), ..block });
+        bounds.filter(|block| block.first < block.last).unwrap_or(STOPPED)
+    }
+
+    /// Returns whether a row has a key in a block that the sequence has yet to give.
+    pub fn has_rows_ahead(&self, block: Block) -> Result<bool> {
+        self.greatest_key(block)?.map_or(Ok(false), |key| self.is_behind(key, true))
+    }
+
+    fn is_behind(&self, key: i64, is_called: bool) -> Result<bool> {
+        let statement = format!("SELECT FROM {} WHERE (last_value, is_called) < ($1, $2)", self.label);
+        let args = [arg::int8(key), arg::bool(is_called)];
+        spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()))
+    }
+
     /// Makes the sequence count in a block, after the keys that rows have there. Without a block, `nextval` fails.
     pub fn confine(&self, block: Option<Block>) -> Result<()> {
-        let bounds = block.map(|block| Block { last: block.last.min(self.type_max), ..block });
-        let bounds @ Block { first, last } = bounds.filter(|block| block.first < block.last).unwrap_or(STOPPED);
+        let bounds @ Block { first, last } = self.bounds_for(block);
         if bounds != self.bounds {
             // Programs that take several keys at once use those up to the value.
             let start = (first + self.increment - 1).min(last);
@@ -129,13 +145,15 @@ impl Sequence {
     }
 
     /// Moves the sequence past the keys that rows have in a block.
-    pub fn pass_rows(&self, Block { first, last }: Block) -> Result<()> {
+    pub fn pass_rows(&self, block: Block) -> Result<()> {
+        self.greatest_key(block)?.map_or(Ok(()), |key| self.advance_to(key))
+    }
+
+    fn greatest_key(&self, Block { first, last }: Block) -> Result<Option<i64>> {
         let (column, table) = (quote_identifier(&self.column), table_label(self.table)?);
         let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
         let args = [arg::int8(first), arg::int8(last)];
-        let key =
-            spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.int8(1))))?;
-        key.map_or(Ok(()), |key| self.advance_to(key))
+        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.int8(1))))
     }
 
     /// Advances the sequence to `key`, never backwards.
@@ -150,9 +168,7 @@ impl Sequence {
     pub fn advance(&self, key: i64, is_called: bool) -> Result<()> {
         /// Maximum values to draw. For more, the other transactions are waited for.
         const DRAWS_MAX: i64 = 1_000_000;
-        let statement = format!("SELECT FROM {} WHERE (last_value, is_called) < ($1, $2)", self.label);
-        let args = [arg::int8(key), arg::bool(is_called)];
-        let is_behind = || spi::connect(|spi| Ok(!spi.run(&statement, &args, Mode::Latest, 1)?.is_empty()));
+        let is_behind = || self.is_behind(key, is_called);
         if !is_behind()? {
             return Ok(());
         }

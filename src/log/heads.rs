@@ -210,7 +210,7 @@ pub fn clock_by(deadline: Deadline, at: Visibility) -> Result<Clock> {
 
 /// Returns the clock of all events held, or None if a lock would have to be waited for.
 pub fn clock_now(at: Visibility) -> Result<Option<Clock>> {
-    Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(&catalog::streams()?)?.ok())
+    with_all(|tables| Ok(Reader::new(at, Some(Deadline::after_ms(0))).clock(tables)?.ok()))
 }
 
 /// Calls `f` with all streams.

@@ -30,14 +30,11 @@ struct Kept {
     position: u64,
     /// Changes of transactions that had not ended.
     open: Vec<(u64, Change)>,
-    /// The tables that the clock covers.
-    tables: BTreeMap<u32, Table>,
-    /// The tables of the last call. Those in `tables` are among them.
-    listed: Vec<(Oid, StreamId)>,
+    /// The tables of the last call in their order, each with its state if the clock covers it.
+    tables: Vec<(Oid, StreamId, Option<Table>)>,
 }
 
 struct Table {
-    stream: StreamId,
     version: Option<Version>,
     /// False if the table can change unnoticed, since a trigger is disabled.
     is_guarded: bool,
@@ -60,9 +57,9 @@ pub fn read<'a>(reader: &Reader, horizon: Horizon, tables: &'a [StreamTable]) ->
     let mut kept = KEPT.take().unwrap_or_default();
     let Some(moved) = kept.advance_to(now) else { return Ok(None) };
     kept.retain(tables);
-    for table in tables {
+    for (at, table) in tables.iter().enumerate() {
         let (lanes, version) = (moved.get(&table.table.to_u32()), horizon.version(table.table));
-        let known = kept.tables.get(&table.table.to_u32()).filter(|known| known.is_guarded);
+        let known = kept.tables[at].2.as_ref().filter(|known| known.is_guarded);
         let is_known = known.is_some();
         let is_same = lanes.is_none() && version.is_some() && known.is_some_and(|known| known.version == version);
         if is_same && reader.is_unlocked() {
@@ -75,10 +72,11 @@ pub fn read<'a>(reader: &Reader, horizon: Horizon, tables: &'a [StreamTable]) ->
             (false, false) => unsafe { read_all(&mut kept.clock, table.stream, scan) },
         };
         match reader.with_scan(table.table, read)? {
-            Ok(Some(((), is_guarded))) => {
-                kept.tables.insert(table.table.to_u32(), Table { stream: table.stream, version, is_guarded });
+            Ok(Some(((), is_guarded))) => kept.tables[at].2 = Some(Table { version, is_guarded }),
+            Ok(None) => {
+                kept.tables[at].2 = None;
+                kept.remove(table.stream);
             }
-            Ok(None) => kept.remove(table.table.to_u32()),
             Err(blocked) => return Ok(Some(Err((table, blocked)))),
         }
     }
@@ -116,22 +114,21 @@ impl Kept {
         Some(moved)
     }
 
-    /// Removes the tables that are not among these.
+    /// Makes these the tables, and removes the lanes of others.
     fn retain(&mut self, tables: &[StreamTable]) {
-        let listed = tables.iter().map(|table| (table.table, table.stream));
-        if listed.clone().eq(self.listed.iter().copied()) {
+        let is_same = |(new, old): (&StreamTable, &(Oid, StreamId, _))| (new.table, new.stream) == (old.0, old.1);
+        if tables.len() == self.tables.len() && tables.iter().zip(&self.tables).all(is_same) {
             return;
         }
-        self.listed = listed.collect();
-        let present: BTreeSet<_> = self.listed.iter().map(|(table, stream)| (table.to_u32(), *stream)).collect();
-        let gone = self.tables.iter().filter(|(oid, table)| !present.contains(&(**oid, table.stream)));
-        Vec::from_iter(gone.map(|(oid, _)| *oid)).into_iter().for_each(|table| self.remove(table));
+        let covered = self.tables.drain(..).filter_map(|(oid, stream, state)| Some(((oid.to_u32(), stream), state?)));
+        let mut before = BTreeMap::from_iter(covered);
+        self.tables
+            .extend(tables.iter().map(|it| (it.table, it.stream, before.remove(&(it.table.to_u32(), it.stream)))));
+        before.into_keys().for_each(|(_, stream)| self.remove(stream));
     }
 
-    fn remove(&mut self, table: u32) {
-        if let Some(table) = self.tables.remove(&table) {
-            self.clock = self.clock.restrict_to_streams(|stream| stream != table.stream);
-        }
+    fn remove(&mut self, stream: StreamId) {
+        self.clock = self.clock.restrict_to_streams(|other| other != stream);
     }
 }
 

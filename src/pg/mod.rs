@@ -12,6 +12,7 @@
 //! | `aggregate`, `generated` | states of aggregates; generated columns |
 //! | `shared_array`, `strong_locks` | arrays in shared memory; whether any table is locked against reading |
 //! | `snapshot`, `rewrite` | the transactions that a snapshot shows; tables that it is too old for |
+//! | `kept_plans` | plans that stay good while their tables grow |
 //! | `yielding` | waits for locks that make no other session the victim of a deadlock |
 //! | `memcheck` | tells valgrind of writes by other processes |
 //! | `activity` | the state of this process and of the server |
@@ -32,6 +33,7 @@ mod head_hints;
 pub mod index;
 pub mod jsonb;
 pub mod jsonb_builder;
+mod kept_plans;
 pub mod limit;
 pub mod memcheck;
 pub mod planner;

@@ -7,7 +7,7 @@
 //!
 //! Unsafe: the hook, query trees, catalog caches.
 
-use crate::pg::boundary;
+use crate::pg::{boundary, kept_plans};
 use core::ffi::{c_char, c_int, c_void};
 use pgrx::pg_sys::{self, Datum, Node, NodeTag, Oid, ParamListInfo, PlannedStmt, Query};
 
@@ -34,6 +34,7 @@ static mut PREVIOUS: pg_sys::planner_hook_type = None;
 
 /// Installs the hook.
 pub fn register() {
+    kept_plans::register();
     // SAFETY: called from _PG_init.
     unsafe {
         PREVIOUS = pg_sys::planner_hook;
@@ -51,10 +52,12 @@ unsafe extern "C-unwind" fn plan(
     unsafe {
         let mut calls_setval = false;
         visit(query.cast(), (&raw mut calls_setval).cast());
+        kept_plans::set_options(options);
         let planned = match PREVIOUS {
             Some(previous) => previous(query, text, options, args),
             None => standard_planner(query, text, options, args),
         };
+        kept_plans::set_options(0);
         (*planned).dependsOnRole |= calls_setval;
         planned
     }

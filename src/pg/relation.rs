@@ -128,3 +128,17 @@ pub fn may_bypass_executor(table: Oid, privilege: u32) -> bool {
             && pg_sys::pg_class_aclcheck(table, user, privilege as pg_sys::AclMode) == pg_sys::AclResult::ACLCHECK_OK
     }
 }
+
+/// Makes all sessions drop what they have cached of a table, this one at once.
+pub fn invalidate(table: Oid) {
+    // SAFETY: a tuple of pg_class, released after use. The table may have been dropped.
+    unsafe {
+        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
+        if !tuple.is_null() {
+            pg_sys::CacheInvalidateRelcacheByTuple(tuple);
+            pg_sys::ReleaseSysCache(tuple);
+        }
+        pg_sys::GetCurrentCommandId(true);
+        pg_sys::CommandCounterIncrement();
+    }
+}

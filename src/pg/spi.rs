@@ -259,7 +259,8 @@ impl Spi {
         // SAFETY: `count` types; both pointers outlive the call.
         let plan = try_pg(|| unsafe {
             // Our statements are lookups and small scans, for which custom plans never pay.
-            let plan = SPI_prepare_cursor(source, count, types, pg_sys::CURSOR_OPT_GENERIC_PLAN as c_int);
+            let options = pg_sys::CURSOR_OPT_GENERIC_PLAN as c_int | super::kept_plans::OPTION;
+            let plan = SPI_prepare_cursor(source, count, types, options);
             if keep && !plan.is_null() {
                 SPI_keepplan(plan);
             }

@@ -73,10 +73,8 @@ pub fn is_taken(name: &str) -> Result<bool> {
     let left = catalog::left_streams()?;
     let peers = catalog::peers()?.into_iter().filter(|peer| !peer.is_paused).map(|peer| peer.pull);
     let grants = catalog::grants()?.into_iter().map(|(_, grant)| grant.push);
-    for patterns in peers.chain(grants) {
-        if accepted(&patterns, &left)?.matches(name) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+    let takes = |is_taken, patterns: Vec<String>| Result::Ok(is_taken || accepted(&patterns, &left)?.matches(name));
+    let invited = || super::keyring::read(gundb_trust::pushed_by_invited);
+    Ok(peers.chain(grants).try_fold(false, takes)?
+        || catalog::keeps_keys()? && invited()?.into_iter().try_fold(false, takes)?)
 }

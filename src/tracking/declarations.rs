@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-const TABLE_CONFIGURED: &str = "TableConfigured";
-const TABLE_RENAMED: &str = "TableRenamed";
+pub(super) const TABLE_CONFIGURED: &str = "TableConfigured";
+pub(super) const TABLE_RENAMED: &str = "TableRenamed";
 
 /// Columns that do not show the last write, by their properties, and the way in which clashes end.
 #[derive(Serialize, Deserialize, Clone, Default, PartialEq, Eq)]

@@ -11,14 +11,16 @@ use crate::pg::{advisory, random, spi};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
 use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger, Situation};
+use pgrx::pg_sys::Oid;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
-const CLAIMED: &str = "KeysClaimed";
-const REQUESTED: &str = "KeysRequested";
-const GIVEN: &str = "KeysGiven";
-const SPENT: &str = "KeysSpent";
+pub(super) const CLAIMED: &str = "KeysClaimed";
+pub(super) const REQUESTED: &str = "KeysRequested";
+pub(super) const GIVEN: &str = "KeysGiven";
+pub(super) const SPENT: &str = "KeysSpent";
 
 /// Namespace of the locks on ledgers.
 const LEDGERS: &str = "gundb keys";
@@ -49,32 +51,65 @@ struct Keys {
 
 /// The occasion on which a table's keys are maintained.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Turn {
+pub enum Turn<'a> {
     /// Somebody tracks the table, and so says that this site may take the keys of a sequence that nobody has taken.
     Tracking,
     /// A statement may have changed the table's sequences.
     Migration,
     /// The worker's round. It gives no keys while the site may lack entries of its own, as after a restore.
-    Worker { may_give: bool },
+    /// `sites` are those that track any table.
+    Worker { may_give: bool, sites: &'a [SiteId] },
 }
 
-/// Asks for keys, gives some, and moves on to the next block, as necessary. Returns true if it should be called again
-/// although nothing happens.
-pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<bool> {
-    let may_give = turn == Turn::Worker { may_give: true };
+/// The sequences of a table with their ledgers, as [`maintain`] has left them.
+#[derive(Default)]
+pub struct Maintained {
+    /// True if they need another turn although nothing happens.
+    pub is_waiting: bool,
+    all: Vec<Keys>,
+}
+
+impl Maintained {
+    /// Returns whether new entries in these ledgers matter. A sequence without keys may get them under any name.
+    pub fn depends_on(&self, ledgers: &BTreeSet<String>) -> bool {
+        self.all.iter().any(|keys| ledgers.contains(&keys.name) || keys.ledger.claimed() == 0)
+    }
+
+    /// Returns true if new rows leave nothing for [`maintain`] to do. Neither the table nor a ledger may have changed.
+    pub fn still_holds(&self, table: Oid) -> Result<bool> {
+        let holds = |Keys { sequence, ledger, .. }: &Keys| {
+            let site = run::site()?;
+            if !ledger.is_shared(site) {
+                return Ok(true);
+            }
+            let position = sequence.position()?;
+            let situation = Situation { site, position, members: &[], may_give: false, now_ms: run::now_ms() };
+            let ahead =
+                Block { first: position, last: position.saturating_add(ledger.block_keys()).min(sequence.bounds.last) };
+            Ok(ledger.next_entry(&situation).is_none()
+                && sequence.bounds_for(ledger.current(site, position)) == sequence.bounds
+                && !(sequence.is_indexed && sequence.has_rows_ahead(ahead)?))
+        };
+        self.all.iter().try_fold(true, |all, keys| Ok(all && spi::as_table_owner(table, || holds(keys))?))
+    }
+}
+
+/// Asks for keys, gives some, and moves on to the next block, as necessary.
+pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<Maintained> {
+    let (may_give, sites) =
+        if let Turn::Worker { may_give, sites } = turn { (may_give, sites) } else { (false, &[][..]) };
+    let members = Vec::from_iter(sites.iter().copied().filter(|member| !tracked.declarations.is_apart(member)));
     let (site, mut is_waiting) = (run::site()?, false);
     // A copy with a new identity counts on as it is until it gets a peer.
     if tracked.declarations.lineage.origin_of(&site).is_none() && !catalog::has_peered()? {
-        return Ok(false);
+        return Ok(Maintained::default());
     }
-    for_each(tracked, |keys| {
+    let all = for_each(tracked, |keys| {
         // All sites run the migration that adds a sequence, and only one can have its keys.
         if keys.ledger.claimed() == 0 && turn != Turn::Tracking && tracked.declarations.origin != Some(site) {
             return keys.sequence.confine(None);
         }
         keys.claim(site)?;
-        let mut members = catalog::tracking_sites()?;
-        members.retain(|member| !tracked.declarations.is_apart(member));
         if keys.ledger.is_shared(site) && keys.sequence.is_indexed {
             // Rows that a site brought along, or that came back after a restore.
             let first = keys.sequence.position()?;
@@ -93,7 +128,7 @@ pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<bool> {
         }
         Ok(())
     })?;
-    Ok(is_waiting)
+    Ok(Maintained { is_waiting, all })
 }
 
 /// Locks the ledgers of a table's sequences if they are free. A transaction that has one may go on to lock the table,
@@ -114,6 +149,7 @@ pub fn release(tracked: &Tracked) -> Result<()> {
             if sequence.is_owned && ledger.is_shared(site) { sequence.release() } else { Ok(()) }
         },
     )
+    .map(drop)
 }
 
 /// Returns whether a table has a sequence whose keys other sites may have got from this one.
@@ -135,12 +171,14 @@ pub fn skip_ahead(tracked: &Tracked) -> Result<()> {
         let distance = (least + more).min(sequence.bounds.last.saturating_sub(position) / 2);
         if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
     })
+    .map(drop)
 }
 
-/// Runs `f` for each sequence of a table, as the table's owner.
-fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Result<()> {
+/// Runs `f` for each sequence of a table, as the table's owner. Returns them.
+fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Result<Vec<Keys>> {
+    let mut all = Vec::new();
     if tracked.declarations.origin.is_none() {
-        return Ok(());
+        return Ok(all);
     }
     spi::as_table_owner(tracked.table, || {
         for sequence in catalog::sequences_of(tracked.table)? {
@@ -149,9 +187,11 @@ fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Re
             }
             let (name, origin) = ledger_of(&sequence)?;
             advisory::lock_name(LEDGERS, &name)?;
-            f(&mut Keys { ledger: read(&name, origin)?, sequence, name, origin })?;
+            let mut keys = Keys { ledger: read(&name, origin)?, sequence, name, origin };
+            f(&mut keys)?;
+            all.push(keys);
         }
-        Ok(())
+        Ok(all)
     })
 }
 

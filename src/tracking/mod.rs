@@ -14,6 +14,7 @@
 //! | `versions`, `rows` | versions of rows; all rows of a table |
 //! | `content`, `told`, `pinned` | the text of values and keys, from rows and events; the settings behind it |
 //! | `conversion` | the text of an event, read by another type than printed it |
+//! | `concerned` | the tables that new definitions concern |
 //! | `events`, `histories`, `recent` | events on their way into the stream; events read by key; only the last ones |
 //! | `merge` | events, written into the table |
 //! | `declare`, `refusal` | SQL functions that start and stop tracking; what they refuse |
@@ -45,6 +46,7 @@ mod clashes;
 mod column;
 pub mod commit;
 mod commit_trigger;
+pub mod concerned;
 mod conflicts;
 mod constraints;
 mod content;

@@ -162,23 +162,19 @@ unsafe extern "C-unwind" fn relation_changed(_arg: pg_sys::Datum, relation: Oid)
     });
 }
 
-/// Makes this session read the declarations of all tables again.
-pub fn clear_cache() {
-    KNOWN.with_borrow_mut(BTreeMap::clear);
+/// Makes this session read the declarations of these streams' tables again.
+pub fn clear_cache(is_concerned: impl Fn(&str) -> bool) {
+    KNOWN.with_borrow_mut(|known| known.retain(|_, tracked| !is_concerned(&tracked.stream)));
+}
+
+/// Returns whether a table has not changed since it was read.
+pub fn is_current(tracked: &Rc<Tracked>) -> bool {
+    KNOWN.with_borrow(|known| known.get(&tracked.table.to_u32()).is_some_and(|current| Rc::ptr_eq(current, tracked)))
 }
 
 /// Makes all sessions read a table's declarations again, this one at once.
 pub fn invalidate(table: Oid) {
-    // SAFETY: a tuple of pg_class, released after use. The table may have been dropped.
-    unsafe {
-        let tuple = pg_sys::SearchSysCache1(pg_sys::SysCacheIdentifier::RELOID as i32, table.into());
-        if !tuple.is_null() {
-            pg_sys::CacheInvalidateRelcacheByTuple(tuple);
-            pg_sys::ReleaseSysCache(tuple);
-        }
-        pg_sys::GetCurrentCommandId(true);
-        pg_sys::CommandCounterIncrement();
-    }
+    crate::pg::relation::invalidate(table);
 }
 
 /// Returns the table that a stream has the events of, if there is one. Takes no lock on it.

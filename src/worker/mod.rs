@@ -204,6 +204,7 @@ fn work(mine: &Database) -> Result<bool> {
             // SAFETY: a condition variable in shared memory.
             unsafe { pg_sys::ConditionVariableBroadcast(mine.waiters()) };
             if is_anew {
+                key_blocks.look_anew();
                 peers.look_anew();
                 peers.news_here(None)?;
             } else if !streams.is_empty() {

@@ -4,20 +4,31 @@
 
 use crate::catalog;
 use crate::error::{Result, state};
+use crate::log::heads;
 use crate::pg::attempt::LockTimeout;
+use crate::pg::attempt::if_possible;
+use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
 use crate::state::place::{Standing, standing};
+use crate::tracking::concerned::Concerned;
+use crate::tracking::table::Tracked;
 use crate::tracking::upkeep::{self, Left, Rewrite};
 use crate::tracking::{keys, merge, restored, table};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 /// Interval at which the sequences of tables with new events are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// Time after which the worker turns to its peers before it goes on with the next table.
+const STEP_MAX: Duration = Duration::from_millis(5);
+/// Maximum tables whose sequences are looked at in one transaction, since each takes locks.
+const TABLES_AT_ONCE: usize = 32;
 
 /// Tries the late rows that are due. Returns whether any are left.
 pub fn retry_late_rows() -> Result<bool> {
@@ -27,13 +38,25 @@ pub fn retry_late_rows() -> Result<bool> {
     Ok(!transaction(catalog::late_tables)?.is_empty())
 }
 
+/// A table and its sequences, as its last check has left them.
+type Settled = (Rc<Tracked>, keys::Maintained);
+
 /// Schedule for the upkeep of tables and their sequences.
 #[derive(Default)]
 pub struct KeyBlocks {
-    /// Streams with events since their last check. The system stream stands for all.
+    /// Streams with events since their last check.
     streams: BTreeSet<String>,
     due: Option<Instant>,
     peers_generation: u32,
+    /// The tables that are left of the present round, with their streams.
+    round: Vec<(Oid, String)>,
+    /// Whether this site may give keys; None while it is alone, and its sequences are not touched.
+    may_give: Option<bool>,
+    /// The definitions that have been read, and the sites that track tables by them.
+    definitions: Clock,
+    sites: Vec<SiteId>,
+    /// Tables for which nothing was left to do, by stream. Only their sequences can change that without a definition.
+    settled: BTreeMap<String, Settled>,
     /// The tables of a restored database whose sequences have skipped ahead.
     skipped: Vec<Oid>,
     /// Rewrites that are under way, by stream.
@@ -44,81 +67,154 @@ impl KeyBlocks {
     pub fn news(&mut self, now: Instant, streams: &[String]) {
         self.streams.extend(streams.iter().cloned());
         if streams.iter().any(|name| name == SYSTEM_STREAM) {
-            // A commit wakes the worker before it tells other sessions what it has invalidated.
-            table::clear_cache();
-            self.due = Some(now);
+            self.due_at(now);
         } else if !streams.is_empty() {
-            self.due.get_or_insert(now + CHECK_EVERY);
+            self.due_at(now + CHECK_EVERY);
         }
+    }
+
+    /// Makes the next round check all tables.
+    pub fn look_anew(&mut self) {
+        self.definitions = Clock::new();
+        self.news(Instant::now(), &[SYSTEM_STREAM.to_owned()]);
+    }
+
+    fn due_at(&mut self, at: Instant) {
+        self.due = Some(self.due.map_or(at, |due| due.min(at)));
     }
 
     /// Checks the sequences that are due. Returns the time until the next check.
     pub fn run_due(&mut self, peers_generation: u32) -> Result<Option<Duration>> {
         if core::mem::replace(&mut self.peers_generation, peers_generation) != peers_generation {
-            self.news(Instant::now(), &[SYSTEM_STREAM.to_owned()]);
+            self.look_anew();
         }
-        if self.due.is_some_and(|due| due <= Instant::now()) {
-            let begun = Instant::now();
-            // A rewrite takes half of the worker's time.
-            let pause = if self.check()? { begun.elapsed() } else { CHECK_EVERY };
-            self.due = (!self.streams.is_empty()).then(|| Instant::now() + pause);
+        let begun = Instant::now();
+        if self.due.take_if(|due| self.round.is_empty() && *due <= begun).is_some() {
+            match for_table(Oid::INVALID, || self.begin_round())? {
+                Some(true) => self.streams.clear(),
+                _ => self.due_at(begun + CHECK_EVERY),
+            }
+            self.leave_out_settled()?;
         }
-        Ok(self.due.map(|due| due.saturating_duration_since(Instant::now())))
+        let begun = Instant::now();
+        while let Some((table, stream)) = self.round.pop_if(|_| begun.elapsed() < STEP_MAX) {
+            self.check(table, stream)?;
+        }
+        let next = if self.round.is_empty() { self.due } else { Some(begun) };
+        Ok(next.map(|next| next.saturating_duration_since(Instant::now())))
     }
 
-    /// Returns true if a rewrite can go on at once.
-    fn check(&mut self) -> Result<bool> {
-        let concerned = for_table(Oid::INVALID, || {
-            let mut tables = catalog::tracked_tables()?;
-            tables.retain(|(_, stream)| self.streams.contains(stream) || self.streams.contains(SYSTEM_STREAM));
-            if tables.is_empty() {
-                return Ok(Some((tables, None)));
-            }
-            if catalog::is_being_restored()? {
-                return Ok(None);
-            }
-            if !catalog::has_peered()? && catalog::tracking_sites()?.len() < 2 {
-                return Ok(Some((tables, None)));
-            }
-            let is_settled = standing()? == Standing::Settled;
-            if !is_settled {
-                restored::skip_keys(&mut self.skipped, LockTimeout::Short)?;
-            }
-            Ok(Some((tables, Some(is_settled))))
-        })?;
-        let Some((tables, may_give)) = concerned.flatten() else { return Ok(false) };
-        self.streams.clear();
-        let mut is_rewriting = false;
-        for (table, stream) in tables {
-            let rewrite = self.rewrites.get(&stream).cloned().unwrap_or_default();
-            match for_table(table, || reporting(table, || maintain(table, rewrite, may_give)))?.flatten() {
-                Some(Left::Nothing) => drop(self.rewrites.remove(&stream)),
-                Some(Left::Rewrite(rest)) => {
-                    is_rewriting = true;
-                    self.rewrites.insert(stream.clone(), rest);
-                    self.streams.insert(stream);
-                }
-                Some(Left::Waiting) | None => drop(self.streams.insert(stream)),
+    /// Lists the tables to check. Returns false during a restore.
+    fn begin_round(&mut self) -> Result<bool> {
+        let mut tables = Vec::new();
+        if self.streams.contains(SYSTEM_STREAM) {
+            self.read_definitions()?;
+            tables = catalog::tracked_tables()?;
+            tables.retain(|(_, stream)| self.streams.contains(stream) || !self.settled.contains_key(stream));
+        } else {
+            for stream in &self.streams {
+                tables.extend(table::of_stream(stream)?.map(|table| (table, stream.clone())));
             }
         }
-        Ok(is_rewriting)
+        if tables.is_empty() || catalog::is_being_restored()? {
+            return Ok(tables.is_empty());
+        }
+        let is_alone = !catalog::has_peered()? && self.sites.len() < 2;
+        let may_give = if is_alone { None } else { Some(standing()? == Standing::Settled) };
+        if may_give == Some(false) {
+            restored::skip_keys(&mut self.skipped, LockTimeout::Short)?;
+        }
+        if core::mem::replace(&mut self.may_give, may_give) != may_give {
+            self.settled.clear();
+        }
+        self.round = tables.into_iter().rev().collect();
+        Ok(true)
+    }
+
+    /// Takes the tables that new definitions concern off the settled ones.
+    fn read_definitions(&mut self) -> Result<()> {
+        let Some(system) = catalog::system_table()? else { return Ok(()) };
+        let stream = catalog::StreamTable { name: SYSTEM_STREAM.to_owned(), stream: system_stream(), table: system };
+        let held = heads::clock(Some(&stream), Visibility::Snapshot)?;
+        let mut concerned = Concerned { is_everything: true, ..Concerned::default() };
+        if !self.definitions.is_empty() && self.definitions <= held {
+            let new = held.difference(&self.definitions);
+            let lanes =
+                new.iter().map(|dot| (dot.site, dot.lane, self.definitions.get(dot.site, dot.stream, dot.lane)));
+            concerned = Concerned::read(system, &Vec::from_iter(lanes))?;
+        }
+        if concerned.is_everything || !concerned.streams.is_empty() {
+            // A new site gets keys of every sequence.
+            concerned.is_everything |= core::mem::replace(&mut self.sites, catalog::tracking_sites()?) != self.sites;
+        }
+        // A commit wakes the worker before it tells other sessions what it has invalidated.
+        table::clear_cache(|stream| concerned.has_stream(stream));
+        self.settled.retain(|stream, (_, keys)| !concerned.has_stream(stream) && !keys.depends_on(&concerned.ledgers));
+        self.definitions = held;
+        Ok(())
+    }
+
+    /// Takes the settled tables out of the round whose sequences need nothing.
+    fn leave_out_settled(&mut self) -> Result<()> {
+        let settled = Vec::from_iter(self.round.extract_if(.., |(_, stream)| self.settled.contains_key(stream)));
+        for some in settled.chunks(TABLES_AT_ONCE) {
+            let holds = |(table, stream): &(Oid, String)| {
+                let (tracked, keys) = &self.settled[stream];
+                Ok(try_lock(*table)
+                    && tracked.table == *table
+                    && table::is_current(tracked)
+                    && keys.still_holds(*table)?)
+            };
+            let all = || if_possible(|| some.iter().map(holds).collect::<Result<Vec<_>>>());
+            let mut verdicts = chore("look at the sequences of tracked tables", all)?.unwrap_or_default().into_iter();
+            self.round.extend(some.iter().filter(|_| verdicts.next() != Some(true)).cloned());
+        }
+        Ok(())
+    }
+
+    fn check(&mut self, table: Oid, stream: String) -> Result<()> {
+        let begun = Instant::now();
+        let rewrite = self.rewrites.get(&stream).cloned().unwrap_or_default();
+        let turn = self.may_give.map(|may_give| keys::Turn::Worker { may_give, sites: &self.sites });
+        self.settled.remove(&stream);
+        let pause = match for_table(table, || reporting(table, || maintain(table, rewrite, turn)))?.flatten() {
+            Some((Left::Nothing, settled)) => {
+                self.rewrites.remove(&stream);
+                self.settled.extend(settled.map(|settled| (stream, settled)));
+                return Ok(());
+            }
+            Some((Left::Rewrite(rest), _)) => {
+                self.rewrites.insert(stream.clone(), rest);
+                // A rewrite takes half of the worker's time.
+                begun.elapsed()
+            }
+            Some((Left::Waiting, _)) | None => CHECK_EVERY,
+        };
+        self.streams.insert(stream);
+        self.due_at(Instant::now() + pause);
+        Ok(())
     }
 }
 
-/// Takes a step in the upkeep of a table, and looks after its keys unless `may_give` is None.
-fn maintain(table: Oid, rewrite: Rewrite, may_give: Option<bool>) -> Result<Left> {
+fn try_lock(table: Oid) -> bool {
     // SAFETY: conditional, so it never waits.
-    if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
-        return Ok(Left::Waiting);
+    unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) }
+}
+
+/// Takes a step in the upkeep of a table, and looks after its keys if they have a turn.
+fn maintain(table: Oid, rewrite: Rewrite, turn: Option<keys::Turn>) -> Result<(Left, Option<Settled>)> {
+    if !try_lock(table) {
+        return Ok((Left::Waiting, None));
     }
-    let Some(tracked) = table::find(table)? else { return Ok(Left::Nothing) };
-    let are_keys_waiting = match may_give {
-        Some(may_give) => !keys::try_lock(&tracked)? || keys::maintain(&tracked, keys::Turn::Worker { may_give })?,
-        None => false,
+    let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
+    let keys = match turn {
+        Some(turn) => keys::try_lock(&tracked)?.then(|| keys::maintain(&tracked, turn)).transpose()?,
+        None => Some(keys::Maintained::default()),
     };
-    Ok(match upkeep::step(&tracked, rewrite)? {
-        Left::Nothing if are_keys_waiting => Left::Waiting,
-        left => left,
+    Ok(match (upkeep::step(&tracked, rewrite)?, keys.filter(|keys| !keys.is_waiting)) {
+        (Left::Nothing, None) => (Left::Waiting, None),
+        // Any event may let a blank copy join.
+        (left, keys) => (left, keys.filter(|_| !tracked.is_blank()).map(|keys| (tracked, keys))),
     })
 }
 

@@ -1,5 +1,7 @@
 //! The facts about other sites that forgetting takes from their keys.
 
+use std::collections::BTreeSet;
+
 use gundb_core::SiteId;
 use gundb_core::members::KnownSites;
 
@@ -25,4 +27,11 @@ pub fn has_answered<K: Keyring>(keyring: &K, peer: &str, expected: Option<Expect
         expected.is_none_or(|expected| register.all_keys().any(|(owner, key)| owner == site && expected.matches(&key)))
     };
     Ok(register.admitted_as(peer).into_iter().chain(site_of_peer(keyring, peer)?).any(fits))
+}
+
+/// Returns the patterns of the streams that each site may send which this one has invited, and has not revoked.
+pub fn pushed_by_invited<K: Keyring>(keyring: &K) -> Result<BTreeSet<Vec<String>>, K::Error> {
+    let register = Register::read(keyring)?;
+    let sites = register.admitted().map(|admission| admission.data.site).filter(|site| !register.is_revoked(*site));
+    Ok(sites.filter_map(|site| Some(register.terms_of(site)?.push.clone())).collect())
 }

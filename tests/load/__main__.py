@@ -1,0 +1,50 @@
+"""Bad lines, busy rows, old rows and many tables, on real servers."""
+
+import argparse
+import sys
+from pathlib import Path
+
+from load import bulk, lines, locks, rows, tables, tpcb
+from load.bench import Bench, Scenario
+
+TESTS: dict[str, Scenario] = {
+    "lines": lines.breaking,
+    "standstill": lines.standstill,
+    "gather": lines.gathering,
+    "locks": locks.busy_rows,
+    "whole": tpcb.whole_transactions,
+    "rows": rows.old_and_large,
+    "plans": tables.kept_plans,
+    "migration": tables.one_migration,
+}
+BENCHMARKS: dict[str, Scenario] = {
+    "tpcb": tpcb.beside_rivals,
+    "tables": tables.many,
+    "chores": tables.chores,
+    "catchup": bulk.catching_up,
+    "appends": bulk.many_streams,
+    "memory": bulk.memory,
+}
+
+
+def main() -> int:
+    scenarios = TESTS | BENCHMARKS
+    parser = argparse.ArgumentParser("tests/load.sh", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="SCENARIO", help=", ".join(scenarios))
+    parser.add_argument("--full", action="store_true", help="run at full size, and only print missed targets")
+    parser.add_argument("--home", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--program", type=Path, required=True, help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    if unknown := set(arguments.names).difference(scenarios):
+        parser.error(f"unknown scenario: {', '.join(sorted(unknown))}")
+    bench = Bench(arguments.home, arguments.program.resolve(), arguments.full)
+    missed = 0
+    print("| | figure | target | |\n|---|--:|--:|---|")
+    for name in arguments.names or (scenarios if arguments.full else TESTS):
+        for figure in scenarios[name](bench):
+            print(figure, flush=True)
+            missed += not figure.is_met
+    return 1 if missed and not arguments.full else 0
+
+
+sys.exit(main())

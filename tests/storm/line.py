@@ -1,0 +1,51 @@
+"""A line that ends each connection after so many bytes, counted in both directions."""
+
+import contextlib
+import select
+import socket
+import threading
+from pathlib import Path
+
+
+class Line:
+    def __init__(self, to: Path | int, limit: int | None = None) -> None:
+        """Leads from a free port of loopback to a Unix socket, or to another port."""
+        self.to = to
+        self.limit = limit
+        self.connections = 0
+        self.bytes = 0
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port: int = self.listener.getsockname()[1]
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.carry, args=[self.listener.accept()[0]], daemon=True).start()
+
+    def carry(self, near: socket.socket) -> None:
+        self.connections += 1
+        carried = 0
+        family = socket.AF_UNIX if isinstance(self.to, Path) else socket.AF_INET
+        with contextlib.suppress(OSError), near, socket.socket(family) as far:
+            far.connect(str(self.to) if isinstance(self.to, Path) else ("127.0.0.1", self.to))
+            for end in (near, far) if family == socket.AF_INET else (near,):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            waiting = {near: b"", far: b""}
+            while (room := min(self.limit - carried, 1 << 16) if self.limit else 1 << 16) > 0:
+                # An end that does not read must not keep the other direction from flowing.
+                sources = [one for one, other in ((near, far), (far, near)) if not waiting[other]]
+                readable, writable, _ = select.select(sources, [end for end in waiting if waiting[end]], [])
+                for end in writable[:1]:
+                    sent = end.send(waiting[end][:room], socket.MSG_DONTWAIT)
+                    waiting[end] = waiting[end][sent:]
+                    carried += sent
+                    self.bytes += sent
+                for end in readable:
+                    if not (data := end.recv(room)):
+                        return
+                    waiting[far if end is near else near] = data
+
+    def close(self) -> None:
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
