@@ -116,7 +116,7 @@ test: setup ## Every tier of tests, with the minutes of each
 
 # These often wait for servers, so two run on each core, the longest first.
 test-use:
-	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-lifecycle test-docs test-python test-storm test-demo test-console-short
+	@MAKEFLAGS= $(MAKE) --no-print-directory --keep-going --jobs="$$(($$(nproc) * 2))" test-lifecycle test-docs test-python test-storm test-load test-demo test-console-short
 
 test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	@if command -v cargo-nextest >/dev/null; then \
@@ -176,6 +176,11 @@ test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together ha
 	@JOBS=1 tests/storm.sh --seeds 1-3,16,18,22,90,226,335 --shrink 20
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
 	@JOBS=2 tests/storm.sh production --seeds 1-4
+
+.PHONY: test-load
+test-load: extension-15 ## Lines that break, busy rows, old rows, many tables: small, and judged by counts (TESTS=… for some)
+	@$(PROGRAM)
+	@tests/load.sh $(TESTS)
 
 test-sql: $(VERSIONS:%=test-sql-%) ## SQL regression and isolation specs on each version (TESTS='types catalog' for some)
 
@@ -306,7 +311,7 @@ extensions: $(VERSIONS:%=extension-%)
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config test
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet, rest
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet, rest
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -336,6 +341,12 @@ bench-replication: setup ## Two sites beside PostgreSQL's logical replication (R
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/replication.sh $(ROWS)
+
+.PHONY: bench-tpcb
+bench-tpcb: setup ## pgbench at two sites, beside pglogical, logical replication and a plain server
+	@tests/setup.sh bench
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@tests/load.sh --full tpcb whole
 
 bench-edge: ## The edge node: its store beside bare redb, and the binary: size, start, idling, catching up
 	@benches/edge.sh
@@ -374,10 +385,11 @@ bench-console: setup binary ## The console's first page with 300 peers and 1,000
 compare-tables: extension-18 ## What two sites show after clashing writes: a tracked table beside logical replication in both directions
 	@benches/clashes.sh
 
-bench-growth: setup ## How cost grows with events, streams, lanes, clocks and sites, as curves (hours; GROWTH_QUICK=1 minutes)
+bench-growth: setup program ## How cost grows with events, streams, sites, tables, the age of rows and breaks of the line (hours; GROWTH_QUICK=1 less; ROWS=… for some of tests/load.sh)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
-	@benches/growth.sh
+	@$(if $(ROWS),,benches/growth.sh)
+	@tests/load.sh --full $(or $(ROWS),lines gather rows tables chores catchup appends memory)
 
 .PHONY: bench-fleet
 bench-fleet: setup ## What a hub's large clock costs: a delivery, a reconnection, and 300 devices (ten minutes)

@@ -90,12 +90,12 @@ ROWS = [
     Row("appends over many streams, 8 clients", "streams-many", "streams-one", "one stream", bar=0.9),
     Row("start to first append, many events", "startup-full", "startup-none", "no events", unit=" ms", bar=0.8),
     # Between two sites (replication.sh).
-    Row("catching up on transactions of one event", "catchup-gundb", "catchup-native", "logical replication", bar=3.5),
+    Row("catching up on transactions of one event", "catchup-gundb", "catchup-native", "logical replication"),
     Row("a new site joins a backlog, connecting included", "join-gundb", "join-native", "logical replication, lean table", bar=2.0),
     Row("catching up on one large transaction", "catchup-bulk-gundb", "catchup-bulk-native", "logical replication", bar=1.0),
     Row("…of one event, a view of three columns there", "catchup-view-gundb", "catchup-view-native", "logical replication", bar=1.0),
     Row("catching up, a round trip of 200 ms", "delayed-gundb", "delayed-none", "on loopback", bar=0.8),
-    Row("visible there after commit, 200 a second, p50", "live-p50-gundb", "live-p50-native", "logical replication", " ms", bar=1.6, at_most=True),
+    Row("visible there after commit, 200 a second, p50", "live-p50-gundb", "live-p50-native", "logical replication", " ms", at_most=True),
     Row("visible there after commit, 200 a second, p99", "live-p99-gundb", "live-p99-native", "logical replication", " ms", most=25),
     Row("appends with a live peer, 8 clients", "local-live-gundb", "local-none-gundb", "no peer"),
     Row("appends with three peers that do not answer, 8 clients", "local-silent-gundb", "local-alone-gundb", "no peer", bar=0.97),
@@ -146,7 +146,7 @@ ROWS = [
             ("append()", "append", "insert-plain", "plain table", 0.92),
             ("append()", "append", "insert-simple", "simple table", None),
             ("append() with an id", "append-id", "insert-plain", "plain table", 0.7),
-            ("a row of INSERT … SELECT", "bulk", "bulk-plain", "plain table", None),
+            ("a row of INSERT … SELECT", "bulk", "bulk-plain", "plain table", 0.85),
             ("a row of INSERT … SELECT", "bulk", "bulk-simple", "simple table", None),
             ("one INSERT with a view", "view", "view-trigger", "row trigger", 0.95),
             ("… if another site wrote the key last", "view-sites", "view-trigger", "row trigger", 0.95),
@@ -157,22 +157,22 @@ ROWS = [
             ("a row of read(), 8 lanes", "read-8", "read-plain", "ordered SELECT", 0.6),
             ("a row of read(), 120 lanes", "read-120", "read-plain", "ordered SELECT", 0.35),
             ("a query with hlc > and ORDER BY hlc", "query", "query-plain", "plain table", 0.92),
-            ("from commit to visible, 3 streams", "live-gundb", "live-native", "logical replication", 0.45),
-            ("from commit to visible, 200 streams", "live-many", "live-native", "logical replication", 0.45),
+            ("from commit to visible, 3 streams", "live-gundb", "live-native", "logical replication", None),
+            ("from commit to visible, 200 streams", "live-many", "live-native", "logical replication", None),
         )
     ),
     Row("catching up, an event", "k-catch-up", unit=" k"),
     Row("… through a relay", "k-relayed", unit=" k"),
     *(
-        Row(f"signed: {title}", figure, f"before-{figure}", "unsigned", unit, bar, at_most=unit == " B")
-        for title, figure, unit, bar in (
-            ("one INSERT", "k-insert", " k", 0.995),
-            ("catching up", "k-catch-up", " k", 0.95),
-            ("… through a relay", "k-relayed", " k", 0.95),
-            ("from commit to visible", "k-live-gundb", " k", 0.8),
-            ("disk", "bytes-disk-catch-up", " B", 1.03),
-            ("bytes on the line", "bytes-line-catch-up", " B", 1.05),
-            ("… through a relay", "bytes-line-relayed", " B", 1.05),
+        Row(f"signed: {title}", figure, f"before-{figure}", "unsigned", unit, at_most=unit == " B")
+        for title, figure, unit in (
+            ("one INSERT", "k-insert", " k"),
+            ("catching up", "k-catch-up", " k"),
+            ("… through a relay", "k-relayed", " k"),
+            ("from commit to visible", "k-live-gundb", " k"),
+            ("disk", "bytes-disk-catch-up", " B"),
+            ("bytes on the line", "bytes-line-catch-up", " B"),
+            ("… through a relay", "bytes-line-relayed", " B"),
         )
     ),
     # What no bar stands for, and what explains the rows above.

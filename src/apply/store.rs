@@ -16,7 +16,7 @@ use crate::tracking::concerned::Concerned;
 use crate::{catalog, tracking, view};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, Hlc, Lane, SiteId, StreamId};
-use pgrx::{PgMemoryContexts, };
+use pgrx::PgMemoryContexts;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Moves this site's clock and its stored mark past `greatest`, before events with stamps up to that are stored.

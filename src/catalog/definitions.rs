@@ -1,7 +1,7 @@
 //! Definitions: events of the system stream. Its table is created with the first of them, because a table created by
 //! CREATE EXTENSION would have its trigger before a dump's data is restored, and refuse that data.
 
-use crate::catalog::{QualifiedName, StreamKind, create_stream_table, lock_streams};
+use crate::catalog::{QualifiedName, StreamKind, StreamTable, create_stream_table, lock_streams};
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::stop_reason;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
@@ -281,6 +281,11 @@ pub fn note_first_name(site: &SiteId, name: &str) -> Result<()> {
 /// Returns the name of a site.
 pub fn site_name(site: &SiteId) -> Result<Option<String>> {
     Ok(site_names(Some(site))?.pop().map(|named| named.name))
+}
+
+/// Returns the stream of definitions, once it has a table.
+pub fn definitions_stream() -> Result<Option<StreamTable>> {
+    Ok(system_table()?.map(|table| StreamTable { name: SYSTEM_STREAM.to_owned(), stream: system_stream(), table }))
 }
 
 /// Returns the sites that currently have this name.

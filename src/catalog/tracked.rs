@@ -126,8 +126,9 @@ pub fn create_track_triggers(table: Oid, stream_table: Oid, arguments: &[String]
                 "CREATE OR REPLACE TRIGGER gundb_track_truncate BEFORE TRUNCATE ON {table}
                      FOR EACH STATEMENT EXECUTE FUNCTION gundb.track()"
             ),
-            format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track"),
-            format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track_truncate"),
+            format!(
+                "ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_track, ENABLE ALWAYS TRIGGER gundb_track_truncate"
+            ),
             format!(
                 "CREATE OR REPLACE TRIGGER gundb_guard_tracked BEFORE INSERT ON {stream}
                      FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_tracked()"

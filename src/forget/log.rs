@@ -58,8 +58,17 @@ impl From<ForgetError> for Failure {
 impl Database {
     /// Opens all streams for reading through the active snapshot.
     pub fn for_reading() -> Result<Database> {
+        Database::of(catalog::streams()?)
+    }
+
+    /// Opens only the stream of definitions for reading, which costs the same among many streams.
+    pub fn of_definitions() -> Result<Database> {
+        Database::of(catalog::definitions_stream()?)
+    }
+
+    fn of(streams: impl IntoIterator<Item = StreamTable>) -> Result<Database> {
         let site = catalog::site_if_any()?.unwrap_or(SiteId(Uuid::nil()));
-        let tables = catalog::streams()?.into_iter().map(|table| (table.stream, table)).collect();
+        let tables = streams.into_iter().map(|table| (table.stream, table)).collect();
         Ok(Database { site, tables, patience: None, refusal: None })
     }
 

@@ -127,7 +127,7 @@ impl Keyring for Keys {
     }
 
     fn definitions(&self) -> Result<Vec<Event>> {
-        self.log()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
+        Database::of_definitions()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
     }
 
     fn event(&self, dot: &Dot) -> Result<Option<Event>> {

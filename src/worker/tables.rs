@@ -16,7 +16,7 @@ use crate::tracking::upkeep::{self, Left, Rewrite};
 use crate::tracking::{keys, merge, restored, table};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
-use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,15 +133,14 @@ impl KeyBlocks {
 
     /// Takes the tables that new definitions concern off the settled ones.
     fn read_definitions(&mut self) -> Result<()> {
-        let Some(system) = catalog::system_table()? else { return Ok(()) };
-        let stream = catalog::StreamTable { name: SYSTEM_STREAM.to_owned(), stream: system_stream(), table: system };
+        let Some(stream) = catalog::definitions_stream()? else { return Ok(()) };
         let held = heads::clock(Some(&stream), Visibility::Snapshot)?;
         let mut concerned = Concerned { is_everything: true, ..Concerned::default() };
         if !self.definitions.is_empty() && self.definitions <= held {
             let new = held.difference(&self.definitions);
             let lanes =
                 new.iter().map(|dot| (dot.site, dot.lane, self.definitions.get(dot.site, dot.stream, dot.lane)));
-            concerned = Concerned::read(system, &Vec::from_iter(lanes))?;
+            concerned = Concerned::read(stream.table, &Vec::from_iter(lanes))?;
         }
         if concerned.is_everything || !concerned.streams.is_empty() {
             // A new site gets keys of every sequence.

@@ -62,6 +62,7 @@ fn health_names_a_missing_daemon_a_paused_peer_and_events_that_a_view_lacks() {
         "keys",
         "reports",
         "retention",
+        "transfers",
         "disk",
     ];
     assert_eq!(well.collect::<Vec<_>>(), checks, "{table}");

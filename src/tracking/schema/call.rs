@@ -2,6 +2,7 @@
 
 use crate::catalog::{self, SchemaTable, WaitingTable};
 use crate::error::{Error, Result, sentence, state};
+use crate::pg::boundary;
 use crate::pg::call::{Call, ret};
 use crate::pg::guc::GucGuard;
 use crate::pg::spi;
@@ -19,6 +20,9 @@ use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+const BETWEEN_NOTICES: Duration = Duration::from_secs(15);
 
 struct Arguments<'a> {
     schema: &'a str,
@@ -69,11 +73,16 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     if !dry_run {
         rules.declare()?;
     }
-    // The result says what the notices of each table would.
-    let _quiet = GucGuard::new(c"client_min_messages", c"warning");
     let (mut budget, parents) = (LockBudget::default(), Parents::read(schema)?);
     let (mut attempts, mut differing) = (BTreeMap::new(), Vec::new());
-    for at in parents.order(&tables) {
+    let mut last_notice = Instant::now();
+    for (done, at) in parents.order(&tables).into_iter().enumerate() {
+        if last_notice.elapsed() >= BETWEEN_NOTICES {
+            boundary::notice(format!("schema {schema}: {done} of {} tables done", tables.len()))?;
+            last_notice = Instant::now();
+        }
+        // The result says what the notices of each table would.
+        let _quiet = GucGuard::new(c"client_min_messages", c"warning");
         let table = &tables[at];
         let Some(request) = arguments.request_for(table) else { continue };
         let plan = Plan::of(table, &request, &rules)?;

@@ -59,6 +59,18 @@ pub fn restore(server: &Cluster, database: &str, dump: &str) {
     assert!(output.as_ref().is_ok_and(|output| output.status.success()), "{output:?}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn empty_stream_of_an_invited_site_gets_a_table() {
+    let server = Cluster::listening(&Postgres::all()[0], &[]);
+    let (hub, clinic) = (site(&server, "hub").await, server.database("clinic").await);
+    let address = format!("postgres://127.0.0.1:{}/hub", server.port());
+    let code = hub.value(&format!("SELECT gundb.invite('clinic', '{address}', accept => 'any')")).await;
+    clinic.run(&format!("SELECT gundb.join('{code}')")).await;
+    until(&clinic, "SELECT to_regclass('moves') IS NOT NULL").await;
+    clinic.run("SELECT gundb.create_stream('visits')").await;
+    until(&hub, "SELECT to_regclass('visits') IS NOT NULL").await;
+}
+
 /// Also checks that no secret shows.
 #[tokio::test(flavor = "multi_thread")]
 async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {

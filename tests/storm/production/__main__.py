@@ -37,6 +37,7 @@ def live(seed: int, home: Path, program: Path) -> tuple[World, Finding | None]:
             finding = Finding(Verdict.ERROR, f"{error.sqlstate}: {error}")
         finally:
             waiting = world.waiting() if finding else []
+            world.line.close()
             log = world.machines.end() + waiting
     if crashes := [line for line in log if CRASH.search(line) or "assertion" in line]:
         finding = finding or Finding(Verdict.CRASH, "\n".join(crashes))

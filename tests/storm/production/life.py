@@ -31,6 +31,7 @@ ODD_SETTINGS = (
 
 # Weights of the steps.
 ACTIONS = {"write": 8, "flush": 4, "repeat": 2, "rewrite": 3, "repack": 1, "compare": 2, "command": 1, "standby": 2}
+ACTIONS |= {"bulk": 1, "busy": 2}
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,8 @@ class Life:
     has_pool: bool
     # The branch drops what the hub has acknowledged.
     has_retention: bool
+    # The bytes after which the line to the branch breaks.
+    line_limit: int | None
     default_privileges: str
     settings: tuple[str, ...]
     steps: tuple[tuple[str, Dice], ...]
@@ -59,6 +62,7 @@ def draw_life(seed: int) -> Life:
         has_standby=has_standby,
         has_pool=dice.chance("pool", 60),
         has_retention=dice.chance("retention", 30),
+        line_limit=60_000 + dice.below("limit", 100_000) if dice.chance("line", 50) else None,
         default_privileges=dice.pick("privileges", list(DEFAULT_PRIVILEGES)),
         settings=tuple(setting for setting in ODD_SETTINGS if dice.chance(setting, 30)),
         steps=tuple((action, dice.part(at)) for at, action in enumerate(actions)),

@@ -9,6 +9,7 @@ from uuid import UUID
 import psycopg
 
 from storm.dice import Dice
+from storm.line import Line
 from storm.production.life import DEFAULT_PRIVILEGES, Life
 from storm.production.machines import BRANCH, HUB, POOL, STANDBY, Machines
 from storm.server import TIMEOUT, holds_within, run_program, wait_until
@@ -19,11 +20,13 @@ class Fault(Enum):
     LOST = "confirmed event that is lost"
     FALSE_EQUAL = "equal or in sync, although the sites differ"
     WRONG_ANSWER = "wrong answer beside a rewrite"
+    TORN = "part of a transaction"
     EXPOSED = "privilege that depends on the database's defaults"
     LEFT_SETTING = "setting left on a pooled connection"
 
 
 NO_CONNECTION = "08003"
+BULK_ROWS = 200
 
 SETUP = """
 CREATE EXTENSION gundb; SELECT gundb.set_site_name('{name}'), gundb.create_stream('sales');
@@ -64,11 +67,20 @@ def ask(connection: psycopg.Connection[Any], sql: str) -> list[Any]:
     return [row[0] for row in cursor] if cursor.description else []
 
 
+def has_whole(site: psycopg.Connection[Any], condition: str, rows: int) -> bool:
+    """Returns whether a site shows the items that one transaction has written. It must show all or none."""
+    [count] = ask(site, f"SELECT count(*) FROM item WHERE {condition}")
+    if count not in (0, rows):
+        raise Finding(Fault.TORN, f"{count} of {rows} rows with {condition}")
+    return bool(count)
+
+
 class World:
     def __init__(self, life: Life, machines: Machines, program: Path) -> None:
         self.life = life
         self.machines = machines
         self.program = program
+        self.line = Line(machines.directory / f".s.PGSQL.{HUB}", life.line_limit)
         self.story: list[str] = []
         self.has_standby = life.has_standby
         # Ids of all sales, of those of the branch, and of those that the hub has promised to keep.
@@ -118,7 +130,7 @@ class World:
         self.connect()
         ask(self.hub, SETUP.format(name="hub") + "; SELECT gundb.grant_peer('postgres', accept => 'any')")
         ask(self.branch, SETUP.format(name="branch") + "; SELECT gundb.track_table('item')")
-        ask(self.branch, f"SELECT gundb.add_peer('hub', '{machines.url(HUB)}')")
+        ask(self.branch, f"SELECT gundb.add_peer('hub', 'postgres://postgres@127.0.0.1:{self.line.port}/postgres')")
         self.sync()
         ask(self.hub, "SELECT gundb.track_table('item')")
         if self.life.has_retention:
@@ -154,6 +166,28 @@ class World:
     def write(self, dice: Dice) -> None:
         # Without its standby, the hub confirms no commit.
         self.sell(self.branch if self.is_in_outage or dice.chance("branch", 50) else self.app)
+
+    def bulk(self, dice: Dice) -> None:
+        """One transaction that is larger than a breaking line carries at a time."""
+        self.end_outage()
+        writer, reader = dice.shuffled("sites", [self.hub, self.branch])
+        tags = f"ARRAY['bulk {len(self.story)}']"
+        noise = "SELECT string_agg(sha512(uuid_send(gen_random_uuid())), '') FROM generate_series(n, n + 15)"
+        rows = f"SELECT gen_random_uuid(), {tags}, ({noise}) FROM generate_series(1, {BULK_ROWS}) n"
+        ask(writer, f"INSERT INTO item (id, tags, raw) {rows}")
+        wait_until(lambda: has_whole(reader, f"tags = {tags}", BULK_ROWS), "the large transaction has arrived")
+
+    def busy(self, dice: Dice) -> None:
+        """A change of two rows arrives while the application locks first one of them, then the other."""
+        self.end_outage()
+        one, other = dice.shuffled("rows", [self.sell(self.branch), self.sell(self.branch)])
+        self.sync()
+        both, lock = f"id IN ('{one}', '{other}')", "SELECT id FROM item WHERE id = '{}' FOR UPDATE"
+        ask(self.app, f"BEGIN; {lock.format(one)}")
+        ask(self.branch, f"UPDATE item SET share = 2 WHERE {both}")
+        holds_within(lambda: has_whole(self.hub, f"{both} AND share = 2", 2), 0.05 + dice.below("time", 40) / 100)
+        ask(self.app, f"{lock.format(other)}; COMMIT")
+        wait_until(lambda: has_whole(self.hub, f"{both} AND share = 2", 2), "the busy rows have changed")
 
     def flush(self, dice: Dice) -> None:
         self.sell(self.branch)
@@ -269,8 +303,8 @@ class World:
         try:
             rows = ask(self.branch, "SELECT to_json(c) FROM gundb.compare('hub') c")
         except psycopg.OperationalError as error:
-            # Retention ends the run, and with it the session.
-            if error.sqlstate != NO_CONNECTION or not self.life.has_retention:
+            # Retention ends the run, and with it the session; so does a break of the line.
+            if error.sqlstate != NO_CONNECTION or not (self.life.has_retention or self.life.line_limit):
                 raise
             return
         for table in ["tracked.item"] if self.life.has_retention else READERS:

@@ -279,22 +279,37 @@ fn large_transaction_is_sent_in_parts_and_appears_atomically() {
 }
 
 #[test]
-fn connection_has_progressed_only_once_a_whole_transaction_has_arrived() {
+fn connection_has_progressed_once_a_part_has_arrived() {
     for (from, to) in [(0, 1), (1, 0)] {
         let (mut sites, mut link) = (two(), Link::new(0, 1));
         let now_ms = sites[0].now_ms;
         sites[from].writes(&[("s", 0)].repeat(22));
         sites[from].writes(&[("t", 0)]);
-        for _ in 0..4 {
-            link.run(&mut sites, now_ms, 1, passes);
-            assert_eq!((sites[to].count(), link.client.has_progressed()), (0, false));
-        }
+        link.run(&mut sites, now_ms, 1, passes);
+        assert!(!link.client.has_progressed());
+        link.run(&mut sites, now_ms, 3, passes);
+        assert_eq!((sites[to].count(), link.client.has_progressed()), (0, true));
         settle(&mut link, &mut sites);
         assert_eq!((sites[to].count(), link.client.has_progressed()), (23, true));
 
         link.cut();
         settle(&mut link, &mut sites);
         assert!(!link.client.has_progressed());
+    }
+}
+
+#[test]
+fn large_transaction_resumes_in_each_connection_and_shows_at_once() {
+    for ((from, to), calls) in [(0, 1), (1, 0)].into_iter().flat_map(|way| (4..9).map(move |calls| (way, calls))) {
+        let mut sites = two();
+        let now_ms = sites[0].now_ms;
+        sites[from].writes(&[("s", 0), ("t", 0)].repeat(100));
+        let has_arrived = (0..200).any(|_| {
+            // A new link remembers nothing, like a process that has restarted.
+            Link::new(0, 1).run(&mut sites, now_ms, calls, passes);
+            sites[to].count() > 0
+        });
+        assert_eq!((has_arrived, sites[to].count()), (true, 200), "from {from}, {calls} calls");
     }
 }
 
@@ -316,6 +331,11 @@ fn events_that_arrive_beside_a_stuck_push_are_no_progress() {
     let (mut sites, mut link) = (two(), Link::new(0, 1));
     let now_ms = sites[0].now_ms;
     sites[0].writes(&[("s", 0)].repeat(200));
+    // The peer loses its parts, as one before 0.5.0 does.
+    let without_parts = sites[1].clone();
+    link.run(&mut sites, now_ms, 30, passes);
+    sites[1] = without_parts;
+    link.cut();
     sites[1].writes(&[("t", 0)]);
     link.run(&mut sites, now_ms, 20, passes);
     assert_eq!((sites[0].count(), sites[1].count(), link.client.has_progressed()), (201, 1, false));
