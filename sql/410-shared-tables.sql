@@ -68,11 +68,12 @@ BEGIN
     RETURN QUERY
     SELECT a.attname, s.seqrelid::regclass
       FROM (SELECT d.refobjsubid, d.objid FROM pg_depend d
-             WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = $1 AND d.classid = d.refclassid
-               AND d.deptype IN ('a', 'i')
+             WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = $1 AND d.deptype IN ('a', 'i')
+               -- The casts keep the planner from reading all dependencies of a catalog.
+               AND d.classid::int8 = d.refclassid::int8
              UNION
             SELECT f.adnum, d.refobjid FROM pg_attrdef f JOIN pg_depend d ON d.classid = f.tableoid AND d.objid = f.oid
-             WHERE f.adrelid = $1 AND d.refclassid = 'pg_class'::regclass) u (attnum, sequence)
+             WHERE f.adrelid = $1 AND d.refclassid::int8 = 'pg_class'::regclass::int8) u (attnum, sequence)
       JOIN pg_sequence s ON s.seqrelid = u.sequence AND s.seqincrement > 0 AND NOT s.seqcycle
       JOIN pg_attribute a ON a.attrelid = $1 AND a.attnum = u.attnum
       JOIN pg_type t ON t.oid = a.atttypid AND t.typcategory = 'N';

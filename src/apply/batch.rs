@@ -9,7 +9,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::transaction;
 use gundb_core::apply::{Fresh, Incoming, Problem, Verdict, Wait};
 use gundb_core::{Dot, Event, Hlc, StreamId, Transaction, TransactionId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Complete transactions, in their order.
 pub struct Batch {
@@ -113,7 +113,7 @@ impl Work<'_> {
         verdicts: &[Verdict],
         waited: Option<&[(String, String)]>,
     ) -> Result<Vec<catalog::StagedRow>> {
-        let (mut waits, mut lacking) = (Vec::new(), BTreeMap::<StreamId, String>::new());
+        let (mut waits, mut lacking) = (Vec::new(), None);
         for (index, (incoming, verdict)) in all.iter().zip(verdicts).enumerate() {
             let Verdict::Wait(wait) = verdict else { continue };
             let transaction = &incoming.transaction;
@@ -121,10 +121,12 @@ impl Work<'_> {
             let document = if waited.is_some() { None } else { Some(staged_json::write(transaction)?) };
             let mut waiting = self.waiting(transaction.id, first.dot, transaction.greatest_stamp(), wait, document);
             if let Wait::Stream(stream) = wait {
-                waiting.reason = match lacking.get(stream) {
-                    Some(reason) => String::clone(reason),
-                    None => lacking.entry(*stream).or_insert(lacks_stream(*stream)?).clone(),
+                let reasons = match &lacking {
+                    Some(reasons) => reasons,
+                    None => lacking.insert(reasons_of_streams()?),
                 };
+                waiting.reason =
+                    reasons.get(stream).cloned().unwrap_or_else(|| format!("stream {} does not exist here", stream.0));
             }
             let is_same = |(kind, reason): &(String, String)| *kind == waiting.kind && *reason == waiting.reason;
             if waiting.is_try || !waited.and_then(|waited| waited.get(index)).is_some_and(is_same) {
@@ -199,19 +201,20 @@ fn spans(all: &[Incoming], verdicts: &[Verdict]) -> Vec<catalog::Span> {
     spans
 }
 
-/// Returns the reason for waiting for a missing stream, with advice if its table will not be created automatically.
-fn lacks_stream(stream: StreamId) -> Result<String> {
-    let Some(name) = catalog::known_streams()?.into_iter().find(|name| StreamId::of_name(name) == stream) else {
-        return Ok(format!("stream {} does not exist here", stream.0));
+/// Returns the reason for waiting for each known stream, with advice if its table will not be created automatically.
+fn reasons_of_streams() -> Result<BTreeMap<StreamId, String>> {
+    let coming = BTreeSet::from_iter(catalog::declared_without_table()?.into_iter().map(|declared| declared.name));
+    let reason = |name: &String| {
+        if coming.contains(name) {
+            return format!("stream \"{name}\" does not exist here yet");
+        }
+        format!(
+            "stream \"{name}\" does not exist here and is not created automatically: it was dropped, or the site that \
+             declared it may not declare streams here (accept => 'own'). To create it: SELECT \
+             gundb.create_stream('{name}');"
+        )
     };
-    if catalog::declared_without_table()?.iter().any(|declared| declared.name == name) {
-        return Ok(format!("stream \"{name}\" does not exist here yet"));
-    }
-    Ok(format!(
-        "stream \"{name}\" does not exist here and is not created automatically: it was dropped, or the site that \
-         declared it may not declare streams here (accept => 'own'). To create it: SELECT \
-         gundb.create_stream('{name}');"
-    ))
+    Ok(catalog::known_streams()?.iter().map(|name| (StreamId::of_name(name), reason(name))).collect())
 }
 
 /// Returns whether a waiting transaction continues to wait. One behind a gap does, since it may never be sent again.

@@ -1,7 +1,7 @@
 //! Lasting records of peers: their last signs of life (`gundb.contact`), and the intervals within which the next ones
 //! are expected (`gundb.expected_contact`).
 
-use super::peers::{ask, change};
+use super::private::{ask, change};
 use crate::catalog::{has_function, own_table};
 use crate::error::Result;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};

@@ -32,6 +32,7 @@ mod peer_clocks;
 mod peer_states;
 mod peers;
 mod place;
+mod private;
 mod read_access;
 mod reducers;
 mod referring_rows;

@@ -2,9 +2,10 @@
 
 use crate::catalog::argument::text_array_arg;
 use crate::catalog::peer_states;
+use crate::catalog::private::{ask, change};
 use crate::catalog::tables::quote_identifier;
 use crate::error::{Error, Result, internal, state};
-use crate::pg::spi::{self, Mode, Row, Spi, arg, as_owner};
+use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
 use pgrx::pg_sys::{self, Oid};
@@ -57,16 +58,6 @@ fn grant(row: Row, first: usize) -> Result<Grant> {
         pull: row.text_array(first + 1).ok_or_else(damaged)?,
         accepts_any: row.bool(first + 2).ok_or_else(damaged)?,
     })
-}
-
-/// Reads tables that only the extension's owner can access, as of now.
-pub(super) fn ask<T>(f: impl FnOnce(&Spi) -> Result<T>) -> Result<T> {
-    as_owner(|| spi::with_latest_snapshot(|| spi::connect(f)))
-}
-
-/// Changes tables that only the extension's owner can access. Returns the number of rows.
-pub(super) fn change(statement: &str, args: &[spi::Arg]) -> Result<usize> {
-    as_owner(|| spi::connect(|spi| Ok(spi.run(statement, args, Mode::Write, 0)?.len())))
 }
 
 /// Returns the peers that this site connects to, by name, as of now.

@@ -17,7 +17,7 @@ pub struct Recorded {
 
 /// Returns the recorded place, as of now. There is none after restoring a dump, for example.
 pub fn recorded_place() -> Result<Option<Recorded>> {
-    super::peers::ask(|spi| {
+    super::private::ask(|spi| {
         let statement = "SELECT system, timeline, database, directory, host, held_by, is_verified FROM gundb.place";
         spi.run(statement, &[], Mode::Read, 1)?.first().map(recorded).transpose()
     })
@@ -37,7 +37,7 @@ fn recorded(row: Row) -> Result<Recorded> {
 
 /// Records the place of this database.
 pub fn record_place(place: &Location, is_verified: bool, held_by: Option<&str>) -> Result<()> {
-    super::peers::change(
+    super::private::change(
         "INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
          VALUES ($1, $2, $3, $4, $5, $6, $7)
          ON CONFLICT (is_one) DO UPDATE
@@ -64,7 +64,7 @@ pub fn last_parting(site: &SiteId) -> Result<Option<Hlc>> {
     let named =
         "SELECT pg_catalog.max(hlc) FROM gundb.definition WHERE type = 'SiteNamed' AND site = $1 AND key <> $1::text";
     let taken_over = "SELECT pg_catalog.floor(extract(epoch FROM since) * 1000)::bigint FROM gundb.place";
-    let (named, taken_over) = super::peers::ask(|spi| {
+    let (named, taken_over) = super::private::ask(|spi| {
         let named = spi.run(named, &[arg::uuid(site.0.as_bytes())], Mode::Read, 1)?.first().and_then(|row| row.hlc(1));
         let has_place = has_place()?;
         let taken_over = if has_place { spi.run(taken_over, &[], Mode::Read, 1)?.first() } else { None };
@@ -83,7 +83,7 @@ pub fn database_name(oid: u32) -> Result<Option<String>> {
 
 /// Deletes the recorded place, because this database is being restored from a dump.
 pub fn delete_place() -> Result<()> {
-    if has_place()? { super::peers::change("DELETE FROM gundb.place", &[]).map(drop) } else { Ok(()) }
+    if has_place()? { super::private::change("DELETE FROM gundb.place", &[]).map(drop) } else { Ok(()) }
 }
 
 /// Returns whether the installed version of the extension records the place.

@@ -1,6 +1,6 @@
 //! Reports of other sites (`gundb.report`), and the facts of this site's own.
 
-use super::peers::{ask, change};
+use super::private::{ask, change};
 use crate::catalog::{keeps_contacts, own_table, read_unlogged};
 use crate::error::{Result, internal};
 use crate::pg::datum::varlena;

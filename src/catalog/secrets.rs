@@ -124,7 +124,7 @@ fn encrypt(secret: &str) -> Result<String> {
         // Three UUIDs have 366 bits from the server's source for keys.
         let statement = "INSERT INTO gundb.storage_key (key)
                          SELECT sha256(string_agg(uuid_send(gen_random_uuid()), '')) FROM generate_series(1, 3)";
-        super::peers::change(statement, &[])?;
+        super::private::change(statement, &[])?;
     }
     let salt = random::bytes()?;
     storage_key()?
@@ -253,17 +253,17 @@ pub fn conceal_statement(shown: &'static CStr) {
 // --------------------------------------------------------------------------------------------------------------------
 
 fn secret_in_table(peer: &str) -> Result<Option<String>> {
-    super::peers::ask(|spi| {
+    super::private::ask(|spi| {
         let statement = "SELECT secret FROM gundb.peer_secret WHERE name = $1";
         Ok(spi.run(statement, &[arg::text(peer)], Mode::Read, 1)?.first().and_then(|row| row.text(1)))
     })
 }
 
 fn set_secret_in_table(peer: &str, secret: Option<&str>) -> Result<()> {
-    super::peers::change("DELETE FROM gundb.peer_secret WHERE name = $1", &[arg::text(peer)])?;
+    super::private::change("DELETE FROM gundb.peer_secret WHERE name = $1", &[arg::text(peer)])?;
     if secret.is_some() {
         let args = [arg::text(peer), arg::text_or_null(secret)];
-        super::peers::change("INSERT INTO gundb.peer_secret (name, secret) VALUES ($1, $2)", &args)?;
+        super::private::change("INSERT INTO gundb.peer_secret (name, secret) VALUES ($1, $2)", &args)?;
     }
     Ok(())
 }

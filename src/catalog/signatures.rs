@@ -3,7 +3,7 @@
 //! Unsafe: a lookup without a statement.
 
 use super::argument::{chains, dots};
-use super::peers::{ask, change};
+use super::private::{ask, change};
 use crate::catalog::{keeps_signatures, lookup};
 use crate::error::Result;
 use crate::pg::datum;

@@ -1,6 +1,6 @@
 //! Waiting and refused transactions of other sites. Each statement processes a whole delivery.
 
-use crate::catalog::argument::{chains, clock_arg, dots, hlcs, int8s, texts, uuids};
+use crate::catalog::argument::{chains, dots, hlcs, int8s, texts, uuids};
 use crate::catalog::own_table;
 use crate::error::{Result, internal};
 use crate::pg::datum;
@@ -253,13 +253,17 @@ pub fn staged_left() -> Result<StagedLeft> {
 
 /// Returns the reason why a transaction waits whose first event a clock covers, if there is one, as of now.
 pub fn why_staged(clock: &Clock) -> Result<Option<String>> {
-    let statement = "SELECT reason FROM gundb.staged WHERE $1 @> dot ORDER BY kind = 'behind', greatest LIMIT 1";
-    let args = [clock_arg(clock)?];
-    as_owner(|| {
-        spi::with_latest_snapshot(|| {
-            spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.text(1))))
-        })
-    })
+    // With the clock in the statement, each row would decode it again.
+    let statement = "SELECT dot, reason FROM gundb.staged ORDER BY kind = 'behind', greatest";
+    let mut reason = None;
+    let look = |row: spi::Row| {
+        if reason.is_none() && row.dot(1).is_some_and(|dot| clock.covers(&dot)) {
+            reason = row.text(2);
+        }
+        Ok(())
+    };
+    as_owner(|| spi::with_latest_snapshot(|| spi::connect(|spi| spi.each_of(statement, &[], Mode::Read, look))))?;
+    Ok(reason)
 }
 
 /// Returns the number of waiting transactions, as of now.

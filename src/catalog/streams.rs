@@ -166,9 +166,6 @@ pub fn while_locked<T>(relation: Oid, mode: u32, f: impl FnOnce() -> Result<T>) 
 pub fn stream_table(name: &str) -> Result<Option<Oid>> {
     const NAMED_LIKE_IT: &str = "SELECT t.relid FROM pg_catalog.pg_class c JOIN gundb.stream_table t ON t.relid = c.oid
           WHERE c.relname = $1::pg_catalog.name AND t.name = $1";
-    // Among thousands of streams this is several times cheaper than the view.
-    const ANY_TRIGGER: &str = "SELECT tgrelid FROM pg_catalog.pg_trigger
-          WHERE tgargs = (SELECT pg_catalog.convert_to($1, 'UTF8') || pg_catalog.decode('00', 'hex'))";
     const AMONG_ALL: &str = "SELECT relid FROM gundb.stream_table WHERE name = $1";
     spi::with_latest_snapshot(|| {
         spi::connect(|spi| {
@@ -176,10 +173,21 @@ pub fn stream_table(name: &str) -> Result<Option<Oid>> {
                 Ok(spi.run(statement, &[arg::text(name)], Mode::Read, 1)?.first().and_then(|row| row.oid(1)))
             };
             match find(NAMED_LIKE_IT)? {
-                None if find(ANY_TRIGGER)?.is_some() => find(AMONG_ALL),
+                None if !tables_naming(name)?.is_empty() => find(AMONG_ALL),
                 found => Ok(found),
             }
         })
+    })
+}
+
+/// Returns the tables whose stamp trigger names a stream, as of now. Among thousands of streams this is several times
+/// cheaper than the view.
+pub fn tables_naming(name: &str) -> Result<Vec<Oid>> {
+    let statement = "SELECT tgrelid FROM pg_catalog.pg_trigger
+          WHERE tgfoid = $2 AND tgargs = (SELECT pg_catalog.convert_to($1, 'UTF8') || pg_catalog.decode('00', 'hex'))";
+    let args = [arg::text(name), arg::oid(extension()?.stamp_function)];
+    spi::with_latest_snapshot(|| {
+        spi::connect(|spi| Ok(spi.run(statement, &args, Mode::Read, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
     })
 }
 

@@ -64,7 +64,7 @@ pub fn trackable(table: Oid) -> Result<Trackable> {
                coalesce(
                    (SELECT pg_catalog.min(pg_catalog.quote_ident(k.attname)) FROM pg_catalog.pg_attribute k, pg_catalog.pg_depend o
                      WHERE k.attrelid = c.oid AND k.attnotnull AND o.refobjid = c.oid AND o.refobjsubid = k.attnum
-                       AND o.refclassid = c.tableoid AND o.classid = c.tableoid
+                       AND o.refclassid = c.tableoid AND o.classid::pg_catalog.int8 = c.tableoid::pg_catalog.int8
                        AND (SELECT true FROM pg_catalog.pg_sequence s WHERE s.seqrelid = o.objid)),
                    (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(k.attname), ', ' ORDER BY k.attnum)
                       FROM pg_catalog.pg_attribute k

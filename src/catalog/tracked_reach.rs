@@ -1,6 +1,6 @@
 //! Changes of a tracked table that no peer takes.
 
-use super::peers::ask;
+use super::private::ask;
 use crate::catalog::{extension, read_unlogged, table_label};
 use crate::error::Result;
 use crate::pg::datum::to_stored;

@@ -42,8 +42,8 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
     let statement = "
         SELECT s.seqrelid, s.seqrelid::regclass::text, a.attname::text,
                (o.refobjid = a.attrelid AND o.refobjsubid = a.attnum) IS TRUE
-                   AND (SELECT count(*) <= 1 FROM pg_depend d WHERE d.refclassid = 'pg_class'::regclass
-                           AND d.refobjid = s.seqrelid AND d.classid = 'pg_attrdef'::regclass),
+                   AND (SELECT count(*) FILTER (WHERE d.classid = 'pg_attrdef'::regclass) <= 1 FROM pg_depend d
+                         WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = s.seqrelid),
                EXISTS (SELECT FROM pg_index i WHERE i.indrelid = a.attrelid AND i.indkey[0] = a.attnum),
                s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, o.refobjid, o.refobjsubid
           FROM gundb.table_sequences($1) t

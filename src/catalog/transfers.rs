@@ -2,7 +2,7 @@
 //!
 //! Must hold: whoever changes the parts that a peer's session has sent holds the lock of the peer's row.
 
-use super::peers::{ask, change};
+use super::private::{ask, change};
 use crate::catalog::{BufferKey, count_buffered_parts, delete_buffered, delete_buffered_of, own_table};
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Mode, Row, arg};

@@ -2,7 +2,7 @@
 //!
 //! Unsafe: a lookup without a statement, since each delivery reads a note.
 
-use super::peers::{ask, change};
+use super::private::{ask, change};
 use crate::catalog::{has_peered, keeps_keys, lookup, quote_identifier, quote_literal, site_if_any, text_array_arg};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Row, arg};

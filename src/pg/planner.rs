@@ -58,6 +58,10 @@ unsafe extern "C-unwind" fn plan(
             None => standard_planner(query, text, options, args),
         };
         kept_plans::set_options(0);
+        if options & kept_plans::OPTION != 0 {
+            // The costs are those of assumed sizes, and each execution would compile anew.
+            (*planned).jitFlags = 0;
+        }
         (*planned).dependsOnRole |= calls_setval;
         planned
     }

@@ -55,6 +55,11 @@ impl Keys {
         Ok(Keys { site: catalog::site_if_any()?.unwrap_or(SiteId(Uuid::nil())), log: OnceCell::new() })
     }
 
+    /// Like [`Keys::log`], with only the stream of definitions.
+    pub fn definitions_log(&self) -> Result<Database> {
+        Database::of_definitions()
+    }
+
     pub fn log(&self) -> Result<&Database> {
         match self.log.get() {
             Some(log) => Ok(log),
@@ -127,7 +132,7 @@ impl Keyring for Keys {
     }
 
     fn definitions(&self) -> Result<Vec<Event>> {
-        Database::of_definitions()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
+        self.definitions_log()?.events_of_key(system_stream(), DEFINITIONS_KEY, usize::MAX)
     }
 
     fn event(&self, dot: &Dot) -> Result<Option<Event>> {

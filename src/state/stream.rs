@@ -68,6 +68,8 @@ thread_local! {
     static NAMES: RefCell<HashMap<String, Oid>> = RefCell::new(HashMap::new());
     /// Tables of all streams, with the value of `CHANGES` before they were read.
     static BEARERS: RefCell<Option<(u64, Bearers)>> = const { RefCell::new(None) };
+    /// The value of `CHANGES` at the last question that `BEARERS` could not answer.
+    static ASKED_AT: Cell<Option<u64>> = const { Cell::new(None) };
     /// Number of cache invalidations.
     static CHANGES: Cell<u64> = const { Cell::new(0) };
 }
@@ -186,6 +188,10 @@ fn is_one_table_of(name: &str, table: Oid) -> Result<bool> {
     let changes = CHANGES.get();
     let is_read = BEARERS.with_borrow(|bearers| bearers.as_ref().is_some_and(|(before, _)| *before == changes));
     if !is_read {
+        // A session that changes one stream after another would read all for each.
+        if ASKED_AT.replace(Some(changes)) != Some(changes) && catalog::tables_naming(name)? == [table] {
+            return spi::with_latest_snapshot(|| catalog::is_stream_table(table));
+        }
         let mut bearers = Bearers::new();
         for stream in spi::with_latest_snapshot(catalog::streams)? {
             bearers.entry(stream.name).or_default().push(stream.table);

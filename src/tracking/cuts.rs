@@ -186,7 +186,7 @@ fn lock(history: &StreamTable) -> Result<Option<Rc<Tracked>>> {
 pub fn next(history: &StreamTable) -> Result<Option<Cut>> {
     let (present, held) = (present(history.stream)?, held(history.table)?);
     let next = keyring::read(|keys| {
-        Ok(Cuts::read(keys.log()?, &history.name)?.next(
+        Ok(Cuts::read(&keys.definitions_log()?, &history.name)?.next(
             present.as_ref(),
             &held,
             &catalog::holes(Some(history.stream))?,

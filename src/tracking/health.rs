@@ -10,8 +10,10 @@ use crate::tracking::table::{self, Tracked};
 use crate::tracking::{blank, clashes, first, reach, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
+use gundb_core::SiteId;
 use gundb_core::quantity;
 use pgrx::pg_sys;
+use std::collections::BTreeSet;
 
 sql_function! {
     /// `table_problems()`
@@ -20,6 +22,7 @@ sql_function! {
         let mut report = |status: &str, message: String, remedy: String| {
             rows.push(&[Some(ret::text(status)), Some(ret::text(&message)), Some(ret::text(&remedy))]);
         };
+        let own = own_sites()?;
         for (table, _) in catalog::tracked_tables()? {
             // SAFETY: conditional, so it never waits.
             if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
@@ -27,7 +30,7 @@ sql_function! {
                 report("UNKNOWN", message, "Try again.".to_owned());
             } else if let Some(tracked) = table::find(table)? {
                 spi::as_table_owner(table, || {
-                    with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &mut report))
+                    with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &own, &mut report))
                 })?;
             }
         }
@@ -37,8 +40,12 @@ sql_function! {
 }
 
 /// Reports the status, message and remedy of each problem of a table.
-fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
-    let (tracked, own) = (histories.tracked, own_sites()?);
+fn problems(
+    histories: &Histories,
+    own: &BTreeSet<SiteId>,
+    report: &mut impl FnMut(&str, String, String),
+) -> Result<()> {
+    let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
     let literal = catalog::quote_literal(&label);
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;

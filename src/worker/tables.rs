@@ -50,7 +50,7 @@ pub struct KeyBlocks {
     peers_generation: u32,
     /// The tables that are left of the present round, with their streams.
     round: Vec<(Oid, String)>,
-    /// Whether this site may give keys; None while it is alone, and its sequences are not touched.
+    /// True if this site may give keys; None while it is alone, and its sequences are not touched.
     may_give: Option<bool>,
     /// The definitions that have been read, and the sites that track tables by them.
     definitions: Clock,

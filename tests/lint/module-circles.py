@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-FILES_MAX = {"src": 6, "crates/core/src": 17, "crates/node/src": 26}
+FILES_MAX = {"src": 5, "crates/core/src": 17, "crates/node/src": 26}
 ORDER = """
     error pg settings state catalog log monitoring view apply replication types tracking trust forget retention review
     self_check view_or_table admin worker

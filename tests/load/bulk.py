@@ -14,7 +14,8 @@ PLAIN = """
 CREATE TABLE {0} (n bigserial PRIMARY KEY, id uuid NOT NULL UNIQUE DEFAULT gen_random_uuid(),
                   at timestamptz NOT NULL DEFAULT now(), type text NOT NULL, key text, data jsonb NOT NULL);
 CREATE INDEX ON {0} (key, n)"""
-EVENT = "(type, key, data) VALUES ('Moved', 'item-' || {0} % 1000, jsonb_build_object('qty', {0}, 'note', repeat('x', 150)))"
+EVENT = """(type, key, data)
+VALUES ('Moved', 'item-' || {0} % 1000, jsonb_build_object('qty', {0}, 'note', repeat('x', 150)))"""
 
 
 def catching_up(bench: Bench) -> Iterator[Figure]:
@@ -48,8 +49,12 @@ def catching_up(bench: Bench) -> Iterator[Figure]:
         for last in "xyz":
             ours.append(run(a, b, "SELECT gundb.pause_peer('a')", "SELECT gundb.resume_peer('a')", last))
             theirs.append(run(near, far, "ALTER SUBSCRIPTION moves DISABLE", "ALTER SUBSCRIPTION moves ENABLE", last))
-    yield Figure(f"catching up on {count:,} transactions, from the command to the last row, s", median(s for s, _ in ours))
-    yield Figure("… logical replication ÷ gundb", median(t[0] / o[0] for o, t in zip(ours, theirs, strict=True)), least=2.5)
+    yield Figure(
+        f"catching up on {count:,} transactions, from the command to the last row, s", median(s for s, _ in ours)
+    )
+    yield Figure(
+        "… logical replication ÷ gundb", median(t[0] / o[0] for o, t in zip(ours, theirs, strict=True)), least=2.5
+    )
     yield Figure("… processors that sender and receiver keep busy", median(cpu / s for s, cpu in ours))
 
 

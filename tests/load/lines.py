@@ -7,9 +7,8 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from storm.line import Line
-
 from load.bench import Bench, Figure, Lab, Server, until
+from storm.line import Line
 
 # Text that takes 64 bytes on the line, and the bytes of a whole event with it.
 NOISE = "encode(sha512(n::text::bytea), 'hex')"
@@ -152,7 +151,9 @@ def standstill(bench: Bench) -> Iterator[Figure]:
             daemon.wait()
 
         def warnings() -> int:
-            at_till = 'transfer to \\"hub\\" has made no progress' in lab.gundb("till", "--json", "health", may_fail=True)
+            at_till = 'transfer to \\"hub\\" has made no progress' in lab.gundb(
+                "till", "--json", "health", may_fail=True
+            )
             return at_till + ('transfer from "till" has made no progress' in hub(HOW_FAR))
 
         yield Figure("ends whose health names a transfer that makes no progress", warnings(), least=2)

@@ -3,9 +3,8 @@
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from storm.production.world import ask
-
 from load.bench import Bench, Figure
+from storm.production.world import ask
 
 TABLES = """
 CREATE TABLE cash (id int PRIMARY KEY, amount int NOT NULL); CREATE TABLE safe (LIKE cash INCLUDING ALL)"""

@@ -4,9 +4,8 @@ import time
 from collections.abc import Iterator
 from statistics import median
 
-from storm.production.world import ask
-
 from load.bench import Bench, Figure, Server
+from storm.production.world import ask
 
 TABLE = "CREATE TABLE till (id int PRIMARY KEY, total int NOT NULL DEFAULT 0, note text, scan bytea)"
 # Counters of this session. They are reset only between transactions.

@@ -5,10 +5,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from statistics import median, quantiles
 
-from storm.production.world import ask
-
 from load.bench import Bench, Figure, Lab, Server, timed
 from load.rows import carry
+from storm.production.world import ask
 
 # The worker's text outside of chores.
 EXCHANGING = "gundb: exchange and apply events"
@@ -131,4 +130,6 @@ def kept_plans(bench: Bench) -> Iterator[Figure]:
         b.restart()
         rows = b(f"""SELECT sum(seq_tup_read) FROM pg_stat_all_tables
                       WHERE schemaname IN ('gundb', 'tracked') AND n_tup_ins >= {transactions} / 4""")
-    yield Figure("rows that scans of growing tables read for a transaction, after ANALYZE", float(rows) / transactions, 10)
+    yield Figure(
+        "rows that scans of growing tables read for a transaction, after ANALYZE", float(rows) / transactions, 10
+    )

@@ -40,7 +40,9 @@ def start(lab: Lab, way: str, accounts: int = 200_000) -> list[Server]:
             a.restart()
         address = f"host={lab.directory} user=postgres dbname=postgres port="
         for server in servers:
-            server(f"CREATE EXTENSION pglogical; SELECT pglogical.create_node('{server.name}', '{address}{server.port}')")
+            server(
+                f"CREATE EXTENSION pglogical; SELECT pglogical.create_node('{server.name}', '{address}{server.port}')"
+            )
         a("SELECT pglogical.replication_set_add_all_tables('default', '{public}')")
         b(f"SELECT pglogical.create_subscription('bank', '{address}{a.port}')")
         b.until("SELECT status = 'replicating' FROM pglogical.show_subscription_status()")

@@ -39,7 +39,7 @@ thread_local! {
 pub enum Blocker {
     /// The transaction, or the group of transactions, in the header of a row.
     Transaction(TransactionId),
-    /// Whoever has locked this table.
+    /// The holder of a lock on this table.
     OfTable(Oid),
 }
 

@@ -16,12 +16,11 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Reason, Result};
 use crate::store::Edge;
 use crate::store::definitions::Stream;
+use crate::store::frames::DATA_BYTES_MAX;
 use crate::store::reader::Reader;
 use crate::store::tables;
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms, random, uuid_v7};
 
-/// Maximum bytes of an event's documents as printed by jsonb. PostgreSQL has the same default.
-pub const DATA_BYTES_MAX: usize = 64 << 20;
 const DEPTH_MAX: usize = 1_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -8,7 +8,6 @@ use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, LaneHead, Receiver, Verdict, Wait};
-use gundb_core::bundle::{Bundle, EpochPart, From, SignedBundle, WireLimits, decode_signed_bundle, encode_bundle};
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::forget::is_order;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
@@ -19,15 +18,16 @@ use gundb_core::{
     TransactionId,
 };
 use gundb_replication::session::receiver::Delivery;
-use gundb_replication::signatures::{Signatures, Verifier};
+use gundb_replication::signatures::Verifier;
 use gundb_replication::{ApplyState, Origin, Pending, PendingId, Plan, plan};
 use gundb_trust::Change;
 use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
 use crate::error::{Error, Result};
-use crate::store::append::{DATA_BYTES_MAX, json_limits};
+use crate::store::append::json_limits;
 use crate::store::forget::upkeep::come_again;
+use crate::store::frames::{DATA_BYTES_MAX, framed, unframed};
 use crate::store::keys::Keys;
 use crate::store::reader::{Reader, WriteTables};
 use crate::store::refusal::Refusal;
@@ -35,14 +35,6 @@ use crate::store::tables::{EventAddress, refused_bytes, transaction_bytes, waite
 use crate::store::transaction::{EventSource, StoreTransaction, now_ms};
 use crate::store::writer_state::WriterState;
 use crate::store::{epochs, signatures};
-
-/// Compression level of bundles that are stored temporarily.
-const KEPT_LEVEL: i32 = 1;
-
-/// Limits of a message. They exceed the limits of an append, because another site may allow larger events.
-pub fn limits() -> WireLimits {
-    WireLimits::for_events_of(4 * DATA_BYTES_MAX as u64)
-}
 
 /// Local state needed to validate incoming transactions.
 struct LocalState<'a> {
@@ -135,7 +127,10 @@ pub struct Applied {
 
 /// Applies a delivery and the pending transactions that it unblocks.
 pub fn apply(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, delivery: Delivery) -> Result<Applied> {
-    let mut delivery = super::transfers::completed(writing, origin, delivery)?;
+    if delivery.completes.is_some() {
+        writing.change();
+    }
+    let mut delivery = super::transfers::completed(writing.tables, origin, delivery)?;
     let mut verifier = Verifier::new(&Keys::of(&*writing), origin)?;
     let holes = verifier.check(&Keys::of(&*writing), &mut delivery)?;
     signatures::write(writing, holes)?;
@@ -322,28 +317,4 @@ pub fn waiting_clock(reader: &(impl Reader + ?Sized)) -> Result<Clock> {
 
 pub fn waiting_transactions(reader: &impl Reader) -> Result<Vec<Transaction>> {
     Ok(waiting(reader)?.into_iter().map(|incoming| incoming.transaction).collect())
-}
-
-/// Encodes a transaction, or a part of one, as a bundle.
-pub(super) fn framed(transaction: Transaction, epochs: Vec<EpochRecord>, signatures: Vec<u8>) -> Vec<u8> {
-    let id = transaction.id;
-    let whole = |EpochRecord { epoch, clock }| EpochPart { epoch, base: None, clock };
-    let bundle = Bundle {
-        site: id.site,
-        run: id.run,
-        number: 0,
-        from: From::Clock(Clock::new()),
-        epochs: epochs.into_iter().map(whole).collect(),
-        transactions: vec![transaction],
-        part: None,
-    };
-    encode_bundle(&SignedBundle { bundle, signatures, backlog: 0 }, KEPT_LEVEL)
-}
-
-pub(super) fn unframed(bytes: &[u8]) -> Result<(Transaction, Vec<EpochRecord>, Signatures)> {
-    let SignedBundle { bundle, signatures, .. } = decode_signed_bundle(bytes, &limits()).map_err(Error::damaged)?;
-    let epochs = bundle.epochs.into_iter().map(|part| EpochRecord { epoch: part.epoch, clock: part.clock });
-    let transaction = bundle.transactions.into_iter().next();
-    let transaction = transaction.ok_or_else(|| Error::damaged("a transaction that is kept is empty"))?;
-    Ok((transaction, epochs.collect(), Signatures::decode(&signatures)))
 }

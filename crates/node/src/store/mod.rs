@@ -15,6 +15,7 @@
 //! | `transaction` | the current write transaction |
 //! | `append` | appends of this site's events |
 //! | `apply` | events from other sites |
+//! | `frames` | such events as bundles, while they wait |
 //! | `refusal` | stored refusals of such events |
 //! | `declare` | streams, event types, the site's name |
 //! | `epochs` | packed epochs |
@@ -40,6 +41,7 @@ pub(crate) mod declare;
 pub mod definitions;
 mod epochs;
 pub mod forget;
+mod frames;
 pub mod keys;
 pub(crate) mod meta_keys;
 mod page;
@@ -72,10 +74,11 @@ use gundb_replication::Links;
 use redb::{Builder, ConcurrencyMode, Database, ReadableDatabase, StorageBackend};
 use uuid::Uuid;
 
-pub use append::{Appended, DATA_BYTES_MAX, New};
+pub use append::{Appended, New};
 pub use consume::Batch;
 pub(crate) use consume::check_consumer_name;
 pub use definitions::{Definitions, Stream};
+pub use frames::DATA_BYTES_MAX;
 pub(crate) use page::has_passed_copy;
 pub use page::{Reading, Selection};
 pub use restamp::{Dismissal, Restamped};

@@ -27,7 +27,7 @@ use crate::error::{Error, Result};
 use crate::store::reader::Reader;
 use crate::store::tables::letter_bytes;
 use crate::store::writer::Shown;
-use crate::store::{Edge, apply, meta_keys, transfers};
+use crate::store::{Edge, apply, frames, meta_keys, transfers};
 
 impl Store for Edge {
     type Error = StoreError;
@@ -72,7 +72,10 @@ impl Store for Edge {
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<(), StoreError> {
         let origin = origin.clone();
-        Ok(self.writer.call(true, move |writing| transfers::stage(writing, &origin, stage.clone()))?)
+        Ok(self.writer.call(true, move |writing| {
+            writing.change();
+            transfers::stage(writing.tables, &origin, stage.clone())
+        })?)
     }
 
     fn transfers(&self, peer: &str) -> Result<Option<Transfers>, StoreError> {
@@ -87,7 +90,10 @@ impl Store for Edge {
         let peer = peer.to_owned();
         let now_ms = self.now_ms();
         // A store that cannot be written must still send its events.
-        let _ = self.writer.call(must_last, move |writing| transfers::change(writing, &peer, change.clone(), now_ms));
+        let _ = self.writer.call(must_last, move |writing| {
+            writing.change();
+            transfers::change(writing.tables, &peer, change.clone(), now_ms)
+        });
         Ok(())
     }
 
@@ -175,7 +181,7 @@ impl BundleBuffer for Edge {
     fn buffered(&self) -> Result<Vec<Buffered>, StoreError> {
         let mut found = Vec::new();
         for (accept, bytes) in Reader::letters(&self.snapshot()?)? {
-            let bundle = decode_bundle(&bytes, &apply::limits()).map_err(Error::damaged)?;
+            let bundle = decode_bundle(&bytes, &frames::limits()).map_err(Error::damaged)?;
             found.push((BundleId::new(&bundle, accept), bundle.part));
         }
         Ok(Buffered::group(found))
@@ -201,7 +207,7 @@ impl NodeStore for Edge {
     /// Treats a hello that cannot be decoded as missing, since the peer sends it again.
     fn last_hello(&self, peer: &str) -> Result<Option<Hello>, StoreError> {
         let kept = Reader::meta(&self.snapshot()?, &meta_keys::hello_key(peer))?;
-        Ok(kept.and_then(|bytes| decode_hello(&bytes, &apply::limits()).ok()))
+        Ok(kept.and_then(|bytes| decode_hello(&bytes, &frames::limits()).ok()))
     }
 
     fn store_hello(&self, peer: &str, hello: &Hello) -> Result<(), StoreError> {
@@ -242,6 +248,19 @@ impl Edge {
 
     /// Returns the limits of a message.
     pub fn limits() -> gundb_core::bundle::WireLimits {
-        apply::limits()
+        frames::limits()
+    }
+}
+
+impl Edge {
+    /// Returns the records of the peers and grants with these names.
+    pub(crate) fn transfers_with<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<Vec<Transfers>> {
+        let (snapshot, mut all) = (self.snapshot()?, Vec::new());
+        for name in std::collections::BTreeSet::from_iter(names) {
+            let callers = Reader::metas(&snapshot, &meta_keys::transfers(&format!("{name}/")))?;
+            all.extend(callers.iter().filter_map(|bytes| Transfers::decode(bytes)));
+            all.push(transfers::read(&snapshot, name)?);
+        }
+        Ok(all)
     }
 }

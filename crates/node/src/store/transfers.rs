@@ -6,10 +6,9 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Origin, StoreError};
 
 use crate::error::Result;
-use crate::store::apply::{framed, unframed};
-use crate::store::reader::Reader;
-use crate::store::transaction::StoreTransaction;
-use crate::store::{Edge, meta_keys};
+use crate::store::frames::{framed, unframed};
+use crate::store::meta_keys;
+use crate::store::reader::{Reader, WriteTables};
 
 /// Returns a peer's record. One that cannot be read counts as empty, since the peer then sends everything again.
 pub fn read(reader: &impl Reader, peer: &str) -> Result<Transfers> {
@@ -17,45 +16,45 @@ pub fn read(reader: &impl Reader, peer: &str) -> Result<Transfers> {
 }
 
 /// Changes a peer's record, and deletes the parts that it no longer lists. Only a backlog needs the time.
-pub fn change(writing: &mut StoreTransaction<'_, '_>, peer: &str, change: Change, now_ms: u64) -> Result<()> {
-    let mut transfers = read(&*writing.tables, peer)?;
+pub fn change(tables: &mut WriteTables<'_>, peer: &str, change: Change, now_ms: u64) -> Result<()> {
+    let mut transfers = read(&*tables, peer)?;
     let obsolete = transfers.change(change, now_ms).map_err(StoreError::from)?;
     // Releases before 0.5.0 have stored parts under the peer's name alone.
-    delete_parts(writing, peer)?;
-    obsolete.into_iter().try_for_each(|transaction| delete_parts(writing, &parts_key(peer, transaction)))?;
+    delete_parts(tables, peer)?;
+    obsolete.into_iter().try_for_each(|transaction| delete_parts(tables, &parts_key(peer, transaction)))?;
     let key = meta_keys::transfers(peer);
     match transfers.is_empty() {
-        true => writing.tables.meta.remove(key.as_str())?,
-        false => writing.tables.meta.insert(key.as_str(), transfers.encode().as_bytes())?,
+        true => tables.meta.remove(key.as_str())?,
+        false => tables.meta.insert(key.as_str(), transfers.encode().as_bytes())?,
     };
     Ok(())
 }
 
 /// Stores a part of a transaction until the last part arrives.
-pub fn stage(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, stage: Stage) -> Result<()> {
-    change(writing, &origin.peer, stage.change(), 0)?;
+pub fn stage(tables: &mut WriteTables<'_>, origin: &Origin, stage: Stage) -> Result<()> {
+    change(tables, &origin.peer, stage.change(), 0)?;
     // A part has its events lane by lane, and a stored bundle needs them in total order.
     let mut events = stage.events;
     events.sort_unstable_by(Event::cmp_total);
     let bytes = framed(Transaction::new(stage.transaction, events), stage.epochs, stage.signatures);
     let key = parts_key(&origin.peer, stage.transaction);
-    writing.tables.part.insert((key.as_str(), stage.index), bytes.as_slice())?;
+    tables.part.insert((key.as_str(), stage.index), bytes.as_slice())?;
     Ok(())
 }
 
 /// Adds the stored parts to a delivery that completes their transaction.
-pub fn completed(writing: &mut StoreTransaction<'_, '_>, origin: &Origin, mut delivery: Delivery) -> Result<Delivery> {
+pub fn completed(tables: &mut WriteTables<'_>, origin: &Origin, mut delivery: Delivery) -> Result<Delivery> {
     let Some((whole, completion)) = delivery.completes.zip(delivery.change()) else { return Ok(delivery) };
-    change(writing, &origin.peer, completion, 0)?;
+    change(tables, &origin.peer, completion, 0)?;
     let key = parts_key(&origin.peer, whole);
     let (mut events, mut epochs) = (Vec::new(), Vec::new());
-    for bytes in writing.tables.parts(&key)? {
+    for bytes in tables.parts(&key)? {
         let (part, told, signatures) = unframed(&bytes)?;
         events.extend(part.events);
         epochs.extend(told);
         delivery.signatures.append(signatures);
     }
-    delete_parts(writing, &key)?;
+    delete_parts(tables, &key)?;
     epochs.append(&mut delivery.epochs);
     delivery.epochs = epochs;
     if let Some(last) = delivery.transactions.first_mut() {
@@ -71,21 +70,7 @@ fn parts_key(peer: &str, TransactionId { site, run, xact }: TransactionId) -> St
     format!("{peer} {site} {run} {}", xact.to_bits())
 }
 
-fn delete_parts(writing: &mut StoreTransaction<'_, '_>, key: &str) -> Result<()> {
-    writing.change();
-    writing.tables.part.retain_in((key, 0)..=(key, u64::MAX), |_, _| false)?;
+fn delete_parts(tables: &mut WriteTables<'_>, key: &str) -> Result<()> {
+    tables.part.retain_in((key, 0)..=(key, u64::MAX), |_, _| false)?;
     Ok(())
-}
-
-impl Edge {
-    /// Returns the records of the peers and grants with these names.
-    pub(crate) fn transfers_with<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<Vec<Transfers>> {
-        let (snapshot, mut all) = (self.snapshot()?, Vec::new());
-        for name in std::collections::BTreeSet::from_iter(names) {
-            let callers = Reader::metas(&snapshot, &meta_keys::transfers(&format!("{name}/")))?;
-            all.extend(callers.iter().filter_map(|bytes| Transfers::decode(bytes)));
-            all.push(read(&snapshot, name)?);
-        }
-        Ok(all)
-    }
 }

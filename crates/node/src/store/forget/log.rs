@@ -17,7 +17,7 @@ use crate::store::keys::{Keys, distrust};
 use crate::store::reader::{ReadSnapshot, Reader, originals, records};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
-use crate::store::{Definitions, Shown, append, apply, consume, meta_keys};
+use crate::store::{Definitions, Shown, append, consume, frames, meta_keys};
 use crate::view;
 
 /// A snapshot of the store.
@@ -220,7 +220,7 @@ impl ReadLog {
 pub fn members(log: &(impl Log<Error = Error> + Parts)) -> Result<Members> {
     let reader = log.parts().0;
     let hellos = reader.metas(&meta_keys::hello_key(""))?;
-    let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &apply::limits()).ok());
+    let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &frames::limits()).ok());
     let peers = hellos.map(|hello| (hello.site, hello.software)).collect();
     let retired = members::retired(log, |site| reader.is_definer(&site.0))?;
     Members::read(log, KnownSites { retired, peers, ..gundb_trust::roll(&Keys::of(log))? })
