@@ -28,3 +28,8 @@ CREATE VIEW gundb.transaction_span AS
 COMMENT ON VIEW gundb.transaction_span IS
     'Transactions that wrote to more than one stream, here or at another site: their last hlc, and the number of '
     'their events in each stream.';
+COMMENT ON COLUMN gundb.transaction_span.site IS 'The site that wrote the transaction.';
+COMMENT ON COLUMN gundb.transaction_span.xact IS 'Its first stamp.';
+COMMENT ON COLUMN gundb.transaction_span.hlc IS 'Its last stamp.';
+COMMENT ON COLUMN gundb.transaction_span.stream IS 'Id of one of its streams.';
+COMMENT ON COLUMN gundb.transaction_span.events IS 'Number of its events in that stream.';

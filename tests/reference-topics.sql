@@ -18,7 +18,7 @@ CREATE TEMP TABLE topic (position serial, page integer, title text, introduction
 INSERT INTO topic (page, title, introduction, names) VALUES
     (1, 'Streams and events', 'A stream is a table of events. INSERT appends to it too.',
      '{create_stream, append, append_batch, revert, define_event, define_upcast, detach_stream,
-       drop_stream, gundb.stream, gundb.stream_table, gundb.event, gundb.event_type}'),
+       drop_stream, gundb.stream, gundb.stream_table, gundb.event, gundb.event_type, gundb.transaction_span}'),
     (1, 'Reading and consumers', '[Reading](reading.md) has the rules and examples.',
      '{read, history, version, create_consumer, consume, consume_next, set_consumer, seek_consumer, drop_consumer,
        park, unpark, watch_consumer, derived_id, gundb.consumer, gundb.parked}'),

@@ -156,7 +156,11 @@ impl StoredLanes {
         for one in &others {
             tables.extend(tracking::table::of_stream(&one.0.stream.name)?.map(|table| (table, one)));
         }
-        tracking::merge::write_tables(&mut tables, |queue, table, (open, clock, lanes)| {
+        let new_in_lanes = others.iter().flat_map(|(open, clock, lanes)| {
+            lanes.iter().map(|(site, lane, after)| clock.get(*site, open.stream.id, *lane).saturating_sub(*after))
+        });
+        let count = new_in_lanes.sum();
+        tracking::merge::write_tables(&mut tables, count, |queue, table, (open, clock, lanes)| {
             begin(open, clock)?;
             // SAFETY: the table is open.
             unsafe { tracking::merge::bring_in(queue, table, open.relation(), &open.stream, lanes, events) }

@@ -7,6 +7,7 @@ use crate::catalog::{BufferKey, count_buffered_parts, delete_buffered, delete_bu
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{Mode, Row, arg};
 use gundb_core::sync::transfer::{Change, Transfers};
+use std::collections::BTreeMap;
 
 /// Returns false before the extension is updated.
 pub fn keeps_transfers() -> Result<bool> {
@@ -18,9 +19,11 @@ fn decoded(row: Row) -> Option<Transfers> {
 }
 
 /// Returns the records of all peers.
-pub fn all_transfers() -> Result<Vec<Transfers>> {
-    let statement = "SELECT state FROM gundb.transfer ORDER BY peer";
-    ask(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(decoded).collect()))
+pub fn all_transfers() -> Result<BTreeMap<String, Transfers>> {
+    let named = |row: Row| row.text(2).zip(decoded(row));
+    ask(|spi| {
+        Ok(spi.run("SELECT state, peer FROM gundb.transfer", &[], Mode::Read, 0)?.iter().filter_map(named).collect())
+    })
 }
 
 /// Returns a peer's record, without the transactions of which somebody has deleted parts.
@@ -56,4 +59,11 @@ pub fn delete_unlisted_parts(peer: &str) -> Result<()> {
     const UNLISTED: &str =
         "DELETE FROM gundb.inbox WHERE peer = $1 AND NOT EXISTS (SELECT FROM gundb.transfer t WHERE t.peer = $1)";
     if keeps_transfers()? { change(UNLISTED, &[arg::text(peer)]).map(drop) } else { delete_buffered_of(peer) }
+}
+
+/// Like [`delete_unlisted_parts`], for all peers. Imported bundles and waiting transactions have no peer's name.
+pub fn delete_all_unlisted_parts() -> Result<()> {
+    const UNLISTED: &str = "DELETE FROM gundb.inbox i WHERE i.peer ~ '^[^/]'
+                               AND NOT EXISTS (SELECT FROM gundb.transfer t WHERE t.peer = i.peer)";
+    change(UNLISTED, &[]).map(drop)
 }

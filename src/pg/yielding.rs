@@ -1,8 +1,8 @@
 //! Waits for locks that make no other session the victim of a deadlock.
 //!
 //! PostgreSQL cancels the process that finds a circle. Each looks once, `deadlock_timeout` after it began to wait. So a
-//! wait here lasts at most a quarter of that time, and begins only if no other process is within half of it of its
-//! look. A session that a superuser has given a much shorter `deadlock_timeout` is not protected.
+//! wait here lasts at most half of that time, and begins only if no other process will look until a quarter after
+//! its end. A session that a superuser has given a much shorter `deadlock_timeout` is not protected.
 //!
 //! Unsafe: timers, and the array of processes.
 
@@ -29,20 +29,22 @@ fn deadlock_timeout() -> Duration {
     Duration::from_millis(text.to_str().ok().and_then(|text| text.parse().ok()).unwrap_or(1_000))
 }
 
-/// Returns the longest time of one wait.
+/// Returns the usual time of one wait, and half of the longest.
 pub fn slice() -> Duration {
     (deadlock_timeout() / 4).min(SLICE_MAX)
 }
 
-/// Returns whether no process will look for a deadlock during a wait that begins now.
-pub fn is_harmless() -> bool {
+/// Returns whether no process will look for a deadlock during a wait of this length that begins now.
+pub fn is_harmless(time: Duration) -> bool {
     let timeout_us = deadlock_timeout().as_micros() as i64;
+    // A look may come late.
+    let risky = -timeout_us / 2..=time.as_micros() as i64 + timeout_us / 4;
     // SAFETY: the array lasts as long as the server. The start of a wait is an atomic, and 0 outside of waits.
     unsafe {
         let (all, now) = (pg_sys::ProcGlobal, pg_sys::GetCurrentTimestamp());
         (0..(*all).allProcCount as usize).map(|at| (*all).allProcs.add(at)).all(|process| {
             let since = (&raw const (*process).waitStart.value).read_volatile() as i64;
-            (*process).databaseId != pg_sys::MyDatabaseId || (now - since - timeout_us).abs() > timeout_us / 2
+            (*process).databaseId != pg_sys::MyDatabaseId || !risky.contains(&(since + timeout_us - now))
         })
     }
 }
@@ -60,4 +62,9 @@ pub fn wait(time: Duration, lock: impl FnOnce() -> Result<()>) -> Result<()> {
     // SAFETY: as above.
     try_pg(|| unsafe { disable_timeout(LOCK_TIMEOUT, true) })?;
     check_interrupts().and(locked)
+}
+
+/// Makes this process look for a deadlock as soon as it waits, in code that takes locks of its own, such as a trigger.
+pub fn look_first() -> GucGuard {
+    GucGuard::privileged(c"deadlock_timeout", c"1ms")
 }

@@ -82,8 +82,9 @@ impl Options {
                 .into());
             };
             let number = value.as_i64().filter(|number| (least..=greatest).contains(&number));
-            let number = number
-                .ok_or_else(|| malformed(format!("option \"{name}\" must be a number from {least} to {greatest}")))?;
+            let number = number.ok_or_else(|| {
+                malformed(format!("option \"{name}\" must be a whole number from {least} to {greatest}"))
+            })?;
             match name.as_str() {
                 "bundle_bytes" => options.bundle_bytes = number as u64,
                 "compression" => options.compression = number as i32,

@@ -155,7 +155,7 @@ sql_function! {
             "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
             "transfers" => {
                 monitoring::ensure_readable(&["transfer"])?;
-                transfer::finding(&catalog::all_transfers()?, run::now_ms())
+                transfer::finding(&Vec::from_iter(catalog::all_transfers()?.into_values()), run::now_ms())
             }
             _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers, reports or transfers").into()),
         };

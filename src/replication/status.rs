@@ -268,7 +268,12 @@ sql_function! {
         let is_so = match call.text(1) {
             Some(name) => {
                 let place = match catalog::find_peer(name)? {
-                    Some(peer) => (peer.name, String::new()),
+                    Some(peer) => {
+                        if peer::Options::parse(&peer.options).is_ok_and(|options| options.gather_ms > 0) {
+                            crate::state::shared::database()?.ask_sync();
+                        }
+                        (peer.name, String::new())
+                    }
                     None => match catalog::inbound_peers(name)?.into_iter().next() {
                         Some(site) => (site.name, site.role),
                         None => (peer::named(name)?.name, String::new()),

@@ -192,6 +192,7 @@ impl PeerConnection {
 
     /// Asks the peer to flush its log, and to say what it holds.
     pub fn flush(&mut self) {
+        self.session.hurry();
         self.comparisons.ask_flush(&self.peer.name);
     }
 

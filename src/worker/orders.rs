@@ -15,7 +15,7 @@ use crate::state::deferred::DeferredWork;
 use crate::state::place::{Standing, standing};
 use crate::state::{shared, transaction};
 use crate::worker::chore::chore;
-use gundb_core::forget::{self, UpkeepInput};
+use gundb_core::forget::{self, Log, UpkeepInput};
 use gundb_core::members::Members;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Run, StreamId};
@@ -86,7 +86,7 @@ impl Orders {
             Some(Work::None) => return Ok(None),
             Some(Work::NotYet) | None => return Ok(Some(run::now_ms() + NOT_YET_MS)),
         };
-        let mut next = Vec::new();
+        let mut next = vec![chore("end leftover transfers", end_leftover_transfers)?.map_or_else(soon, |()| None)];
         for stream in unsearched.iter().take(SEARCHES_AT_ONCE) {
             let searched = chore(&format!("search stream \"{}\"", stream.name), || arrival::search(stream))?;
             next.push(searched.map_or_else(soon, |()| Some(0)));
@@ -133,6 +133,25 @@ fn find_work() -> Result<Work> {
     let unsearched = streams.iter().filter(is_new).cloned().collect();
     streams.retain(|table| open.contains(&table.stream));
     Ok(Work::Found { unsearched, open: streams, situation: members::situation()? })
+}
+
+fn end_leftover_transfers() -> Result<()> {
+    if !catalog::keeps_transfers()? {
+        return Ok(());
+    }
+    catalog::delete_all_unlisted_parts()?;
+    let all = catalog::all_transfers()?;
+    if all.is_empty() {
+        return Ok(());
+    }
+    let log = Database::for_reading()?;
+    let (held, members) = (log.clock()?, members::read(&log)?);
+    for (peer, record) in all {
+        for change in record.leftovers(&held, |site| members.is_gone(site)) {
+            catalog::change_transfers(&peer, change, run::now_ms())?;
+        }
+    }
+    Ok(())
 }
 
 fn run_due(stream: &StreamTable, situation: &UpkeepInput) -> Result<Option<u64>> {

@@ -10,6 +10,7 @@ from load.bench import Bench, Scenario
 TESTS: dict[str, Scenario] = {
     "lines": lines.breaking,
     "standstill": lines.standstill,
+    "leftovers": lines.leftovers,
     "gather": lines.gathering,
     "locks": locks.busy_rows,
     "whole": tpcb.whole_transactions,

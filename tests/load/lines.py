@@ -162,6 +162,31 @@ def standstill(bench: Bench) -> Iterator[Figure]:
         yield Figure("… once it has arrived", warnings(), 0)
 
 
+def leftovers(bench: Bench) -> Iterator[Figure]:
+    """A transaction sticks at an event that is too large for the line. No session will finish it."""
+    stuck = f"""{APPEND}(1, 8000) n; INSERT INTO notes (type, data)
+                SELECT 'Noted', jsonb_build_object('text', string_agg({NOISE}, '')) FROM generate_series(1, 20000) n"""
+    left = "SELECT (SELECT count(*) FROM gundb.inbox) + (SELECT count(*) FROM gundb.transfer)"
+    for is_retired in (False, True):
+        with bench.lab() as lab:
+            hub, shop = lab.site("hub"), lab.site("shop", "gundb.forget_after=0")
+            hub("SELECT gundb.create_stream('notes'), gundb.append('notes', 'Noted', key => 'k')")
+            shop.dial(hub, lab.line(hub.socket, 600_000))
+            shop.sync()
+            hub(stuck)
+            shop.until("SELECT count(*) > 0 FROM gundb.inbox")
+            shop("SELECT gundb.pause_peer('hub')")
+            if is_retired:
+                shop("SELECT gundb.retire_site('hub')")
+            else:
+                shop(f"SELECT gundb.add_peer('detour', '{hub.url}')")
+                shop.until("SELECT count(*) > 1 FROM notes")
+            shop("SELECT gundb.forget('notes', 'k')")
+            shop.until(f"{left} = 0")
+            why = "its sender is retired" if is_retired else "it has come another way"
+            yield Figure(f"parts of a transaction that are left when {why}", shop(left), 0)
+
+
 def gathering(bench: Bench) -> Iterator[Figure]:
     changes = bench.size(30, 150)
 
@@ -177,7 +202,14 @@ def gathering(bench: Bench) -> Iterator[Figure]:
                 writer("UPDATE gauge SET level = level + 1")
                 time.sleep(0.2)
             reader.until(f"SELECT level = {changes} FROM gauge")
-            return (line.bytes - before) / changes
+            carried = line.bytes - before
+            b("SELECT gundb.alter_peer('a', options => '{\"gather\": 60}')")
+            b.sync()
+            for wait in ("wait_for", "wait_for_flush"):
+                for _ in range(3):
+                    b("UPDATE gauge SET level = level + 1; SELECT pg_sleep(0.1)")
+                assert b(f"SELECT gundb.{wait}(gundb.site_clock(), 'a', '30 s')")
+            return carried / changes
 
     with ThreadPoolExecutor(4) as pool:
         runs = [[pool.submit(cost, seconds, is_pushed) for seconds in (0, 5)] for is_pushed in (True, False)]

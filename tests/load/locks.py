@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from threading import Event
 
 from load.bench import Bench, Figure
 from storm.production.world import ask
@@ -12,6 +13,12 @@ ROWS = "INSERT INTO cash VALUES (1, 0), (2, 0); INSERT INTO safe TABLE cash"
 SUMS = '{"cash": {"sum": ["amount"]}, "safe": {"sum": ["amount"]}}'
 TRANSFER = "UPDATE cash SET amount = amount - 1; UPDATE safe SET amount = amount + 1"
 TOTAL = "SELECT (SELECT sum(amount) FROM cash) + (SELECT sum(amount) FROM safe)"
+DEFERRED_TRIGGER = """
+CREATE SCHEMA audit CREATE TABLE seen (id int);
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+    AS 'BEGIN INSERT INTO audit.seen VALUES (NEW.id); RETURN NULL; END';
+CREATE CONSTRAINT TRIGGER note AFTER UPDATE ON safe INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note();
+ALTER TABLE safe ENABLE REPLICA TRIGGER note"""
 WORKER_WAITS = "SELECT wait_event_type = 'Lock' FROM pg_stat_activity WHERE backend_type = 'gundb worker'"
 
 # The application takes the first lock before the transfer arrives, and the second while the transfer waits.
@@ -59,6 +66,31 @@ def busy_rows(bench: Bench) -> Iterator[Figure]:
         yield Figure("… when three clients take turns at one row", halves, 0)
 
         b.until(has_arrived())
+        stop = Event()
+
+        def share(time: float) -> None:
+            session = lab.machines.connect(b.port)
+            while not stop.is_set():
+                ask(session, f"SELECT 1 FROM safe WHERE id = 2 FOR SHARE; SELECT pg_sleep({time})")
+
+        with ThreadPoolExecutor() as pool:
+            sharers = [pool.submit(share, time) for time in (0.07, 0.09, 0.11, 0.13)]
+            try:
+                b.until("SELECT count(*) > 2 FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+                a(TRANSFER)
+                b.until(has_arrived() + " WHERE id = 1")
+                halves = b(TOTAL) != 0
+            finally:
+                stop.set()
+            for one in sharers:
+                one.result()
+        yield Figure("… when shared locks overlap without a gap", halves, 0)
+
+        b(DEFERRED_TRIGGER)
+        a(TRANSFER)
+        b.until(has_arrived())
+        yield Figure("arriving rows that a deferred trigger has missed", 2 - b("SELECT count(*) FROM audit.seen"), 0)
+
         set_budget("300ms")
         application = lab.machines.connect(b.port)
         ask(application, "BEGIN; SELECT 1 FROM safe WHERE id = 1 FOR UPDATE")

@@ -52,7 +52,9 @@ fn write(tracked: &Tracked, keys: Vec<String>) -> Result<()> {
     if keys.is_empty() {
         return Ok(());
     }
-    queue::write_tables(&mut [(tracked.table, keys)], |queue, _, keys| write_in(queue, tracked, keys))
+    queue::write_tables(&mut [(tracked.table, &keys)], keys.len() as u64, |queue, _, keys| {
+        write_in(queue, tracked, keys)
+    })
 }
 
 fn write_in(queue: &Queue, tracked: &Tracked, keys: &[String]) -> Result<()> {

@@ -8,16 +8,20 @@
 //! released waits for the whole transaction, and no rollback wakes it. So only an attempt that follows the refusal of a
 //! row uses inner ones, and gives up on a circle that a rollback has not broken.
 //!
+//! Many short locks can follow each other without a gap, and shared ones pass the queue of a row. A small delivery that
+//! has met those for a while queues for their tables instead, which keeps new writers out until it commits.
+//!
 //! Must hold: failed attempts take about twice `gundb.row_wait` at most. A lock that has outlasted `gundb.row_wait` is
 //! not waited for again, and its rows are late.
 
+use crate::catalog;
 use crate::error::{Error, ErrorClass, Result, state};
 use crate::pg::attempt::{AttemptError, LockTimeout, attempt, short_lock_timeout};
 use crate::pg::boundary::check_interrupts;
 use crate::pg::{subtransaction, yielding};
 use crate::settings;
-use pgrx::pg_sys::{Oid, TransactionId};
-use std::cell::RefCell;
+use pgrx::pg_sys::{self, Oid, TransactionId};
+use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 /// Maximum tables, rows and blockers that are remembered.
@@ -26,8 +30,17 @@ const REMEMBERED_MAX: usize = 64;
 const CIRCLES_MAX: u32 = 8;
 /// Pause between two looks at a lock that cannot be queued for.
 const POLL: Duration = Duration::from_millis(1);
+/// Blockers, and the time, after which a delivery of at most so many events queues for whole tables.
+const CROWD: usize = 3;
+const CROWD_TIME: Duration = Duration::from_secs(1);
+const CROWD_EVENTS_MAX: u64 = 10_000;
+/// Failed waits for whole tables, which hold up the application, after which there are none for a while.
+const CROWD_WAITS_MAX: u32 = 3;
+const CROWD_PAUSE: Duration = Duration::from_secs(60);
 
 thread_local! {
+    /// The last time at which a delivery has given up waiting for whole tables.
+    static CROWD_STAYED: Cell<Option<Instant>> = const { Cell::new(None) };
     /// Tables at which a delivery has given way, the latest first.
     static FIRST_TABLES: RefCell<Vec<Oid>> = const { RefCell::new(Vec::new()) };
     /// Blockers that have outlasted the budget.
@@ -41,6 +54,8 @@ pub enum Blocker {
     Transaction(TransactionId),
     /// The holder of a lock on this table.
     OfTable(Oid),
+    /// All transactions that write or lock rows of a table.
+    Crowd,
 }
 
 /// A lock in the way.
@@ -65,15 +80,24 @@ pub struct Queue {
 }
 
 /// Calls `write` for each table in a subtransaction, and for all again whenever one of them has given way.
-pub fn write_tables<T>(tables: &mut [(Oid, T)], write: impl Fn(&Queue, Oid, &T) -> Result<()>) -> Result<()> {
+pub fn write_tables<T>(
+    tables: &mut [(Oid, T)],
+    events: u64,
+    write: impl Fn(&Queue, Oid, &T) -> Result<()>,
+) -> Result<()> {
     let budget = settings::row_wait();
     let mut queue = Queue { is_spent: budget.is_zero(), ..Queue::default() };
-    let mut failing_since = None;
-    let mut has_given_up = false;
+    // The blockers so far, each with its table and the start of its first wait.
+    let mut met: Vec<(Blocker, Oid, Instant)> = Vec::new();
+    let (mut is_crowded, mut crowd_waits) = (false, 0);
     let (mut last_blocker, mut circles) = (None, 0);
     while !tables.is_empty() {
         tables.sort_by_cached_key(|(table, _)| rank(*table).unwrap_or(usize::MAX));
-        let all = || tables.iter().try_for_each(|(table, rest)| write(&queue, *table, rest));
+        let all = || {
+            let mut crowded = tables.iter().filter(|(table, _)| is_crowded && met.iter().any(|(_, at, _)| at == table));
+            crowded.try_for_each(|(table, _)| queue.keep_writers_out(*table))?;
+            tables.iter().try_for_each(|(table, rest)| write(&queue, *table, rest))
+        };
         let Err(failure) = subtransaction::attempt(all)? else { break };
         let gave_way = queue.gave_way.take();
         if gave_way.is_none() && (queue.is_careful || failure.class() == ErrorClass::Fatal) {
@@ -85,21 +109,27 @@ pub fn write_tables<T>(tables: &mut [(Oid, T)], write: impl Fn(&Queue, Oid, &T) 
             continue;
         };
         circles = if is_circle && last_blocker.replace(blocker) == Some(blocker) { circles + 1 } else { 0 };
-        if circles >= CIRCLES_MAX {
-            LASTING.with_borrow_mut(|lasting| move_to_front(lasting, blocker));
-        }
         if let Some(key) = key.filter(|_| !is_circle || rank(table) == Some(0)) {
             move_to_front(&mut queue.first_rows, (table, key));
         }
         FIRST_TABLES.with_borrow_mut(|first| move_to_front(first, table));
-        let first_wait = if is_circle { Duration::ZERO } else { slice() };
-        let spent = failing_since.get_or_insert_with(|| Instant::now() - first_wait).elapsed();
-        // The other rows get a budget of their own, since their locks may be short.
-        if spent >= budget * if has_given_up { 2 } else { 1 } {
+        met.push((blocker, table, Instant::now() - if is_circle { Duration::ZERO } else { slice() }));
+        if blocker == Blocker::Crowd {
+            crowd_waits += 1;
+            CROWD_STAYED.set((crowd_waits >= CROWD_WAITS_MAX).then(Instant::now));
+        } else if circles >= CIRCLES_MAX
+            || met.iter().any(|(one, _, since)| *one == blocker && since.elapsed() >= budget)
+        {
             LASTING.with_borrow_mut(|lasting| move_to_front(lasting, blocker));
-            queue.is_spent = spent >= budget * 2;
-            has_given_up = true;
         }
+        met.dedup_by_key(|(blocker, table, _)| (*blocker, *table));
+        // After one lasting lock, the other rows get a budget of their own, since their locks may be short.
+        let spent = met[0].2.elapsed();
+        queue.is_spent = spent >= budget * 2;
+        is_crowded = met.len() >= CROWD
+            && spent >= CROWD_TIME.min(budget / 2)
+            && events <= CROWD_EVENTS_MAX
+            && CROWD_STAYED.get().is_none_or(|at| at.elapsed() >= CROWD_PAUSE);
     }
     Ok(())
 }
@@ -145,6 +175,16 @@ impl Queue {
         write().map(Ok)
     }
 
+    /// Waits until no other transaction writes a table or locks its rows.
+    fn keep_writers_out(&self, table: Oid) -> Result<()> {
+        let (since, is_locked) = (Instant::now(), Cell::new(false));
+        let lock = || catalog::lock(table, pg_sys::ExclusiveLock).map(|()| is_locked.set(true));
+        while !is_locked.get()
+            && self.wait(Obstacle { table, key: None, blocker: Blocker::Crowd }, since, Some(lock))?
+        {}
+        Ok(())
+    }
+
     /// Fails if a wait has failed.
     fn check(&self) -> Result<()> {
         match *self.gave_way.borrow() {
@@ -162,8 +202,9 @@ impl Queue {
             return Ok(false);
         }
         let mut is_circle = false;
-        if let Some(left) = slice().checked_sub(since.elapsed()) {
-            let Some(lock) = lock.filter(|_| yielding::is_harmless()) else {
+        let time = if obstacle.blocker == Blocker::Crowd { slice() * 2 } else { slice() };
+        if let Some(left) = time.checked_sub(since.elapsed()) {
+            let Some(lock) = lock.filter(|_| yielding::is_harmless(left)) else {
                 std::thread::sleep(POLL);
                 return check_interrupts().map(|()| true);
             };

@@ -10,7 +10,7 @@ use crate::catalog;
 use crate::error::{Error, Result, internal, state};
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::relation::{attribute, find_key};
-use crate::pg::spi;
+use crate::pg::{spi, yielding};
 use crate::tracking::content::{Content, Row, is_same};
 use crate::tracking::merge::holders::Busy;
 use crate::tracking::merge::holders::{self, Holder, KeyScan};
@@ -109,6 +109,7 @@ pub fn with_writer<T>(tracked: &Tracked, triggers: Triggers, f: impl FnOnce(&mut
         PgMemoryContexts::new("gundb table writer").switch_to(|_| {
             let row_memory = PgMemoryContexts::new("gundb row");
             let mut writer = Writer::open(tracked, triggers, row_memory.value())?;
+            let _yielding = (!(*writer.info).ri_TrigDesc.is_null()).then(yielding::look_first);
             let value = f(&mut writer)?;
             writer.close().map(|()| value)
         })
@@ -465,6 +466,10 @@ unsafe fn choose_triggers(info: *mut ResultRelInfo, triggers: Triggers) -> Resul
         let Some(all) = (*info).ri_TrigDesc.as_ref() else { return Ok(()) };
         let all = core::slice::from_raw_parts_mut(all.triggers, all.numtriggers as usize);
         all.iter_mut().filter(|trigger| trigger.tgfoid == function).for_each(|own| own.tgenabled = b'D' as _);
+        // At the commit, a trigger would run with the rights of the worker, and its error would refuse the whole delivery.
+        for trigger in all.iter_mut().filter(|trigger| !trigger.tgisinternal) {
+            (trigger.tgdeferrable, trigger.tginitdeferred) = (false, false);
+        }
         if triggers == Triggers::None || !all.iter().any(|trigger| matches!(trigger.tgenabled as u8, b'A' | b'R')) {
             (*info).ri_TrigDesc = null_mut();
         }

@@ -18,6 +18,8 @@ const BYTES_MAX: usize = 16 << 20;
 /// Connections without progress, and time without progress, from which health warns.
 const STALLS_MAX: u32 = 3;
 const STANDSTILL_MAX_MS: u64 = 600_000;
+/// Time after which a transfer that nobody has tried again is left to the check `peers`. Its events may have gone another way.
+const RESTING_MS: u64 = 86_400_000;
 /// Maximum number of transfers that health describes.
 const DESCRIBED_MAX: usize = 5;
 /// Message of the check `transfers` while there is none.
@@ -73,6 +75,9 @@ struct TransactionText {
 pub struct Backlog {
     /// Name of the other site.
     pub peer: String,
+    /// That site.
+    #[serde(with = "as_text::optional")]
+    pub site: Option<SiteId>,
     /// Approximate number of events in the whole transfer.
     pub total: u64,
     /// Approximate number of events that have not arrived.
@@ -154,12 +159,30 @@ impl Transfers {
         Ok(obsolete)
     }
 
+    /// Returns the changes that end what no session will finish: transactions that have come another way, and transfers
+    /// with a site that is gone. Their parts would keep content from being forgotten.
+    pub fn leftovers(&self, held: &Clock, is_gone: impl Fn(SiteId) -> bool) -> Vec<Change> {
+        let is_over = [&self.sending, &self.receiving].into_iter().flatten().filter_map(|it| it.site).any(is_gone);
+        let obsolete = self.partials.iter().filter(|partial| is_over || partial.content <= *held);
+        let mut changes = Vec::from_iter(obsolete.map(|partial| Change::Obsolete(partial.transaction)));
+        if is_over || !changes.is_empty() && changes.len() == self.partials.len() {
+            changes.push(Change::Receiving(None));
+        }
+        changes.extend(is_over.then_some(Change::Sending(None)));
+        changes
+    }
+
     fn take(&mut self, transaction: TransactionId) -> Option<Partial> {
         self.partials.extract_if(.., |partial| partial.transaction == transaction).next()
     }
 }
 
 impl Backlog {
+    /// Returns a transfer with a site that has not begun.
+    pub fn with(site: SiteId, name: &str) -> Backlog {
+        Backlog { peer: name.to_owned(), site: Some(site), ..Backlog::default() }
+    }
+
     /// Notes that `left` events remain after `events` more have arrived.
     pub fn advance(&mut self, events: u64, left: u64) {
         self.total = self.total.max(self.done().saturating_add(events).saturating_add(left));
@@ -182,7 +205,7 @@ impl Backlog {
         if self.stalls >= STALLS_MAX {
             return Some(format!("in the last {}", quantity(self.stalls.into(), "connection")));
         }
-        (still_ms >= STANDSTILL_MAX_MS).then(|| format!("for {}", duration_text(still_ms)))
+        (STANDSTILL_MAX_MS..RESTING_MS).contains(&still_ms).then(|| format!("for {}", duration_text(still_ms)))
     }
 }
 
@@ -196,6 +219,9 @@ pub fn finding(all: &[Transfers], now_ms: u64) -> Finding {
         let state = format!("is at {} of about {} ({percent} %)", backlog.done(), quantity(backlog.total, "event"));
         match backlog.standstill(now_ms) {
             Some(since) => stalled.push(format!("{subject} has made no progress {since}. It {state}.")),
+            None if now_ms.saturating_sub(backlog.moved_ms) >= RESTING_MS => {
+                moving.push(format!("{subject} was interrupted over a day ago. It {state}."));
+            }
             None => moving.push(format!("{subject} {state}.")),
         }
     }

@@ -4,6 +4,7 @@ use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Event, Transaction, TransactionId};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Origin, StoreError};
+use redb::ReadableTable;
 
 use crate::error::Result;
 use crate::store::frames::{framed, unframed};
@@ -28,6 +29,17 @@ pub fn change(tables: &mut WriteTables<'_>, peer: &str, change: Change, now_ms: 
         false => tables.meta.insert(key.as_str(), transfers.encode().as_bytes())?,
     };
     Ok(())
+}
+
+/// Returns all records, with the names of their peers.
+pub fn all(tables: &WriteTables<'_>) -> Result<Vec<(String, Transfers)>> {
+    let (first, end) = (meta_keys::transfers(""), meta_keys::transfers(&char::MAX.to_string()));
+    let mut all = Vec::new();
+    for entry in tables.meta.range(&*first..&*end)? {
+        let (key, value) = entry?;
+        all.extend(key.value().strip_prefix(&first).map(str::to_owned).zip(Transfers::decode(value.value())));
+    }
+    Ok(all)
 }
 
 /// Stores a part of a transaction until the last part arrives.

@@ -6,7 +6,8 @@ use gundb_core::{Hlc, TransactionId};
 
 #[derive(Debug)]
 pub(super) struct Intake {
-    peer: String,
+    /// A transfer with this peer that has not begun.
+    blank: Backlog,
     /// Transactions whose parts were stored in earlier sessions.
     earlier: Vec<Partial>,
     backlog: Option<Backlog>,
@@ -16,15 +17,15 @@ pub(super) struct Intake {
 impl Intake {
     pub fn new(mine: &Hello, theirs: &Hello) -> Intake {
         let own = mine.transfers.as_deref().cloned().unwrap_or_default();
-        let peer = theirs.name.clone();
+        let blank = Backlog::with(theirs.site, &theirs.name);
         let backlog = theirs.transfers.as_ref().and_then(|theirs| theirs.sending.as_ref()).map(|told| {
             // The last receipts may not have reached the sender.
             let known = own.receiving.as_ref().filter(|known| known.total == told.total && known.left < told.left);
             let Backlog { total, left, stalls, .. } = *known.unwrap_or(told);
-            Backlog { peer: peer.clone(), total, left, stalls, ..Backlog::default() }
+            Backlog { total, left, stalls, ..blank.clone() }
         });
         let changes = Vec::from_iter((backlog != own.receiving).then(|| Change::Receiving(backlog.clone())));
-        let mut intake = Intake { peer, earlier: own.partials, backlog, changes };
+        let mut intake = Intake { blank, earlier: own.partials, backlog, changes };
         intake.discard(|partial| theirs.transfers.is_none() || partial.content <= mine.clock);
         intake
     }
@@ -51,7 +52,7 @@ impl Intake {
         if left == 0 {
             self.changes.extend(self.backlog.take().map(|_| Change::Receiving(None)));
         } else if events > 0 {
-            let backlog = self.backlog.get_or_insert_with(|| Backlog { peer: self.peer.clone(), ..Backlog::default() });
+            let backlog = self.backlog.get_or_insert_with(|| self.blank.clone());
             backlog.advance(events, left);
             backlog.stalls = 0;
             self.changes.push(Change::Receiving(self.backlog.clone()));

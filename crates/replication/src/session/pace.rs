@@ -18,7 +18,8 @@ const DELIVERED_PER_BYTE: u64 = 6;
 
 #[derive(Debug)]
 pub(super) struct Pace {
-    peer: String,
+    /// A transfer with this peer that has not begun.
+    blank: Backlog,
     bundle_bytes_max: u64,
     backlog: Option<Backlog>,
     is_changed: bool,
@@ -42,7 +43,7 @@ pub(super) struct Load {
 impl Pace {
     pub fn new(mine: &Hello, theirs: &Hello) -> Pace {
         Pace {
-            peer: theirs.name.clone(),
+            blank: Backlog::with(theirs.site, &theirs.name),
             bundle_bytes_max: BUNDLE_BYTES.min(mine.bundle_bytes_max).min(theirs.bundle_bytes_max),
             backlog: mine.transfers.as_ref().and_then(|transfers| transfers.sending.clone()),
             is_changed: false,
@@ -86,7 +87,7 @@ impl Pace {
             None => load.left > 0 || self.delivered_bytes <= START_BYTES_MIN && load.bytes > START_BYTES_MIN,
         };
         if is_to_record {
-            let backlog = self.backlog.get_or_insert_with(|| Backlog { peer: self.peer.clone(), ..Backlog::default() });
+            let backlog = self.backlog.get_or_insert_with(|| self.blank.clone());
             backlog.left = load.left.saturating_add(load.events);
             backlog.total = backlog.total.max(backlog.left);
             backlog.unconfirmed = Some(first);

@@ -11,10 +11,10 @@ use gundb_core::{Event, StreamId, Transaction};
 
 use crate::error::Result;
 use crate::store::forget::log;
-use crate::store::meta_keys;
 use crate::store::reader::Reader;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::writer_state::number_of;
+use crate::store::{meta_keys, transfers};
 
 /// Carries out the orders among events that were stored, and hides those of them that orders name.
 pub fn stored(writing: &mut StoreTransaction<'_, '_>, stream: StreamId, events: &[&Event]) -> Result<()> {
@@ -63,6 +63,7 @@ pub fn run_due(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
     let forget_after_ms = number(meta_keys::FORGET_AFTER)?.unwrap_or(FORGET_AFTER_MS);
     let since_ms = number(meta_keys::FORGETS_SINCE)?.map_or_else(|| search(writing), Ok)?;
     let situation = UpkeepInput { now_ms: now_ms(), forget_after_ms, ..UpkeepInput::default() };
+    end_leftover_transfers(writing)?;
     let mut next = Vec::new();
     for stream in writing.state.forgetting.clone() {
         next.extend(forget::run_due(writing, stream, &situation)?);
@@ -95,6 +96,21 @@ pub fn run_due(writing: &mut StoreTransaction<'_, '_>) -> Result<Option<u64>> {
         }
     }
     Ok(next.into_iter().min())
+}
+
+fn end_leftover_transfers(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
+    let all = transfers::all(writing.tables)?;
+    if all.is_empty() {
+        return Ok(());
+    }
+    let members = log::members(writing)?;
+    for (peer, record) in all {
+        for change in record.leftovers(&writing.state.clock, |site| members.is_gone(site)) {
+            writing.change();
+            transfers::change(writing.tables, &peer, change, now_ms())?;
+        }
+    }
+    Ok(())
 }
 
 /// Carries out the orders and upcasts that an earlier version has stored like other events. Returns the present time.
