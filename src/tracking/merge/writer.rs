@@ -466,7 +466,7 @@ unsafe fn choose_triggers(info: *mut ResultRelInfo, triggers: Triggers) -> Resul
         let Some(all) = (*info).ri_TrigDesc.as_ref() else { return Ok(()) };
         let all = core::slice::from_raw_parts_mut(all.triggers, all.numtriggers as usize);
         all.iter_mut().filter(|trigger| trigger.tgfoid == function).for_each(|own| own.tgenabled = b'D' as _);
-        // At the commit, a trigger would run with the rights of the worker, and its error would refuse the whole delivery.
+        // At the commit, a trigger would run with the worker's rights, and its error would refuse the delivery.
         for trigger in all.iter_mut().filter(|trigger| !trigger.tgisinternal) {
             (trigger.tgdeferrable, trigger.tginitdeferred) = (false, false);
         }

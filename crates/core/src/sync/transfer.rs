@@ -18,7 +18,8 @@ const BYTES_MAX: usize = 16 << 20;
 /// Connections without progress, and time without progress, from which health warns.
 const STALLS_MAX: u32 = 3;
 const STANDSTILL_MAX_MS: u64 = 600_000;
-/// Time after which a transfer that nobody has tried again is left to the check `peers`. Its events may have gone another way.
+/// Time after which a transfer that nobody has tried again is left to the check `peers`. Its events may have gone
+/// another way.
 const RESTING_MS: u64 = 86_400_000;
 /// Maximum number of transfers that health describes.
 const DESCRIBED_MAX: usize = 5;
@@ -75,7 +76,7 @@ struct TransactionText {
 pub struct Backlog {
     /// Name of the other site.
     pub peer: String,
-    /// That site.
+    /// Id of the other site.
     #[serde(with = "as_text::optional")]
     pub site: Option<SiteId>,
     /// Approximate number of events in the whole transfer.
