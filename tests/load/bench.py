@@ -103,7 +103,7 @@ class Server:
 
     def processes(self) -> list[Path]:
         first = self.machines.running[self.port].pid
-        others = subprocess.run(["pgrep", "-P", str(first)], capture_output=True, text=True, check=True).stdout
+        others = Path(f"/proc/{first}/task/{first}/children").read_text()
         return [Path(f"/proc/{pid}") for pid in (first, *others.split())]
 
     def cpu_s(self) -> float:
