@@ -2,6 +2,7 @@
 
 mod command;
 mod configuration;
+mod file_length;
 mod kill;
 mod misfortunes;
 mod peers;

@@ -142,8 +142,10 @@ fn run(edge: &Edge, random: &mut Random, disk: &Disk, operations: usize) {
 fn cut_everywhere(options: Options, operations: usize) -> Result<(usize, usize), String> {
     let mut random = Random(seed());
     let disk = Disk::default();
-    let edge = Edge::on(disk.clone(), options).unwrap();
+    // The record includes the opening of a closed store.
+    drop(Edge::on(disk.clone(), options).unwrap());
     let begun = disk.state.lock().unwrap().steps.len();
+    let edge = Edge::on(disk.clone(), options).unwrap();
     run(&edge, &mut random, &disk, operations);
     // Closing the store writes what is left.
     drop(edge);

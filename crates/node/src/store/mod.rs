@@ -26,6 +26,7 @@
 //! | `keys` | this site's key, those of others, invitations and revocations |
 //! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
+//! | `lazy_file` | a file that grows only as far as it is written |
 //! | `compact` | compaction of the file |
 //! | `read`, `page` | single events and digests; pages of events |
 //! | `consume` | durable consumers |
@@ -43,6 +44,7 @@ mod epochs;
 pub mod forget;
 mod frames;
 pub mod keys;
+mod lazy_file;
 pub(crate) mod meta_keys;
 mod page;
 mod read;
@@ -71,6 +73,7 @@ use gundb_core::report::Alert;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
 use gundb_replication::Links;
+use redb::backends::FileBackend;
 use redb::{Builder, ConcurrencyMode, Database, ReadableDatabase, StorageBackend};
 use uuid::Uuid;
 
@@ -88,6 +91,7 @@ pub use writer::{Durability, Shown};
 use crate::durable::{create_directories, sync_directory};
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
+use crate::store::lazy_file::{Anchor, LazyFile};
 use crate::store::reader::{ReadSnapshot, Reader, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
 use crate::store::tables::STREAM;
@@ -183,17 +187,23 @@ impl Edge {
 
     pub fn open(directory: &Path, options: Options) -> Result<Edge> {
         let file = existing(directory)?;
-        let (token_paths, opened) = (TokenPaths::of(&file), file.clone());
-        Edge::start(Box::new(move || Ok(builder(options).open(&opened)?)), options, token_paths, Some(file))
+        let opened = file.clone();
+        let open = move |anchor: &Anchor| {
+            let file = std::fs::File::options().read(true).write(true).open(&opened)?;
+            if file.metadata()?.len() == 0 {
+                return Err(Error::damaged("its file is empty"));
+            }
+            Ok(builder(options).create_with_backend(LazyFile::new(FileBackend::new(file)?, anchor))?)
+        };
+        Edge::start(Box::new(open), options, TokenPaths::of(&file), Some(file))
     }
 
     /// Opens or creates a store on any storage backend, such as one that injects faults.
     pub fn on(backend: impl StorageBackend + Clone, options: Options) -> Result<Edge> {
-        let open = move || {
-            let mut builder = Builder::new();
-            let database = builder.set_cache_size(options.cache_bytes).create_with_backend(backend.clone())?;
-            let is_new = database.begin_read()?.open_table(STREAM).is_err();
-            if is_new {
+        let open = move |anchor: &Anchor| {
+            let file = LazyFile::new(backend.clone(), anchor);
+            let database = Builder::new().set_cache_size(options.cache_bytes).create_with_backend(file)?;
+            if database.begin_read()?.open_table(STREAM).is_err() {
                 begin(&database)?;
             }
             Ok(database)
@@ -228,7 +238,8 @@ impl Edge {
     }
 
     fn start(open: Open, options: Options, token_paths: TokenPaths, file: Option<PathBuf>) -> Result<Edge> {
-        let database = catch_corruption(&open)?;
+        let anchor = Anchor::default();
+        let database = catch_corruption(|| open(&anchor))?;
         let snapshot = ReadSnapshot::open(&database.begin_read()?)?;
         check_format(&snapshot)?;
         write_format(&database, &snapshot)?;
@@ -240,7 +251,7 @@ impl Edge {
         let Options { durability, self_check_interval, .. } = options;
         let walks = Schedule::new(self_check_interval, file.as_deref().and_then(Path::parent).map(Path::to_owned));
         let mut thread =
-            Thread { shared: shared.clone(), open, has_failed: false, state, durability, token_paths, walks };
+            Thread { shared: shared.clone(), open, anchor, has_failed: false, state, durability, token_paths, walks };
         let upkeep = thread.upkeep();
         let thread =
             std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;

@@ -20,6 +20,8 @@
 //! | `row` | group, the row's key | the row's state, encoded by `gundb_core::fold` |
 //! | `left_out` | group, place | why the view cannot fold the event |
 //! | `consumer` | name | stream and position, as JSON |
+//! | `anchor` | the file's length as redb sees it | zeros, which `lazy_file` explains |
+//! | `probe` | nothing | a value that is removed before the commit, for the same purpose |
 //!
 //! A group is a number for the keys of a stream's events or of a view's rows. It is never reused.
 //!
@@ -51,6 +53,8 @@ pub const VIEW: TableDefinition<&str, &[u8]> = TableDefinition::new("view");
 pub const ROW: TableDefinition<(u32, &[u8]), &[u8]> = TableDefinition::new("row");
 pub const LEFT_OUT: TableDefinition<(u32, u64), &str> = TableDefinition::new("left_out");
 pub const CONSUMER: TableDefinition<&str, &[u8]> = TableDefinition::new("consumer");
+pub const ANCHOR: TableDefinition<u64, &[u8]> = TableDefinition::new("anchor");
+pub const PROBE: TableDefinition<(), &[u8]> = TableDefinition::new("probe");
 
 /// Position of an event: its lane's number and its seq, so that a lane's events are stored together, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -19,6 +19,7 @@ use crate::store::apply;
 use crate::store::corruption::catch_corruption;
 use crate::store::definitions::Definitions;
 use crate::store::forget::upkeep::run_due;
+use crate::store::lazy_file::Anchor;
 use crate::store::reader::{ReadSnapshot, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
 use crate::store::transaction::{StoreTransaction, now_ms};
@@ -105,7 +106,7 @@ impl Shared {
         }
     }
 
-    fn reopen(&self, open: &Open) -> Result<()> {
+    fn reopen(&self, open: impl FnOnce() -> Result<Database>) -> Result<()> {
         let mut file = self.file.write().unwrap_or_else(PoisonError::into_inner);
         // Dropping the database releases the file lock. It may panic if the file is damaged.
         let closed = file.take();
@@ -241,11 +242,12 @@ fn gone() -> Error {
     Error::new(Kind::Storage, "the store is closed or read-only").hint("Open it for writing.")
 }
 
-pub type Open = Box<dyn Fn() -> Result<Database> + Send>;
+pub type Open = Box<dyn Fn(&Anchor) -> Result<Database> + Send>;
 
 pub struct Thread {
     pub shared: Arc<Shared>,
     pub open: Open,
+    pub anchor: Anchor,
     /// True after a storage failure. Only reopening the file shows what is left of the last transaction.
     pub has_failed: bool,
     pub state: WriterState,
@@ -454,6 +456,7 @@ impl Thread {
         // An empty transaction syncs earlier lazy commits to disk.
         let commits = has_written || group.is_empty();
         if commits {
+            self.anchor.keep(&transaction)?;
             transaction.commit()?;
         } else {
             transaction.abort()?;
@@ -465,7 +468,7 @@ impl Thread {
     /// may or may not be in the file.
     fn recover(&mut self) -> Result<()> {
         if self.has_failed {
-            self.shared.reopen(&self.open)?;
+            self.shared.reopen(|| (self.open)(&self.anchor))?;
             self.state = WriterState::load(&self.shared.snapshot()?, |_| false)?;
             self.has_failed = false;
         }

@@ -5,7 +5,7 @@ use super::trust::{enrol, listen, medium, sync};
 use crate::support::{carry, create, event, every_fold, open};
 use gundb_core::Clock;
 use gundb_node::store::NewRetention;
-use gundb_node::store::tables::SPAN;
+use gundb_node::store::tables::{ANCHOR, SPAN};
 use redb::{ReadableDatabase, ReadableTableMetadata};
 use serde_json::Value;
 use std::path::Path;
@@ -141,7 +141,8 @@ fn used(store: &Path) -> (u64, u64) {
     let database = redb::Database::open(store.join("gundb.redb")).unwrap();
     let (all, reading) =
         (database.begin_write().unwrap().stats().unwrap().stored_bytes(), database.begin_read().unwrap());
-    (all, reading.open_table(SPAN).unwrap().len().unwrap())
+    let anchor = reading.open_table(ANCHOR).unwrap().stats().unwrap().stored_bytes();
+    (all - anchor, reading.open_table(SPAN).unwrap().len().unwrap())
 }
 
 #[test]
