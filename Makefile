@@ -36,7 +36,7 @@ setup: ## Install what a bare Debian 12 misses, and make the private PostgreSQL 
 
 # An unoptimised build is fast enough here, and one call of cargo compiles the shared dependencies once.
 demo-build: setup
-	@tests/extension.sh install target/pg/15/bin/pg_config dev -p gundb-node
+	@tests/extension.sh install target/pg/15/bin/pg_config dev -p gundb-node --features gundb-node/cli
 
 try: demo-build ## A psql prompt on two connected private sites, which are deleted when you quit
 	@GUNDB_BINARY=target/pg15/debug/gundb examples/try.sh
@@ -414,7 +414,7 @@ lint-sources: setup-lint ## The lints that need no build
 	@tests/tiers.sh lint-format lint-size lint-circles lint-comments lint-tests lint-shell lint-workflows lint-sql lint-dependencies
 
 lint-builds: setup ## The others
-	@tests/tiers.sh lint-clippy lint-core
+	@tests/tiers.sh lint-clippy lint-core lint-library
 
 setup-lint: setup
 	@tests/setup.sh lint
@@ -429,6 +429,12 @@ lint-clippy: setup
 lint-core:
 	tests/lint/core-is-pure.sh
 	cargo check -p gundb-core
+
+# The edge node as a library, without the program's dependencies.
+.PHONY: lint-library
+lint-library:
+	! cargo tree -p gundb-node --no-default-features -e normal --prefix none | grep -E '^(clap|maud) '
+	cargo clippy -p gundb-node --no-default-features --example device -- -D warnings
 
 lint-size:
 	tests/lint/file-size.sh

@@ -72,7 +72,7 @@ build_with_tests() {
     touch "$built.begun"
     # The example is there for the reason that the Makefile gives at PROGRAM.
     PGRX_PG_CONFIG_PATH=$(realpath -s "$pg_config") cargo build --workspace --lib --example stamp_cost \
-        --no-default-features --features "gundb/pg$version"
+        --no-default-features --features "gundb/pg$version,gundb-node/cli"
     cp target/debug/libgundb.so "$built"
     touch --reference "$built.begun" "$built"
 }

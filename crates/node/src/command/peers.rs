@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gundb_core::health::Status;
 use gundb_core::restamp::duration_text;
 use gundb_replication::SharedStore;
 
@@ -17,9 +16,7 @@ use crate::peers::application::Counter;
 use crate::peers::config::{self, Config};
 use crate::peers::daemon::{Daemon, DaemonError};
 use crate::peers::error::CommandError;
-use crate::peers::gateway::daemon::GatewayError;
 use crate::peers::{report, sync};
-use crate::site::retention;
 use crate::store::Edge;
 use crate::web::{Console, People, Settings, Source};
 
@@ -173,12 +170,10 @@ impl Sync {
             warn(context, &format!("cannot compare the views with their events: {error}"), "Run gundb verify.");
         }
         let store: SharedStore = edge.clone();
-        let (mut ahead, mut with_gap) = (None, Vec::new());
+        let mut ahead = None;
         let exchange = || {
-            sync::sync_once(&store, Edge::limits(), &configuration, &self.peers, timeout, |outcome| {
-                let corrected = at_gap(&edge, outcome);
-                tell(&mut context.out, &mut told, corrected.as_ref().unwrap_or(outcome));
-                with_gap.extend(corrected.map(|outcome| outcome.peer));
+            sync::sync_edge(&edge, &configuration, &self.peers, timeout, |outcome| {
+                tell(&mut context.out, &mut told, outcome);
                 let ahead_ms = outcome.details["clock_ahead_ms"].as_u64().unwrap_or(0);
                 if u128::from(ahead_ms) > Edge::DRIFT_MAX.as_millis() {
                     ahead = Some((outcome.peer.clone(), ahead_ms));
@@ -199,42 +194,12 @@ impl Sync {
         }
         Arc::into_inner(edge).map_or(Ok(()), Edge::close)?;
         told?;
-        synced?;
-        if with_gap.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: with_gap }.into()) }
+        Ok(synced?)
     }
-}
-
-/// Returns the outcome of an exchange that had no more to bring, if lanes wait for events that a peer has dropped.
-fn at_gap(edge: &Edge, outcome: &sync::Outcome) -> Option<sync::Outcome> {
-    let gap = retention::finding(edge).ok().filter(|gap| outcome.is_done && gap.status == Status::Critical)?;
-    let mut outcome = sync::Outcome { is_done: false, ..outcome.clone() };
-    let begun = if outcome.details["safe_to_remove"] == true { &outcome.said } else { "not everything was exchanged" };
-    outcome.said = format!("{begun}. {} {}", gap.message, gap.what_to_do.unwrap_or_default());
-    (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
-    outcome.details["waits"] = gap.message.into();
-    Some(outcome)
 }
 
 fn tell(out: &mut Output, told: &mut Result<()>, outcome: &sync::Outcome) {
     if told.is_ok() {
         *told = out.tell(outcome.details.clone(), format!("{}: {}", outcome.peer, outcome.said));
-    }
-}
-
-impl From<CommandError> for Error {
-    fn from(error: CommandError) -> Error {
-        let (message, hint) = (error.to_string(), error.hint());
-        let kind = match error {
-            CommandError::Store(error) => return error.into(),
-            CommandError::Config(_) => Kind::Invalid,
-            CommandError::Daemon(DaemonError::Config(_)) => Kind::Invalid,
-            CommandError::Unsynced { .. } => Kind::Differs,
-            CommandError::Gateway(GatewayError::Busy) => Kind::Busy,
-            CommandError::Daemon(_)
-            | CommandError::Gateway(_)
-            | CommandError::Courier(_)
-            | CommandError::Deaf { .. } => Kind::Storage,
-        };
-        Error { hint, ..Error::new(kind, message) }
     }
 }

@@ -1,5 +1,6 @@
 //! Errors of the operations on peers that the commands and the console call.
 
+use crate::error::{Error, Kind};
 use crate::peers::config::ConfigError;
 use crate::peers::daemon::DaemonError;
 use crate::peers::gateway::daemon::GatewayError;
@@ -50,5 +51,23 @@ impl CommandError {
             }
             _ => None,
         }
+    }
+}
+
+impl From<CommandError> for Error {
+    fn from(error: CommandError) -> Error {
+        let (message, hint) = (error.to_string(), error.hint());
+        let kind = match error {
+            CommandError::Store(error) => return error.into(),
+            CommandError::Config(_) => Kind::Invalid,
+            CommandError::Daemon(DaemonError::Config(_)) => Kind::Invalid,
+            CommandError::Unsynced { .. } => Kind::Differs,
+            CommandError::Gateway(GatewayError::Busy) => Kind::Busy,
+            CommandError::Daemon(_)
+            | CommandError::Gateway(_)
+            | CommandError::Courier(_)
+            | CommandError::Deaf { .. } => Kind::Storage,
+        };
+        Error { hint, ..Error::new(kind, message) }
     }
 }

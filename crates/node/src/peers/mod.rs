@@ -8,6 +8,8 @@
 //! | [`config`] | the configuration file |
 //! | [`edit`] | changes to the configuration file |
 //! | [`daemon`] | all peers at once |
+//! | [`supervisor`] | the files of a running daemon |
+//! | [`embedded`] | the exchange inside another program |
 //! | `session_worker` | a peer that is dialled |
 //! | `connection` | the connection to a dialled peer |
 //! | `inbox` | events for a peer's thread |
@@ -27,6 +29,7 @@
 //! | [`contacts`] | last signs of life, which outlast the daemon |
 //! | [`peer`] | adds, lists, pauses and drops peers |
 //! | [`invite`] | invites a device |
+//! | [`join`] | joins a site by a code |
 //! | [`sync`] | a single sync |
 //! | [`nudge`] | asks the daemon to try a peer at once |
 //! | [`report`] | the status of peers as a file |
@@ -41,6 +44,7 @@ pub mod courier_sync;
 mod courier_worker;
 pub mod daemon;
 pub mod edit;
+pub mod embedded;
 pub mod error;
 mod findings;
 pub mod gateway;
@@ -49,6 +53,7 @@ mod import_result;
 mod in_flight;
 mod inbox;
 pub mod invite;
+pub mod join;
 pub mod nudge;
 pub mod peer;
 pub mod reading;
@@ -57,11 +62,13 @@ pub mod server;
 pub mod session_proxy;
 mod session_worker;
 pub mod state;
+pub mod supervisor;
 pub mod sync;
 
 use crate::store::transaction::now_ms;
 
 // Paths up to version 0.3.4.
+#[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod command {
     pub use crate::command::{ask, gateway as site, run};

@@ -10,7 +10,10 @@ use crate::peers::daemon::{Daemon, courier};
 use crate::peers::error::CommandError;
 use crate::peers::now_ms;
 use crate::peers::state::PeerState;
+use crate::site::retention;
+use crate::store::Edge;
 use gundb_core::bundle::WireLimits;
+use gundb_core::health::Status;
 use gundb_core::quantity;
 use gundb_core::sync::transfer;
 use gundb_replication::{SharedStore, left_streams};
@@ -26,6 +29,7 @@ const ROUNDS_MAX: usize = 10_000;
 /// Result for one peer.
 #[derive(Debug, Clone)]
 pub struct Outcome {
+    /// Name of the peer.
     pub peer: String,
     /// True if everything was exchanged, or written and flushed.
     pub is_done: bool,
@@ -73,6 +77,35 @@ pub fn sync_once(
         }
     }
     if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
+}
+
+/// Like [`sync_once`], for an edge store. An exchange is not done while lanes wait for events that a peer has dropped.
+pub fn sync_edge(
+    edge: &Arc<Edge>,
+    config: &Config,
+    names: &[String],
+    timeout: Duration,
+    mut tell: impl FnMut(&Outcome),
+) -> Result<(), CommandError> {
+    let store: SharedStore = edge.clone();
+    let mut with_gap = Vec::new();
+    sync_once(&store, Edge::limits(), config, names, timeout, |outcome| {
+        let corrected = at_gap(edge, outcome);
+        tell(corrected.as_ref().unwrap_or(outcome));
+        with_gap.extend(corrected.map(|outcome| outcome.peer));
+    })?;
+    if with_gap.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: with_gap }) }
+}
+
+/// Returns the outcome of an exchange that had no more to bring, if lanes wait for events that a peer has dropped.
+fn at_gap(edge: &Edge, outcome: &Outcome) -> Option<Outcome> {
+    let gap = retention::finding(edge).ok().filter(|gap| outcome.is_done && gap.status == Status::Critical)?;
+    let mut outcome = Outcome { is_done: false, ..outcome.clone() };
+    let begun = if outcome.details["safe_to_remove"] == true { &outcome.said } else { "not everything was exchanged" };
+    outcome.said = format!("{begun}. {} {}", gap.message, gap.what_to_do.unwrap_or_default());
+    (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
+    outcome.details["waits"] = gap.message.into();
+    Some(outcome)
 }
 
 fn chosen<'a>(config: &'a Config, names: &[String]) -> Result<Vec<&'a Peer>, ConfigError> {

@@ -28,7 +28,9 @@ pub mod inspect;
 mod peer_status;
 pub mod postgres;
 pub mod retention;
+#[cfg(feature = "cli")]
 pub(crate) mod served;
+#[cfg(feature = "cli")]
 pub(crate) mod task;
 pub mod trust;
 

@@ -8,8 +8,9 @@ use redb::{Database, ReadableDatabase};
 use crate::durable::sync_directory;
 use crate::error::Result;
 use crate::store::corruption::catch_corruption;
+use crate::store::lazy_file::Anchor;
 use crate::store::reader::{ReadSnapshot, Reader, WriteTables};
-use crate::store::{Edge, Options, builder, epochs, existing, meta_keys};
+use crate::store::{Edge, Options, builder, epochs, existing, meta_keys, open_file};
 
 impl Edge {
     /// Returns free space in the file to the file system. No process may have the store open. Returns the file's size
@@ -20,7 +21,7 @@ impl Edge {
         // Opening upgrades the format, and destroys what is due.
         Edge::open(directory, options)?.close()?;
         catch_corruption(|| {
-            let mut database = builder(options).open(&file)?;
+            let mut database = open_file(&file, options, &Anchor::default())?;
             epochs::pack_all(&database)?;
             if ReadSnapshot::open(&database.begin_read()?)?.metas(meta_keys::ORDERS)?.is_empty() {
                 while database.compact()? {}
@@ -47,7 +48,8 @@ fn copy(database: &Database, file: &Path, new: &Path, options: Options) -> Resul
         fchown(&empty, Some(old.uid()), Some(old.gid()))?;
     }
     drop(empty);
-    let mut copy = builder(options).create(new)?;
+    builder(options).create(new)?.close()?;
+    let mut copy = open_file(new, options, &Anchor::default())?;
     let mut transaction = copy.begin_write()?;
     transaction.set_two_phase_commit(true);
     ReadSnapshot::open(&database.begin_read()?)?.copy_to(&mut WriteTables::open(&transaction)?)?;

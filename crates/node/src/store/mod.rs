@@ -39,16 +39,21 @@ mod compact;
 mod consume;
 pub(crate) mod corruption;
 pub(crate) mod declare;
+#[doc(hidden)]
 pub mod definitions;
 mod epochs;
+#[doc(hidden)]
 pub mod forget;
 mod frames;
+#[doc(hidden)]
 pub mod keys;
 mod lazy_file;
 pub(crate) mod meta_keys;
 mod page;
 mod read;
+#[doc(hidden)]
 pub mod reader;
+#[doc(hidden)]
 pub mod refusal;
 pub(crate) mod reports;
 pub(crate) mod restamp;
@@ -56,14 +61,17 @@ mod retention;
 mod shutdown_token;
 mod signatures;
 mod sync;
+#[doc(hidden)]
 pub mod tables;
+#[doc(hidden)]
 pub mod transaction;
 mod transfers;
 mod writer;
+#[doc(hidden)]
 pub mod writer_state;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
@@ -139,6 +147,8 @@ pub struct Edge {
     /// The alerts in these reports, and the time until which they are used.
     pub(crate) alerts: Mutex<Option<(Instant, Vec<Alert>)>>,
     pub(crate) self_check_interval: Duration,
+    /// True while the embedding program exchanges events.
+    pub(crate) is_exchanging: AtomicBool,
 }
 
 impl Edge {
@@ -151,7 +161,19 @@ impl Edge {
     ) -> Edge {
         let (deciding, session_reviews, links, alerts) = Default::default();
         let self_check_interval = options.self_check_interval;
-        Edge { shared, writer, thread, file, deciding, session_reviews, links, alerts, self_check_interval }
+        let is_exchanging = AtomicBool::new(false);
+        Edge {
+            shared,
+            writer,
+            thread,
+            file,
+            deciding,
+            session_reviews,
+            links,
+            alerts,
+            self_check_interval,
+            is_exchanging,
+        }
     }
 
     /// Creates a store for a new site. Creates the directory too if it is missing.
@@ -188,13 +210,7 @@ impl Edge {
     pub fn open(directory: &Path, options: Options) -> Result<Edge> {
         let file = existing(directory)?;
         let opened = file.clone();
-        let open = move |anchor: &Anchor| {
-            let file = std::fs::File::options().read(true).write(true).open(&opened)?;
-            if file.metadata()?.len() == 0 {
-                return Err(Error::damaged("its file is empty"));
-            }
-            Ok(builder(options).create_with_backend(LazyFile::new(FileBackend::new(file)?, anchor))?)
-        };
+        let open = move |anchor: &Anchor| open_file(&opened, options, anchor);
         Edge::start(Box::new(open), options, TokenPaths::of(&file), Some(file))
     }
 
@@ -327,6 +343,15 @@ fn builder(options: Options) -> Builder {
         builder.set_concurrency_mode(ConcurrencyMode::SingleWriter);
     }
     builder
+}
+
+/// Opens an existing file for writing.
+fn open_file(path: &Path, options: Options, anchor: &Anchor) -> Result<Database> {
+    let file = std::fs::File::options().read(true).write(true).open(path)?;
+    if file.metadata()?.len() == 0 {
+        return Err(Error::damaged("its file is empty"));
+    }
+    Ok(builder(options).create_with_backend(LazyFile::new(FileBackend::new(file)?, anchor))?)
 }
 
 /// Writes the metadata and the system stream, which every store has.

@@ -223,6 +223,11 @@ impl Writer {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 
+    /// Fails if the store takes no calls.
+    pub fn check_running(&self) -> Result<()> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(drop).ok_or_else(gone)
+    }
+
     /// Runs a call on the writer thread and waits for the commit. The call may run more than once, if another one made
     /// the transaction fail.
     pub fn call<T: Send + 'static>(

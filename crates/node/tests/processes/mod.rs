@@ -6,6 +6,7 @@ mod browser;
 mod carried;
 mod console;
 mod daemons;
+mod embedded;
 mod forgetting;
 mod http;
 mod http_client;

@@ -15,6 +15,7 @@ mod messages;
 mod rows;
 
 pub use caller::Caller;
+#[cfg(feature = "cli")]
 pub(crate) use definitions::ViewDefinition;
 pub(crate) use messages::refusal;
 
