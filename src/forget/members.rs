@@ -42,10 +42,13 @@ pub fn read(log: &Database) -> Result<Members> {
 
 /// Returns the requests as they stand now, with all that may still have their content.
 pub fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
-    ensure_readable(&["consumer_state", "peer"])?;
+    ensure_readable(&["consumer_state", "peer", "transfer"])?;
     // Monitoring must not wait for a tracked table that is locked.
     let _limited = short_lock_timeout();
-    let readers = Readers { consumers: catalog::consumer_positions()?, unanswered_peers: unanswered_peers()? };
+    let transfers =
+        if catalog::keeps_transfers()? { catalog::all_transfers()?.into_values().collect() } else { Vec::new() };
+    let readers =
+        Readers { consumers: catalog::consumer_positions()?, unanswered_peers: unanswered_peers()?, transfers };
     let mut requests = members.requests(log, &readers)?;
     let streams: BTreeSet<_> =
         requests.iter().filter(|one| one.first.key.is_some()).map(|one| one.first.dot.stream).collect();

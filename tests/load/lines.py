@@ -176,13 +176,16 @@ def leftovers(bench: Bench) -> Iterator[Figure]:
             hub(stuck)
             shop.until("SELECT count(*) > 0 FROM gundb.inbox")
             shop("SELECT gundb.pause_peer('hub')")
+            shop("SELECT gundb.forget('notes', 'k')")
+            own = "SELECT state || ': ' || coalesce(reason, '') FROM gundb.forgotten WHERE site = 'shop'"
+            shop.until(f"SELECT ({own}) ~ '^hidden: .* partly arrived'")
             if is_retired:
                 shop("SELECT gundb.retire_site('hub')")
             else:
                 shop(f"SELECT gundb.add_peer('detour', '{hub.url}')")
                 shop.until("SELECT count(*) > 1 FROM notes")
-            shop("SELECT gundb.forget('notes', 'k')")
             shop.until(f"{left} = 0")
+            shop.until(f"SELECT ({own}) ~ '^destroyed'")
             why = "its sender is retired" if is_retired else "it has come another way"
             yield Figure(f"parts of a transaction that are left when {why}", shop(left), 0)
 

@@ -89,6 +89,8 @@ pub enum Obstacle {
     Consumers(Vec<String>),
     /// Peers by courier that are sent the stream, and have never answered.
     Peers(Vec<String>),
+    /// Stored parts of a transaction of the stream, which may have events of the key.
+    Parts,
 }
 
 /// The owner's word on destroying content at one site.
@@ -205,6 +207,7 @@ impl Request {
             _ if !self.late.is_empty() => Progress::LateEvents,
             Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
             Some(Obstacle::Peers(_)) if self.recorded() == Progress::Destroyed => Progress::Unanswered,
+            Some(Obstacle::Parts) => Progress::OpenTransaction,
             _ => Progress::Destroyed,
         }
     }

@@ -2,15 +2,18 @@
 
 use super::Members;
 use crate::forget::{Log, Obstacle, Progress, Request, late_dots, requests};
+use crate::sync::transfer::Transfers;
 use crate::{Clock, StreamId};
 
-/// Readers that this site has given events to, and that write no acknowledgements.
+/// Holders of copies that write no acknowledgements: readers that this site has given events to, and its own transfers.
 #[derive(Debug, Clone, Default)]
 pub struct Readers {
     /// Name and position of each consumer.
     pub consumers: Vec<(String, Clock)>,
     /// Name of each peer by courier that has never answered, with the streams that it is sent.
     pub unanswered_peers: Vec<(String, Vec<StreamId>)>,
+    /// The unfinished transfers with each peer.
+    pub transfers: Vec<Transfers>,
 }
 
 impl Members {
@@ -48,6 +51,8 @@ impl Readers {
         let peers = self.unanswered_peers.iter().filter(|(_, streams)| streams.contains(&first.dot.stream));
         let peers: Vec<_> = peers.map(|(name, _)| name.clone()).collect();
         let consumers = (!consumers.is_empty()).then_some(Obstacle::Consumers(consumers));
-        consumers.or((!peers.is_empty()).then_some(Obstacle::Peers(peers)))
+        let mut arriving = self.transfers.iter().flat_map(|one| &one.partials).flat_map(|one| one.content.iter());
+        let has_parts = first.key.is_some() && arriving.any(|dot| dot.stream == first.dot.stream);
+        consumers.or((!peers.is_empty()).then_some(Obstacle::Peers(peers))).or(has_parts.then_some(Obstacle::Parts))
     }
 }

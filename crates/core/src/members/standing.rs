@@ -75,7 +75,8 @@ impl ErasureState {
             _ if self.is_destroyed() => "destroyed",
             ErasureState::Retired => "retired",
             ErasureState::Heard(Progress::Stopped | Progress::Untrusted | Progress::Altered) => "stopped",
-            ErasureState::Heard(Progress::Waiting | Progress::OpenTransaction) => "hidden",
+            ErasureState::Heard(Progress::Waiting | Progress::OpenTransaction)
+            | ErasureState::HeldUp(Obstacle::Parts) => "hidden",
             _ => "open",
         }
     }
@@ -125,6 +126,7 @@ impl Obstacle {
             Obstacle::Peers(names) => {
                 format!("a courier may bring the events to {}, which has never answered", names.join(", "))
             }
+            Obstacle::Parts => "a transaction of the stream has partly arrived, and may have the key".to_owned(),
         }
     }
 }
@@ -235,6 +237,7 @@ fn own_standing(request: &Request) -> ErasureState {
         (Progress::Unread | Progress::Unanswered | Progress::Referred, Some(obstacle)) => {
             ErasureState::HeldUp(obstacle.clone())
         }
+        (Progress::OpenTransaction, Some(Obstacle::Parts)) => ErasureState::HeldUp(Obstacle::Parts),
         (progress, _) => ErasureState::of(request, progress),
     }
 }

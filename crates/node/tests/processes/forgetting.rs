@@ -1,6 +1,13 @@
-//! Orders to forget that meet an upcast which their site did not know.
+//! Orders to forget that meet an unknown upcast, a restore, or a transaction that has partly arrived.
 
 use super::site::Site;
+use crate::support::{self, event, open};
+use gundb_core::Clock;
+use gundb_core::sync::{message::Accept, transfer::Partial};
+use gundb_node::store::tables::PART;
+use gundb_replication::session::receiver::Stage;
+use gundb_replication::{Origin, Store};
+use redb::{ReadableDatabase, ReadableTableMetadata};
 use tempfile::TempDir;
 
 const WARNING: &str = "drops values that it was meant to keep";
@@ -56,4 +63,40 @@ fn restored_order_is_not_listed_as_destroyed() {
     assert_eq!(states(&["receipt", &wrong]), ["restored"]);
     forget();
     assert_eq!(states(&[]), ["restored", "destroyed"]);
+}
+
+#[test]
+fn order_is_not_done_while_parts_of_a_transaction_may_have_its_key() {
+    let root = TempDir::new().unwrap();
+    let [van, till] = ["van", "till"].map(|name| Site::new(root.path(), name, &["moves", "notes"]));
+    let events = {
+        let edge = open(&till.directory);
+        edge.append(vec![event("moves", "Sold", "c7", r#"{"name": "Ann"}"#); 2], None).unwrap();
+        edge.read_stream("moves", &Clock::new(), 2).unwrap().events
+    };
+    let (first, transaction) = (events[0].clone(), events[0].transaction());
+    let content = Clock::from_iter([first.dot]);
+    let partial = Partial { transaction, ends: events[1].hlc, parts: 1, events: 1, content };
+    let stage = Stage { transaction, index: 0, events: vec![first], epochs: vec![], signatures: vec![], partial };
+    open(&van.directory).stage(&Origin { peer: "till".to_owned(), accept: Accept::Any }, stage).unwrap();
+
+    van.says(&["forgotten", "after", "0s"]);
+    for stream in ["moves", "notes"] {
+        van.says(&["append", stream, "Sold", "--key", "c7"]);
+        van.says(&["forget", stream, "--key", "c7"]);
+    }
+    let own = |stream: &str| {
+        let rows = van.says(&["--json", "forgotten"]);
+        let mut rows = rows.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+        let row = rows.find(|row| row["site"] == "van" && row["stream"] == stream).unwrap();
+        format!("{} {}", row["state"], row["reason"])
+    };
+    assert!(own("moves").starts_with(r#""hidden" "a transaction of the stream has partly"#), "{}", own("moves"));
+    assert!(own("notes").starts_with(r#""destroyed""#), "{}", own("notes"));
+
+    // The transaction comes another way, so no session will finish the parts.
+    support::carry(&open(&till.directory), &open(&van.directory));
+    assert!(!own("moves").contains("partly"), "{}", own("moves"));
+    let database = redb::ReadOnlyDatabase::open(van.directory.join("gundb.redb")).unwrap();
+    assert!(database.begin_read().unwrap().open_table(PART).unwrap().is_empty().unwrap());
 }

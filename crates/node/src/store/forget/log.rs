@@ -7,6 +7,7 @@ use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Reque
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
 use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::sync::transfer::Transfers;
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, SiteId, StreamId};
 use gundb_trust::{Expected, Key};
@@ -238,6 +239,8 @@ pub fn requests(log: &(impl Log<Error = Error> + Parts), members: &Members) -> R
             readers.unanswered_peers.push((name, definitions.streams.values().map(|stream| stream.id).collect()));
         }
     }
+    let records = reader.metas(&meta_keys::transfers(""))?;
+    readers.transfers.extend(records.iter().filter_map(|bytes| Transfers::decode(bytes)));
     members.requests(log, &readers)
 }
 
