@@ -12,6 +12,7 @@
 //! | `definitions` | streams, event types, names |
 //! | `shutdown_token` | clean-shutdown token: is this the file that was closed last? |
 //! | `writer` | the writer thread and group commit |
+//! | `failures` | failures of the work that this thread does by itself |
 //! | `transaction` | the current write transaction |
 //! | `append` | appends of this site's events |
 //! | `apply` | events from other sites |
@@ -42,6 +43,7 @@ pub(crate) mod declare;
 #[doc(hidden)]
 pub mod definitions;
 mod epochs;
+mod failures;
 #[doc(hidden)]
 pub mod forget;
 mod frames;
@@ -89,6 +91,7 @@ pub use append::{Appended, New};
 pub use consume::Batch;
 pub(crate) use consume::check_consumer_name;
 pub use definitions::{Definitions, Stream};
+pub use failures::UpkeepFailure;
 pub use frames::DATA_BYTES_MAX;
 pub(crate) use page::has_passed_copy;
 pub use page::{Reading, Selection};
@@ -99,6 +102,7 @@ pub use writer::{Durability, Shown};
 use crate::durable::{create_directories, sync_directory};
 use crate::error::{Error, Kind, Result};
 use crate::store::corruption::catch_corruption;
+use crate::store::failures::Failures;
 use crate::store::lazy_file::{Anchor, LazyFile};
 use crate::store::reader::{ReadSnapshot, Reader, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
@@ -149,6 +153,8 @@ pub struct Edge {
     pub(crate) self_check_interval: Duration,
     /// True while the embedding program exchanges events.
     pub(crate) is_exchanging: AtomicBool,
+    /// The failures of the writer thread's upkeep; None if the store is open for reading.
+    failures: Option<Arc<Failures>>,
 }
 
 impl Edge {
@@ -173,6 +179,7 @@ impl Edge {
             alerts,
             self_check_interval,
             is_exchanging,
+            failures: None,
         }
     }
 
@@ -265,13 +272,35 @@ impl Edge {
         let shared = Arc::new(Shared::new(File::Write(database), &state));
         let (sender, receiver) = channel();
         let Options { durability, self_check_interval, .. } = options;
-        let walks = Schedule::new(self_check_interval, file.as_deref().and_then(Path::parent).map(Path::to_owned));
-        let mut thread =
-            Thread { shared: shared.clone(), open, anchor, has_failed: false, state, durability, token_paths, walks };
+        let directory = file.as_deref().and_then(Path::parent).map(Path::to_owned);
+        let walks = Schedule::new(self_check_interval, directory.clone());
+        let failures = Arc::new(Failures::read(directory.as_deref()));
+        let mut thread = Thread {
+            shared: shared.clone(),
+            open,
+            anchor,
+            has_failed: false,
+            state,
+            durability,
+            token_paths,
+            walks,
+            failures: failures.clone(),
+        };
         let upkeep = thread.upkeep();
         let thread =
             std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;
-        Ok(Edge::new(shared, Writer::new(sender), Some(thread), file, options))
+        let mut edge = Edge::new(shared, Writer::new(sender), Some(thread), file, options);
+        edge.failures = Some(failures);
+        Ok(edge)
+    }
+
+    /// Returns the latest failure of the work that the store does by itself, such as forgetting and dropping old
+    /// events, unless that work has succeeded since. It may be a failure of another or an earlier process.
+    pub fn upkeep_failure(&self) -> Option<UpkeepFailure> {
+        match &self.failures {
+            Some(failures) => failures.last(),
+            None => Failures::read(self.directory()).last(),
+        }
     }
 
     /// Returns the state as of the last commit.

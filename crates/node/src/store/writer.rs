@@ -18,6 +18,7 @@ use crate::error::{Error, Kind, Result};
 use crate::store::apply;
 use crate::store::corruption::catch_corruption;
 use crate::store::definitions::Definitions;
+use crate::store::failures::Failures;
 use crate::store::forget::upkeep::run_due;
 use crate::store::lazy_file::Anchor;
 use crate::store::reader::{ReadSnapshot, WriteTables};
@@ -259,6 +260,7 @@ pub struct Thread {
     pub durability: Durability,
     pub token_paths: TokenPaths,
     pub walks: Schedule,
+    pub failures: Arc<Failures>,
 }
 
 /// Times of the next upkeep of revocations, orders to forget, acknowledgements, retention, contested keys and the
@@ -294,29 +296,33 @@ impl Thread {
     /// Does the upkeep that is due. After a failure, which the next call will meet too, it is left for later.
     pub fn upkeep(&mut self) -> Upkeep {
         let started = Instant::now();
-        while self.state.definitions.has_revocations && self.call(crate::store::keys::run_due) == Some(true) {}
+        while self.state.definitions.has_revocations
+            && self.call("follow revocations", crate::store::keys::run_due) == Some(true)
+        {}
         let pause = loop {
-            match self.call(run_due) {
+            match self.call("carry out orders to forget", run_due) {
                 Some(Some(next_ms)) if next_ms <= now_ms() => {}
                 Some(Some(next_ms)) => break Duration::from_millis(next_ms.saturating_sub(now_ms())),
                 _ => break Upkeep::PAUSE_MAX,
             }
         };
-        let (dropping, review_in_ms) = self.call(|writing| writing.review_retention()).unwrap_or_default();
+        let (dropping, review_in_ms) =
+            self.call("look for old events", |writing| writing.review_retention()).unwrap_or_default();
         let mut pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));
         for stream in dropping.clone() {
-            if self.call(move |writing| writing.move_window(&stream)) == Some(true) {
+            let task = format!("move the window of stream \"{stream}\"");
+            if self.call(&task, move |writing| writing.move_window(&stream)) == Some(true) {
                 pause = pause.min(Duration::from_secs(1));
             }
         }
         // An earlier release may have stored their definitions, or their author may have become trusted since.
-        self.call(crate::view::follow_shared);
-        self.call(crate::view::contested::review);
-        self.call(self_check::mark_new);
+        self.call("follow shared views", crate::view::follow_shared);
+        self.call("review conflicts", crate::view::contested::review);
+        self.call("schedule the self-check", self_check::mark_new);
         if self.walks.pause().is_zero()
             && let Some(finish) = self.walks.step(self.shared.snapshot(), &self.state.views)
         {
-            self.call(finish);
+            self.call("store the result of the self-check", finish);
         }
         let pause = pause.min(self.walks.pause());
         self.state.needs_upkeep = false;
@@ -334,21 +340,25 @@ impl Thread {
     fn drop_old_events(&mut self, upkeep: &mut Upkeep) {
         let Some(stream) = upkeep.dropping.pop() else { return };
         let (started, name) = (Instant::now(), stream.clone());
-        if self.call(move |writing| writing.drop_old_events(&name)) == Some(true) {
+        let task = format!("drop old events of stream \"{stream}\"");
+        if self.call(&task, move |writing| writing.drop_old_events(&name)) == Some(true) {
             upkeep.dropping.insert(0, stream);
         }
         let took = started.elapsed();
         (upkeep.next_deletion, upkeep.next_deletion_if_busy) = (started + took * 2, started + took * 20);
     }
 
-    /// Runs a call of this thread in a transaction of its own. Returns None if it fails.
+    /// Runs a call of this thread in a transaction of its own. Notes a failure, and returns None for it.
     fn call<T: Send + 'static>(
         &mut self,
+        task: &str,
         call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
     ) -> Option<T> {
         let (answer, answered) = sync_channel(1);
         let _ = self.write(&mut vec![Box::new(Call { call, value: None, must_last: true, answer })], true);
-        answered.try_recv().ok()?.ok()
+        let result = answered.try_recv().unwrap_or_else(|_| Err(gone()));
+        self.failures.note(task, result.as_ref().err().map(|error| (task.to_owned(), error.clone())), now_ms());
+        result.ok()
     }
 
     /// Runs jobs until all senders are gone, then leaves the clean-shutdown token.
