@@ -22,6 +22,19 @@ pub struct LinkConfiguration {
     pub compression: i32,
 }
 
+/// A peer or a grant of a site's configuration, with the streams that it carries.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfiguredLink {
+    /// Name of the peer or grant.
+    pub name: String,
+    /// False for a grant, whose holder dials this site.
+    pub is_peer: bool,
+    /// The streams that this site sends.
+    pub push: Filter,
+    /// The streams that this site takes.
+    pub pull: Filter,
+}
+
 impl LinkConfiguration {
     /// Returns the configuration that carries all streams both ways, and events of any author.
     pub fn all() -> LinkConfiguration {

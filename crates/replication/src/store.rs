@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-use crate::BundleBuffer;
 use crate::reports::Reporter;
 use crate::scope::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
 use crate::signatures::Signer;
+use crate::{BundleBuffer, ConfiguredLink};
 use gundb_core::apply::Verdict;
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
@@ -178,6 +178,11 @@ pub trait NodeStore: BundleBuffer + Store<Error = StoreError> {
 
     /// Takes the peers in this site's reports from `links`, as long as that lives.
     fn report_on(&self, _links: Weak<Links>) {}
+
+    /// Notes all peers and grants with which the store is used from now on. Retention waits for the peers.
+    fn note_links(&self, _: &[ConfiguredLink]) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 /// Error of the storage backend, for people.

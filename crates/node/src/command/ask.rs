@@ -48,7 +48,7 @@ pub fn ask(
     let names: Vec<String> = dialled.iter().map(|peer| peer.name.clone()).collect();
     let mut daemon = Daemon::new(Arc::clone(store), limits)?;
     daemon.states().quiet();
-    daemon.apply(Config { listen: None, grants: Vec::new(), peers: dialled, ..config.clone() })?;
+    daemon.apply_part(Config { listen: None, grants: Vec::new(), peers: dialled, ..config.clone() })?;
     let until = Instant::now() + timeout;
     loop {
         let states = daemon.states().all();

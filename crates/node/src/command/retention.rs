@@ -9,10 +9,7 @@ use serde_json::json;
 
 use crate::command::Context;
 use crate::command::forget::parse_duration;
-use crate::command::peers::file;
 use crate::error::Result;
-use crate::peers::config::Config;
-use crate::peers::error::CommandError;
 use crate::site::forgetting::time;
 use crate::site::postgres::connection::Connection;
 use crate::site::retention::{RetainedStream, Retention};
@@ -41,11 +38,7 @@ impl Retain {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let Retain { name, keep: Keep(keep), kept_by, shrink_views } = self;
         let kept_by = keep.and(kept_by);
-        let keeper_is_peer = match kept_by.as_deref().filter(|_| context.url().is_none()) {
-            Some(keeper) => check_link(context, keeper, &name)?,
-            None => false,
-        };
-        let new = NewRetention { stream: name.clone(), keep, kept_by, keeper_is_peer, shrink_views };
+        let new = NewRetention { stream: name.clone(), keep, kept_by, keeper_is_peer: false, shrink_views };
         if !open(context)?.set_retention(&new)? && keep.is_some() {
             context.note(&format!("stream \"{name}\" does not exist here; the retention applies once it does"));
         }
@@ -57,16 +50,6 @@ impl Retain {
         };
         context.out.tell(json!({ "stream": name, "keep": keep, "kept_by": new.kept_by }), line)
     }
-}
-
-/// Fails if the configuration keeps a stream from its keeper. Returns true if this site dials the keeper.
-fn check_link(context: &Context, keeper: &str, stream: &str) -> Result<bool> {
-    let config = Config::read(&file(context, None)).map_err(CommandError::from)?;
-    if config.link_configuration_of(keeper).is_some_and(|link| !link.push.matches(stream) && !link.pull.matches(stream))
-    {
-        return Err(RetentionError::KeeperLacksStream(keeper.to_owned()).into());
-    }
-    Ok(config.peers.iter().any(|peer| peer.name == keeper))
 }
 
 pub fn list(context: &mut Context) -> Result<()> {

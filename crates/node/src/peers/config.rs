@@ -8,8 +8,8 @@ use gundb_core::limits::is_name;
 use gundb_core::report::EXPECTED_MS;
 use gundb_core::sync::filter::{Filter, FilterError};
 use gundb_core::sync::message::Accept;
-use gundb_replication::LinkConfiguration;
 use gundb_replication::session::sender::BUNDLE_BYTES;
+use gundb_replication::{ConfiguredLink, LinkConfiguration};
 use gundb_transport::grpc::Token;
 use gundb_transport::url::{PeerUrl, UrlError, host_and_port};
 use gundb_trust::Expected;
@@ -329,6 +329,16 @@ impl Config {
         peer.map(|peer| self.link_configuration(peer))
             .or_else(|| grant().map(|grant| self.link_configuration_of_grant(grant)))?
             .ok()
+    }
+
+    /// Returns the peers and the grants, with their filters.
+    pub fn links(&self) -> Result<Vec<ConfiguredLink>, ConfigError> {
+        let peers = self.peers.iter().map(|peer| (&peer.name, true, self.link_configuration(peer)));
+        let grants = self.grants.iter().map(|grant| (&grant.name, false, self.link_configuration_of_grant(grant)));
+        let link = |(name, is_peer, terms): (&String, bool, Result<LinkConfiguration, ConfigError>)| {
+            terms.map(|LinkConfiguration { push, pull, .. }| ConfiguredLink { name: name.clone(), is_peer, push, pull })
+        };
+        peers.chain(grants).map(link).collect()
     }
 
     /// Returns the maximum pause between attempts to reach a peer.

@@ -223,6 +223,12 @@ impl Daemon {
 
     /// Applies a configuration: starts new peers, ends removed ones, and updates the terms of all others.
     pub fn apply(&mut self, config: Config) -> Result<(), DaemonError> {
+        self.store.note_links(&config.links()?)?;
+        self.apply_part(config)
+    }
+
+    /// Like [`Daemon::apply`], for some of the site's peers. The store goes on waiting for the others.
+    pub(crate) fn apply_part(&mut self, config: Config) -> Result<(), DaemonError> {
         self.server.renew(&config)?;
         let own = self.store.identity()?.name;
         let wanted: BTreeMap<String, Peer> =

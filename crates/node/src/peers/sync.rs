@@ -50,6 +50,7 @@ pub fn sync_once(
     mut tell: impl FnMut(&Outcome),
 ) -> Result<(), CommandError> {
     let peers = chosen(config, names)?;
+    store.note_links(&config.links()?)?;
     let own = store.identity()?.name;
     let mut unsynced = Vec::new();
     let mut dialled = Vec::new();
@@ -231,7 +232,7 @@ fn sessions(
         Config { listen: None, grants: Vec::new(), peers: peers.iter().map(awake).collect(), ..config.clone() };
     let mut daemon = Daemon::new(Arc::clone(store), limits)?;
     daemon.states().quiet();
-    daemon.apply(config)?;
+    daemon.apply_part(config)?;
     let until = Instant::now() + timeout;
     loop {
         let states = daemon.states().all();

@@ -23,6 +23,8 @@ pub const STAMP: &str = "stamp";
 pub const DISMISSED: &str = "dismissed";
 /// The last group number assigned to a stream or a view.
 pub const GROUP: &str = "group";
+/// The peers and grants that were last used, and that the configuration file in the directory lacks.
+pub const LINKS: &str = "links";
 
 /// Key of the last hello from a peer that is reached by a command.
 pub fn hello_key(peer: &str) -> String {

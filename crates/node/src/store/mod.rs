@@ -25,6 +25,7 @@
 //! | `forget` | orders to forget, and acknowledgements |
 //! | `retention` | dropping of old events |
 //! | `keys` | this site's key, those of others, invitations and revocations |
+//! | `links` | the configured peers and grants |
 //! | `signatures` | proofs of events |
 //! | `reports` | reports of other sites |
 //! | `lazy_file` | a file that grows only as far as it is written |
@@ -50,6 +51,7 @@ mod frames;
 #[doc(hidden)]
 pub mod keys;
 mod lazy_file;
+mod links;
 pub(crate) mod meta_keys;
 mod page;
 mod read;
@@ -284,6 +286,7 @@ impl Edge {
             durability,
             token_paths,
             walks,
+            directory,
             failures: failures.clone(),
         };
         let upkeep = thread.upkeep();

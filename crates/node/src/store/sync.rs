@@ -16,7 +16,8 @@ use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::Signer;
 use gundb_replication::{
-    Buffered, BundleBuffer, BundleId, Identity, Links, Listener, NodeStore, Origin, Store, StoreError, read,
+    Buffered, BundleBuffer, BundleId, ConfiguredLink, Identity, Links, Listener, NodeStore, Origin, Store, StoreError,
+    read,
 };
 use gundb_tls::Rustls;
 use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
@@ -27,7 +28,7 @@ use crate::error::{Error, Result};
 use crate::store::reader::Reader;
 use crate::store::tables::letter_bytes;
 use crate::store::writer::Shown;
-use crate::store::{Edge, apply, frames, meta_keys, transfers};
+use crate::store::{Edge, apply, frames, links, meta_keys, transfers};
 
 impl Store for Edge {
     type Error = StoreError;
@@ -225,6 +226,17 @@ impl NodeStore for Edge {
 
     fn report_on(&self, links: Weak<Links>) {
         *self.links.lock().unwrap_or_else(PoisonError::into_inner) = Some(links);
+    }
+
+    fn note_links(&self, configured: &[ConfiguredLink]) -> Result<(), StoreError> {
+        let note = links::note(configured, self.directory())?;
+        if Reader::meta(&self.snapshot()?, meta_keys::LINKS)? == note {
+            return Ok(());
+        }
+        Ok(self.writer.call(true, move |writing| match &note {
+            Some(note) => writing.put_meta(meta_keys::LINKS, note),
+            None => writing.remove_meta(meta_keys::LINKS),
+        })?)
     }
 }
 

@@ -4,6 +4,7 @@
 //! stamps ascend.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -29,6 +30,8 @@ use crate::view;
 pub struct StoreTransaction<'w, 't> {
     pub tables: &'w mut WriteTables<'t>,
     pub state: &'w mut WriterState,
+    /// The store's directory, if it has one.
+    pub(super) directory: Option<&'w Path>,
     changes: u64,
     /// True if definitions were stored, which must then be reloaded.
     defines: bool,
@@ -76,7 +79,7 @@ pub fn random_run() -> Result<Run> {
 
 impl<'w, 't> StoreTransaction<'w, 't> {
     pub fn new(tables: &'w mut WriteTables<'t>, state: &'w mut WriterState) -> StoreTransaction<'w, 't> {
-        StoreTransaction { tables, state, changes: 0, defines: false, orders: BTreeMap::new() }
+        StoreTransaction { tables, state, directory: None, changes: 0, defines: false, orders: BTreeMap::new() }
     }
 
     /// Returns the number of changes so far.

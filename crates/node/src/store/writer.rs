@@ -5,6 +5,7 @@
 //! Invariants: no call is answered before the commit. A rejected call has written nothing. A call that fails after it
 //! has written rolls back the whole transaction, and the others are run again without it.
 
+use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 use std::time::{Duration, Instant};
@@ -260,6 +261,7 @@ pub struct Thread {
     pub durability: Durability,
     pub token_paths: TokenPaths,
     pub walks: Schedule,
+    pub directory: Option<PathBuf>,
     pub failures: Arc<Failures>,
 }
 
@@ -463,6 +465,7 @@ impl Thread {
         let has_written = {
             let mut tables = WriteTables::open(&transaction)?;
             let mut writing = StoreTransaction::new(&mut tables, &mut self.state);
+            writing.directory = self.directory.as_deref();
             for job in group.iter_mut() {
                 job.run(&mut writing)?;
             }

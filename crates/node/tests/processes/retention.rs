@@ -4,11 +4,14 @@ use super::site::{Site, until};
 use super::trust::{enrol, listen, medium, sync};
 use crate::support::{carry, create, event, every_fold, open};
 use gundb_core::Clock;
+use gundb_node::peers::config::Config;
+use gundb_node::peers::daemon::Daemon;
 use gundb_node::store::NewRetention;
 use gundb_node::store::tables::{ANCHOR, SPAN};
 use redb::{ReadableDatabase, ReadableTableMetadata};
 use serde_json::Value;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 use tempfile::TempDir;
 
@@ -107,6 +110,86 @@ fn device_without_a_daemon_drops_what_a_stick_has_brought_to_its_keeper() {
     ship.append("readings", 1);
     sync(&[&ship, &hub]);
     assert_eq!(held(&hub), 4_101);
+}
+
+/// Waits until old events are overdue at a device, and checks that it keeps all of them for its peer.
+fn waits_for_hub(device: &Site, events: usize) {
+    until("the peer holds dropping up", || {
+        line(device, &["stream", "retention"], "readings")["held_up_by"] == "peer hub"
+    });
+    // Each command that writes drops all that may go.
+    device.says(&["stream", "create", "readings"]);
+    assert_eq!(held(device), events);
+    assert_eq!(health(device), "WARNING");
+}
+
+#[test]
+fn device_keeps_old_events_for_a_peer_that_has_never_answered() {
+    let root = TempDir::new().unwrap();
+    let (_, stick) = medium(root.path(), "stick");
+    let [hub, mast, probe] = ["hub", "mast", "probe"].map(|name| Site::new(root.path(), name, &["readings"]));
+    mast.says(&["peer", "add", "hub", &stick]);
+    mast.says(&["peer", "add", "office", &stick, "--push", "invoices"]);
+    // This device has its peer in a file that only the exchange reads.
+    let elsewhere = root.path().join("probe.toml");
+    std::fs::write(&elsewhere, format!("[[peer]]\nname = 'hub'\nurl = '{stick}'")).unwrap();
+    probe.says(&["sync", "--once", "--config", elsewhere.to_str().unwrap()]);
+    for device in [&mast, &probe] {
+        device.says(&RETAIN[..4]);
+        device.append("readings", 20);
+    }
+    waits_for_hub(&mast, 20);
+    waits_for_hub(&probe, 20);
+
+    hub.says(&["peer", "add", "mast", &stick]);
+    until("only the last event is left", || {
+        sync(&[&mast, &hub]);
+        held(&mast) == 1
+    });
+    assert_eq!(held(&hub), 20);
+}
+
+#[test]
+fn library_refuses_a_keeper_whose_filters_stop_the_stream() {
+    let root = TempDir::new().unwrap();
+    let (_, stick) = medium(root.path(), "stick");
+    let peer =
+        |name| format!("[[peer]]\nname = '{name}'\nurl = '{stick}'\npush = ['alarms']\npull = []\npaused = true");
+    let edge = Arc::new(create(&root.path().join("mast"), "mast"));
+    std::fs::write(root.path().join("mast/gundb.toml"), peer("hub")).unwrap();
+    let mut daemon = Daemon::new(edge.clone(), gundb_node::Edge::limits()).unwrap();
+    daemon.apply(Config::parse(&peer("archive"), Path::new("test")).unwrap()).unwrap();
+    for keeper in ["hub", "archive"] {
+        let retain = |stream: &str| {
+            let keep = Some(Duration::from_secs(60));
+            let kept_by = Some(keeper.to_owned());
+            edge.set_retention(&NewRetention { stream: stream.to_owned(), keep, kept_by, ..Default::default() })
+        };
+        assert!(retain("readings").unwrap_err().message.contains("does not exchange the stream"));
+        retain("alarms").unwrap();
+    }
+    daemon.stop();
+}
+
+#[test]
+fn failure_of_upkeep_is_logged_and_kept_until_the_work_succeeds() {
+    let root = TempDir::new().unwrap();
+    let mast = Site::new(root.path(), "mast", &["readings"]);
+    mast.says(&["stream", "retain", "readings", "1d"]);
+    let failure = || gundb_node::Edge::open_to_read(&mast.directory, Default::default()).unwrap().upkeep_failure();
+    assert_eq!(failure(), None);
+
+    mast.configure("[[peer]");
+    let complaint = String::from_utf8(mast.run(&["acknowledge"]).stderr).unwrap();
+    assert!(complaint.contains("gundb: cannot drop old events of stream \"readings\": cannot parse"), "{complaint}");
+    let first = failure().unwrap();
+    assert!(first.task.contains("readings") && first.error.contains("gundb.toml"), "{first:?}");
+    assert!(open(&mast.directory).upkeep_failure().is_some());
+    assert_eq!(failure().unwrap().since_ms, first.since_ms);
+
+    mast.configure("");
+    mast.says(&["acknowledge"]);
+    assert_eq!(failure(), None);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The store as the [`Log`] of core. Its notes about orders are in the table `meta`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use gundb_core::bundle::decode_hello;
 use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
@@ -18,13 +19,14 @@ use crate::store::keys::{Keys, distrust};
 use crate::store::reader::{ReadSnapshot, Reader, originals, records};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
-use crate::store::{Definitions, Shown, append, consume, frames, meta_keys};
+use crate::store::{Definitions, Shown, append, consume, frames, links, meta_keys};
 use crate::view;
 
 /// A snapshot of the store.
 pub struct ReadLog {
     pub(super) shown: Shown,
     pub(super) snapshot: ReadSnapshot,
+    pub(super) directory: Option<PathBuf>,
 }
 
 /// Access to what a snapshot and the write transaction both have.
@@ -32,6 +34,8 @@ pub trait Parts {
     fn parts(&self) -> (&dyn Reader, SiteId, &Definitions);
     /// Returns the clock of all events held, without reading the file.
     fn cached_clock(&self) -> &Clock;
+    /// Returns the store's directory, if it has one.
+    fn directory(&self) -> Option<&Path>;
 }
 
 impl Parts for ReadLog {
@@ -42,6 +46,10 @@ impl Parts for ReadLog {
     fn cached_clock(&self) -> &Clock {
         &self.shown.clock
     }
+
+    fn directory(&self) -> Option<&Path> {
+        self.directory.as_deref()
+    }
 }
 
 impl Parts for StoreTransaction<'_, '_> {
@@ -51,6 +59,10 @@ impl Parts for StoreTransaction<'_, '_> {
 
     fn cached_clock(&self) -> &Clock {
         &self.state.clock
+    }
+
+    fn directory(&self) -> Option<&Path> {
+        self.directory
     }
 }
 
@@ -146,6 +158,14 @@ macro_rules! log {
                 all(self.parts().0.consumers()?, |(name, kept)| {
                     let (read, position) = consume::read(&kept)?;
                     Ok(Vec::from_iter((read == stream).then_some((name, position))))
+                })
+            }
+
+            fn unanswered_peers(&self, stream: &str) -> Result<Vec<String>> {
+                all(links::all(self.parts().0, self.directory())?, |link| {
+                    let is_sent = link.is_peer && link.push.matches(stream);
+                    let is_awaited = is_sent && gundb_trust::site_of_peer(&Keys::of(self), &link.name)?.is_none();
+                    Ok(Vec::from_iter(is_awaited.then_some(link.name)))
                 })
             }
         }

@@ -11,6 +11,7 @@ mod log;
 pub(super) mod upkeep;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 
 use gundb_core::SiteId;
@@ -109,7 +110,7 @@ impl Edge {
 
     /// Returns a snapshot of the events and of the orders to forget.
     pub fn log(&self) -> Result<ReadLog> {
-        Ok(ReadLog { shown: self.shown(), snapshot: self.snapshot()? })
+        Ok(ReadLog { shown: self.shown(), snapshot: self.snapshot()?, directory: self.directory().map(Path::to_owned) })
     }
 }
 

@@ -13,17 +13,17 @@ mod upkeep;
 use std::time::Duration;
 
 use gundb_core::forget::LogMut;
-use gundb_core::retention::{self, Final, RetentionError, Setting, Settings};
+use gundb_core::retention::{self, Final, Keeper, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Hlc, StreamId, StreamName};
 use gundb_trust::signatures::new_hellos;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Kind, Result};
-use crate::store::Edge;
 use crate::store::forget::members;
 use crate::store::keys::{self, Keys};
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
+use crate::store::{Edge, links};
 
 /// The retention that the owner wants for a stream.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +33,7 @@ pub struct NewRetention {
     pub keep: Option<Duration>,
     /// Name of the keeper. Without one, all members must have acknowledged an event.
     pub kept_by: Option<String>,
-    /// True if `kept_by` names a peer, which need not have answered yet. Otherwise it names a known site.
+    /// True if `kept_by` names a peer that is not configured yet. Otherwise it names a configured one, or a known site.
     pub keeper_is_peer: bool,
     /// True if the stream's views may show less than they do now.
     pub shrink_views: bool,
@@ -96,8 +96,7 @@ fn changed_setting(writing: &StoreTransaction<'_, '_>, wanted: &NewRetention) ->
     let settings = Settings::read(writing)?;
     let keep_ms = wanted.keep.map(|keep| u64::try_from(keep.as_millis()).unwrap_or(u64::MAX));
     let kept_by = wanted.kept_by.as_deref().filter(|_| keep_ms.is_some());
-    let keeper =
-        kept_by.map(|name| gundb_trust::keeper(&Keys::of(writing), name, wanted.keeper_is_peer)).transpose()?;
+    let keeper = kept_by.map(|name| keeper(writing, name, wanted)).transpose()?;
     let old = settings.of(&wanted.stream);
     let new = Setting { keep_ms, keeper, ..old.clone() };
     settings.check(writing, &members(writing)?, &new, |site| Ok(writing.state.definitions.site_name(site)))?;
@@ -107,6 +106,15 @@ fn changed_setting(writing: &StoreTransaction<'_, '_>, wanted: &NewRetention) ->
         return Err(RetentionError::Views(views).into());
     }
     Ok((new != old).then_some(new))
+}
+
+/// Finds a keeper, and checks the filters of the link to it.
+fn keeper(writing: &StoreTransaction<'_, '_>, name: &str, wanted: &NewRetention) -> Result<Keeper> {
+    let link = links::all(writing.tables, writing.directory)?.into_iter().find(|link| link.name == name);
+    if link.as_ref().is_some_and(|link| !link.push.matches(&wanted.stream) && !link.pull.matches(&wanted.stream)) {
+        return Err(RetentionError::KeeperLacksStream(name.to_owned()).into());
+    }
+    gundb_trust::keeper(&Keys::of(writing), name, wanted.keeper_is_peer || link.is_some_and(|link| link.is_peer))
 }
 
 /// Appends a setting, and lets sessions begin anew with it.
