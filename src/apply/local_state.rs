@@ -199,6 +199,7 @@ impl LocalState {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Receiver for LocalState {
     fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead> {
         // SAFETY: the table is open as long as the scan.

@@ -124,6 +124,7 @@ impl Database {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Log for Database {
     type Error = Failure;
 
@@ -176,6 +177,7 @@ impl Log for Database {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl RetainedLog for Database {
     fn event_from(&self, &Dot { site, stream, lane, seq }: &Dot) -> Result<Option<Event>> {
         let at = |stream: &Stream| EventScan::Lane { index: stream.primary_key, site, lane, after: seq - 1 };
@@ -239,6 +241,7 @@ impl RetainedLog for Database {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl LogMut for Database {
     fn append(&mut self, stream: StreamId, mut events: Vec<NewEvent>) -> Result<()> {
         let (&StreamTable { table, ref name, .. }, _) = self.locked(stream)?;

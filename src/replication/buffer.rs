@@ -31,6 +31,7 @@ fn key(id: &BundleId) -> BufferKey {
     BufferKey { peer: name.to_owned(), site: id.site, run: id.run, number: id.number }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl BundleBuffer for Database {
     fn waiting(&self) -> Result<Clock> {
         crate::apply::waiting_clock()

@@ -68,6 +68,7 @@ impl Keys {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Keyring for Keys {
     type Error = Failure;
 

@@ -18,6 +18,7 @@ use gundb_trust::Change;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+#[deny(clippy::missing_trait_methods)]
 impl SignedLog for Keys {
     fn held(&self) -> Result<Clock> {
         heads::clock(None, Visibility::Snapshot)

@@ -73,6 +73,7 @@ thread_local! {
     static NAMES: RefCell<BTreeMap<StreamId, String>> = const { RefCell::new(BTreeMap::new()) };
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Store for Database {
     type Error = Failure;
 
@@ -215,6 +216,7 @@ struct ReadSnapshot {
     tables: Rc<CurrentStreams>,
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Snapshot for ReadSnapshot {
     type Error = Failure;
 

@@ -18,7 +18,7 @@ use gundb_replication::{Identity, Origin, Store, StoreError};
 use gundb_tls::Rustls;
 use gundb_trust::signatures::{Announcement, SigningKey};
 use gundb_trust::tls::Provider;
-use gundb_trust::{Admitted, Denial, Key, OwnKeys, PeerIdentity, Recovery};
+use gundb_trust::{Admitted, Denial, Expected, Key, OwnKeys, PeerIdentity, Recipient, Recovery};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -47,6 +47,7 @@ impl From<StoreError> for TransactionError {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Store for Transactions {
     type Error = TransactionError;
 
@@ -108,6 +109,10 @@ impl Store for Transactions {
 
     fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, TransactionError> {
         with_keys(|| Database::default().admit(visitor))
+    }
+
+    fn recipient(&self, peer: &str, expected: Option<Expected>) -> Result<Result<Recipient, Denial>, TransactionError> {
+        transaction(|| Database::default().recipient(peer, expected))
     }
 
     fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, TransactionError> {

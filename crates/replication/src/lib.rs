@@ -46,7 +46,7 @@ pub mod withheld;
 
 pub use apply_plan::{ApplyState, Pending, PendingId, Plan, RefusedEvent, plan, repeated_id};
 pub use courier::export::Export;
-pub use courier::import::{Buffered, BundleBuffer, BundleId, Counts, import_bundle, open_buffered};
+pub use courier::import::{Buffered, BundleBuffer, BundleId, Counts, apply_joined_parts, import_bundle, open_buffered};
 pub use link_configuration::{ConfiguredLink, LinkConfiguration, SessionError};
 pub use page_reader::read;
 pub use session::client_session::{ClientSession, Next, Received, Request, Response};

@@ -6,9 +6,6 @@ use crate::StoreError;
 use gundb_core::retention::{Cuts, Hole};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 
-/// Bytes of events that are read at once if only their coordinates are needed.
-const COORDINATES_BYTES: u64 = 1 << 20;
-
 /// Position of an event in its lane, in time and among transactions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Coordinates {
@@ -23,6 +20,9 @@ pub struct Coordinates {
 }
 
 impl Coordinates {
+    /// Bytes of events that are read at once if only their coordinates are needed.
+    pub const READ_BYTES: u64 = 1 << 20;
+
     /// The coordinates of an event.
     pub fn of(event: &Event) -> Coordinates {
         Coordinates { seq: event.dot.seq, hlc: event.hlc, xact: event.xact, epoch: event.epoch }
@@ -53,7 +53,7 @@ pub trait Snapshot {
     /// Like [`Snapshot::events`], without the events' contents. One entry may stand for the events before it that share
     /// its transaction and its epoch.
     fn coordinates(&self, lane: &LaneKey, from: Seq, to: Seq) -> Result<Vec<Coordinates>, Self::Error> {
-        Ok(self.events(lane, from, to, COORDINATES_BYTES)?.iter().map(Coordinates::of).collect())
+        Ok(self.events(lane, from, to, Coordinates::READ_BYTES)?.iter().map(Coordinates::of).collect())
     }
 
     /// Returns the greatest stamps of those of a run's transactions that wrote to several streams, with the first stamp

@@ -57,7 +57,7 @@ pub trait Keyring {
     }
     /// Returns the setting `require_signatures`; None for `auto`.
     fn require_signatures(&self) -> Result<Option<bool>, Self::Error> {
-        Ok(self.note(REQUIRE_SIGNATURES)?.as_deref().map(parse).transpose()?)
+        noted_requirement(self)
     }
     /// Returns the events of the system stream with the key [`DEFINITIONS_KEY`], in any order.
     fn definitions(&self) -> Result<Vec<Event>, Self::Error>;
@@ -65,6 +65,11 @@ pub trait Keyring {
     fn event(&self, dot: &Dot) -> Result<Option<Event>, Self::Error>;
     /// Returns the events with an id.
     fn events_of_id(&self, stream: StreamId, id: Uuid) -> Result<Vec<Event>, Self::Error>;
+}
+
+/// Returns the setting `require_signatures` of a site that keeps it as a note; None for `auto`.
+pub fn noted_requirement<K: Keyring + ?Sized>(keyring: &K) -> Result<Option<bool>, K::Error> {
+    Ok(keyring.note(REQUIRE_SIGNATURES)?.as_deref().map(parse).transpose()?)
 }
 
 /// A change that a site has to make.

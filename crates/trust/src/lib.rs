@@ -65,7 +65,7 @@ pub use invitation::{
     Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier, usual_terms,
 };
 pub use key::{Expected, Fingerprint, Key, Secret};
-pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, reset_peer};
+pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, noted_requirement, reset_peer};
 pub use lost::Recovery;
 pub use own::{OwnKeys, draw_key, new_identity, own_keys, recovery_code};
 pub use register::{keeper, known_keys, site_of_peer, speaks_tls};

@@ -102,6 +102,7 @@ impl<'a> LocalCourierStore<'a> {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl CourierStore for LocalCourierStore<'_> {
     fn hello(&self, now_ms: u64) -> Result<Hello, StoreError> {
         let recovery = self.store.recovery(&self.origin.peer, self.origin.accept)?;

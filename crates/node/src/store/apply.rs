@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
-use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Incoming, LaneHead, Receiver, Verdict, Wait};
+use gundb_core::apply::{BlockedTransactions, Bounds, EARLY_MAX, Fresh, Incoming, LaneHead, Receiver, Verdict, Wait};
 use gundb_core::epochs::StoredEpoch;
 use gundb_core::forget::is_order;
 use gundb_core::limits::{CLOCK_LEAD_MAX_MS, KEY_BYTES_MAX, TYPE_BYTES_MAX};
@@ -63,6 +63,7 @@ impl LocalState<'_> {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Receiver for LocalState<'_> {
     fn head(&self, site: SiteId, stream: StreamId, lane: Lane) -> Option<LaneHead> {
         self.state.lanes.get(&LaneKey { site, stream, lane }).map(|(_, head)| *head)
@@ -105,8 +106,13 @@ impl Receiver for LocalState<'_> {
     fn is_dismissed(&self, transaction: &TransactionId) -> bool {
         self.state.dismissed.covers(transaction)
     }
+
+    fn writes(&self, dot: &Dot) -> bool {
+        (dot.site, dot.lane.run()) == self.own
+    }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl ApplyState for LocalState<'_> {
     fn has_id(&self, stream: StreamId, site: SiteId, run: Run, id: &Uuid) -> bool {
         let places = self.note(self.tables.places_of_id(id).map(Some)).unwrap_or_default();
@@ -114,6 +120,11 @@ impl ApplyState for LocalState<'_> {
             let lane = self.note(self.tables.lane_key(place.lane()).map(Some));
             lane.is_some_and(|lane| (lane.stream, lane.site, lane.lane.run()) == (stream, site, run))
         })
+    }
+
+    /// An edge node has no tables whose rules could reject events.
+    fn objection(&self, _: &Incoming, _: &Fresh) -> Option<Verdict> {
+        None
     }
 }
 

@@ -5,6 +5,7 @@
 //!
 //! Invariants: one operation at a time makes changes. A secret is on disk before the note that goes with it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -72,6 +73,7 @@ fn parse_invitation(text: &str) -> Result<Invitation> {
     serde_json::from_str(text).map_err(|why| Error::damaged(format!("an invitation: {why}")))
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
     type Error = Error;
 
@@ -123,6 +125,15 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
 
     fn waiting_clock(&self) -> Result<Clock> {
         super::apply::waiting_clock(self.log.parts().0)
+    }
+
+    /// An edge node cannot drop a stream.
+    fn dropped_streams(&self) -> Result<BTreeSet<StreamId>> {
+        Ok(BTreeSet::new())
+    }
+
+    fn require_signatures(&self) -> Result<Option<bool>> {
+        gundb_trust::noted_requirement(self)
     }
 
     fn is_updated(&self) -> Result<bool> {

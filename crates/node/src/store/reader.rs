@@ -16,7 +16,7 @@ use gundb_core::{
     Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, TransactionId,
 };
 use gundb_replication::session::sender::bytes_of;
-use gundb_replication::{Snapshot, StoreError};
+use gundb_replication::{Coordinates, Snapshot, StoreError};
 use gundb_trust::signatures::lane_of as lane_of_dot;
 use redb::{ReadTransaction, ReadableTable, Table, WriteTransaction};
 use uuid::Uuid;
@@ -551,11 +551,16 @@ macro_rules! reader {
 reader!(WriteTables<'_>);
 reader!(ReadSnapshot);
 
+#[deny(clippy::missing_trait_methods)]
 impl Snapshot for ReadSnapshot {
     type Error = StoreError;
 
     fn heads(&self) -> Result<Vec<(LaneKey, Seq)>, StoreError> {
         Ok(self.lanes(None)?.into_iter().map(|(_, head)| (head.lane, head.last.seq)).collect())
+    }
+
+    fn clock(&self) -> Result<Clock, StoreError> {
+        Ok(Reader::clock(self)?)
     }
 
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>, StoreError> {
@@ -573,6 +578,10 @@ impl Snapshot for ReadSnapshot {
             Ok(bytes < bytes_max)
         })?;
         Ok(events)
+    }
+
+    fn coordinates(&self, lane: &LaneKey, from: Seq, to: Seq) -> Result<Vec<Coordinates>, StoreError> {
+        Ok(self.events(lane, from, to, Coordinates::READ_BYTES)?.iter().map(Coordinates::of).collect())
     }
 
     fn spans(&self, site: SiteId, run: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>, StoreError> {

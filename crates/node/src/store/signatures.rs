@@ -17,6 +17,7 @@ use crate::store::refusal::Refusal;
 use crate::store::tables::refused_bytes;
 use crate::store::transaction::StoreTransaction;
 
+#[deny(clippy::missing_trait_methods)]
 impl<L: RetainedLog<Error = Error> + Parts> SignedLog for Keys<'_, L> {
     fn held(&self) -> Result<Clock> {
         Ok(self.log.cached_clock().clone())

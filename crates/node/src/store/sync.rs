@@ -1,11 +1,11 @@
 //! The store's interface for sessions and couriers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::sync::{PoisonError, Weak};
 
 use gundb_core::apply::Verdict;
-use gundb_core::bundle::{Part, decode_bundle, decode_hello, encode_hello};
+use gundb_core::bundle::{Part, WireLimits, decode_bundle, decode_hello, encode_hello};
 use gundb_core::report::Link;
 use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
@@ -17,7 +17,7 @@ use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::Signer;
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, ConfiguredLink, Identity, Links, Listener, NodeStore, Origin, Store, StoreError,
-    read,
+    apply_joined_parts, read,
 };
 use gundb_tls::Rustls;
 use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_signing_key};
@@ -30,6 +30,7 @@ use crate::store::tables::letter_bytes;
 use crate::store::writer::Shown;
 use crate::store::{Edge, apply, frames, links, meta_keys, transfers};
 
+#[deny(clippy::missing_trait_methods)]
 impl Store for Edge {
     type Error = StoreError;
 
@@ -160,14 +161,37 @@ impl Store for Edge {
         Ok(self.read_keys(|keys| signer.sign(keys, page))?)
     }
 
+    fn is_database(&self) -> bool {
+        false
+    }
+
     fn reporter(&self) -> Option<&dyn Reporter<StoreError>> {
         self.directory().map(|_| self as _)
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl BundleBuffer for Edge {
     fn waiting(&self) -> Result<Clock, StoreError> {
         Ok(apply::waiting_clock(&self.snapshot()?)?)
+    }
+
+    /// An edge node cannot drop a stream.
+    fn dropped_streams(&self) -> Result<BTreeSet<StreamId>, StoreError> {
+        Ok(BTreeSet::new())
+    }
+
+    fn apply_bundle(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>, StoreError> {
+        self.apply(origin, delivery)
+    }
+
+    fn apply_parts(
+        &self,
+        origin: &Origin,
+        id: &BundleId,
+        limits: &WireLimits,
+    ) -> Result<Option<(u64, Verdict)>, StoreError> {
+        apply_joined_parts(self, origin, id, limits)
     }
 
     fn buffer(&self, id: &BundleId, part: Option<Part>, bundle: &[u8]) -> Result<(), StoreError> {
@@ -204,6 +228,7 @@ impl BundleBuffer for Edge {
     }
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl NodeStore for Edge {
     /// Treats a hello that cannot be decoded as missing, since the peer sends it again.
     fn last_hello(&self, peer: &str) -> Result<Option<Hello>, StoreError> {
@@ -259,7 +284,7 @@ impl Edge {
     }
 
     /// Returns the limits of a message.
-    pub fn limits() -> gundb_core::bundle::WireLimits {
+    pub fn limits() -> WireLimits {
         frames::limits()
     }
 }

@@ -95,17 +95,27 @@ pub trait BundleBuffer: Store {
         id: &BundleId,
         limits: &WireLimits,
     ) -> Result<Option<(u64, Verdict)>, Self::Error> {
-        let (mut parts, mut signatures) = (Vec::new(), Signatures::default());
-        while let Some(bytes) = self.buffered_bundle(id, Some(parts.len() as u64))? {
-            let Ok(part) = decode_signed_bundle(&bytes, limits) else { return Ok(None) };
-            signatures.append(Signatures::decode(&part.signatures));
-            parts.push(part.bundle);
-        }
-        let Some(bundle) = whole(parts) else { return Ok(None) };
-        let events = bundle.event_count();
-        let Some(delivery) = delivery(bundle) else { return Ok(None) };
-        Ok(self.apply_bundle(origin, Delivery { signatures, ..delivery })?.pop().map(|verdict| (events, verdict)))
+        apply_joined_parts(self, origin, id, limits)
     }
+}
+
+/// Does [`BundleBuffer::apply_parts`] by joining all parts in memory.
+pub fn apply_joined_parts<S: BundleBuffer + ?Sized>(
+    store: &S,
+    origin: &Origin,
+    id: &BundleId,
+    limits: &WireLimits,
+) -> Result<Option<(u64, Verdict)>, S::Error> {
+    let (mut parts, mut signatures) = (Vec::new(), Signatures::default());
+    while let Some(bytes) = store.buffered_bundle(id, Some(parts.len() as u64))? {
+        let Ok(part) = decode_signed_bundle(&bytes, limits) else { return Ok(None) };
+        signatures.append(Signatures::decode(&part.signatures));
+        parts.push(part.bundle);
+    }
+    let Some(bundle) = whole(parts) else { return Ok(None) };
+    let events = bundle.event_count();
+    let Some(delivery) = delivery(bundle) else { return Ok(None) };
+    Ok(store.apply_bundle(origin, Delivery { signatures, ..delivery })?.pop().map(|verdict| (events, verdict)))
 }
 
 /// Results of an import, in events.

@@ -42,6 +42,7 @@ fn broken(why: impl Into<gundb_replication::Cause>) -> StoreError {
     StoreError::Broken(why.into())
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl CourierStore for DatabaseCourierStore {
     fn hello(&self, _: u64) -> Result<Hello, StoreError> {
         let bytes = self.ask(self.caller.greet(&self.peer))?;

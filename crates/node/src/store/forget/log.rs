@@ -79,6 +79,7 @@ impl From<ForgetError> for Error {
 
 macro_rules! log {
     ($store:ty) => {
+        #[deny(clippy::missing_trait_methods)]
         impl Log for $store {
             type Error = Error;
 
@@ -129,6 +130,7 @@ macro_rules! log {
             }
         }
 
+        #[deny(clippy::missing_trait_methods)]
         impl RetainedLog for $store {
             fn event_from(&self, dot: &Dot) -> Result<Option<Event>> {
                 event_from(self.parts().0, dot)
@@ -168,6 +170,12 @@ macro_rules! log {
                     Ok(Vec::from_iter(is_awaited.then_some(link.name)))
                 })
             }
+
+            /// An order gets its record in the commit that stores it.
+            fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {
+                let orders = records(self.parts().0, &format!("{}{stream}", meta_keys::ORDERS))?;
+                Ok(orders.iter().map(|order| order.dot).collect())
+            }
         }
     };
 }
@@ -175,6 +183,7 @@ macro_rules! log {
 log!(ReadLog);
 log!(StoreTransaction<'_, '_>);
 
+#[deny(clippy::missing_trait_methods)]
 impl LogMut for StoreTransaction<'_, '_> {
     fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<()> {
         append::append_own(self, stream, events)
@@ -219,6 +228,10 @@ impl LogMut for StoreTransaction<'_, '_> {
 
     fn discard(&mut self, dots: &[Dot]) -> Result<()> {
         dots.iter().try_for_each(|dot| self.remove_meta(&meta_keys::original(dot)))
+    }
+
+    fn hide(&mut self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<()> {
+        forget::hide(self, stream, ids)
     }
 }
 
