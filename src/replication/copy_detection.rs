@@ -26,7 +26,7 @@ fn is_verified() -> Result<bool> {
 /// Records the current place as the site's own, which permits the exchange of events.
 pub fn settle(is_verified: bool) -> Result<()> {
     if standing()? != Standing::Settled {
-        crate::tracking::restored::skip_keys(&mut Vec::new(), LockTimeout::Short)?;
+        crate::tracking::used_keys::skip_keys(&mut Vec::new(), LockTimeout::Short)?;
     }
     if catalog::has_place()? { catalog::record_place(&here(), is_verified, None) } else { Ok(()) }
 }

@@ -20,7 +20,7 @@ use gundb_core::bundle::decode_hello;
 use gundb_core::sync::message::Accept;
 use gundb_replication::Export;
 use gundb_replication::Store;
-use gundb_replication::scope::ReplicationSet;
+use gundb_replication::replication_set::ReplicationSet;
 use gundb_replication::session::sender::BUNDLE_BYTES;
 use gundb_trust::Recipient;
 use std::cell::Cell;

@@ -20,7 +20,7 @@ use crate::tracking::changes::{Expected, write};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::versions::{self, tid_of};
-use crate::tracking::{blank, commit_trigger, merge, reach, refusal, restored, rows};
+use crate::tracking::{blank, commit_trigger, merge, reach, refusal, rows, used_keys};
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
@@ -45,7 +45,7 @@ sql_function! {
                 event => {
                     refusal::refuse_unfit_row(trigger, event)?;
                     if event == pg_sys::TRIGGER_EVENT_INSERT {
-                        restored::refuse_used_key(&*table::of_relation(trigger.tg_relation)?)?;
+                        used_keys::refuse_used_key(&*table::of_relation(trigger.tg_relation)?)?;
                     }
                     note(trigger, event)?;
                 }

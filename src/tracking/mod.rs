@@ -25,7 +25,7 @@
 //! | `reach` | changes that no peer takes |
 //! | `upkeep` | work that follows from the declarations of other sites |
 //! | `sync` | differences between a table and its history |
-//! | `keys`, `restored` | blocks of keys for sequences; keys that were given out after a backup |
+//! | `keys`, `used_keys` | blocks of keys for sequences; keys that were given out after a backup |
 //! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
 //! | `clashes`, `sums` | open clashes; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
@@ -76,7 +76,6 @@ pub mod pinned;
 mod reach;
 mod recent;
 pub mod refusal;
-pub mod restored;
 mod rows;
 pub mod schema;
 mod setval;
@@ -90,4 +89,5 @@ pub mod undo;
 pub mod unfinished;
 pub mod untracked;
 pub mod upkeep;
+pub mod used_keys;
 mod versions;

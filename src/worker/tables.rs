@@ -13,7 +13,7 @@ use crate::state::place::{Standing, standing};
 use crate::tracking::concerned::Concerned;
 use crate::tracking::table::Tracked;
 use crate::tracking::upkeep::{self, Left, Rewrite};
-use crate::tracking::{keys, merge, restored, table};
+use crate::tracking::{keys, merge, table, used_keys};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -122,7 +122,7 @@ impl KeyBlocks {
         let is_alone = !catalog::has_peered()? && self.sites.len() < 2;
         let may_give = if is_alone { None } else { Some(standing()? == Standing::Settled) };
         if may_give == Some(false) {
-            restored::skip_keys(&mut self.skipped, LockTimeout::Short)?;
+            used_keys::skip_keys(&mut self.skipped, LockTimeout::Short)?;
         }
         if core::mem::replace(&mut self.may_give, may_give) != may_give {
             self.settled.clear();

@@ -10,7 +10,7 @@ use gundb_core::{Clock, Epoch, EpochRecord, Run, SiteId};
 /// Maximum number of runs whose last epoch is remembered.
 const RUNS_MAX: usize = 64;
 
-/// Maximum entries in the decoded clocks of a bundle's epochs. A page ends long before it has so many (`scope.rs`).
+/// Maximum entries in the decoded clocks of a bundle's epochs. A `PageFilter` ends a page long before that.
 const ENTRIES_MAX: usize = 8_000_000;
 
 /// Remembered epochs, in the order of their last use.

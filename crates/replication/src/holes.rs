@@ -12,7 +12,7 @@ use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, StreamId};
 use gundb_trust::signatures::lane_of;
 
 use crate::Snapshot;
-use crate::scope::ReplicationSet;
+use crate::replication_set::ReplicationSet;
 
 /// Maximum number of stopped lanes that a page names.
 const MISSING_MAX: usize = 100;

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `store`, `snapshot` | the interface of a storage backend |
 //! | `link_configuration` | the configuration of a link, and the hello made from it |
-//! | [`scope`] | the lanes and transactions that a link carries |
+//! | [`replication_set`] | the lanes and transactions that a link carries |
 //! | `holes` | lanes whose old events are dropped, or left out |
 //! | `page_reader` | pages of events to send, read from a snapshot |
 //! | [`withheld`] | reports of events that a peer of protocol 1 cannot be sent |
@@ -35,9 +35,9 @@ mod link_configuration;
 pub mod memory;
 mod page_reader;
 pub mod recovery;
+pub mod replication_set;
 pub mod reports;
 pub mod row_security;
-pub mod scope;
 pub mod session;
 pub mod signatures;
 mod snapshot;
@@ -55,6 +55,10 @@ pub use snapshot::{Coordinates, Snapshot};
 pub use store::{Cause, Identity, Links, Listener, NodeStore, Origin, SharedStore, Store, StoreError};
 // Earlier names.
 pub use {ClientSession as Caller, ServerSession as Called, import_bundle as take_in, open_buffered as open_kept};
+
+// Name up to version 0.4.0.
+#[doc(hidden)]
+pub use replication_set as scope;
 
 /// The examples of `docs/api-core.md` run as tests.
 #[cfg(doctest)]

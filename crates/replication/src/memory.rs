@@ -20,7 +20,7 @@ use gundb_trust::signatures::lane_of;
 use uuid::Uuid;
 
 pub use self::parts::StoredParts;
-use crate::scope::{Page, Query};
+use crate::replication_set::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
 use crate::session::sender::bytes_of;
 use crate::{

@@ -7,7 +7,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::holes::PageHoles;
-use crate::scope::{Page, PageFilter, Query, Range, ReplicationSet};
+use crate::replication_set::{Page, PageFilter, Query, Range, ReplicationSet};
 use crate::session::sender::bytes_of;
 use crate::{Coordinates, Snapshot, StoreError};
 use gundb_core::page::{LaneIndex, Merge, Placed, Row, Step};

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use crate::replication_set::{Page, Query};
 use crate::reports::Reporter;
-use crate::scope::{Page, Query};
 use crate::session::receiver::{Delivery, Stage};
 use crate::signatures::Signer;
 use crate::{BundleBuffer, ConfiguredLink};

@@ -14,7 +14,7 @@ use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{
     Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
 };
-use gundb_replication::scope::{Page, Query};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     Buffered, BundleBuffer, BundleId, Identity, Listener, NodeStore, Origin, SessionError, Snapshot, StoreError,

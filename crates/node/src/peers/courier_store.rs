@@ -4,7 +4,7 @@ use gundb_core::bundle::{Bundle, WireLimits, encode_bundle};
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, SiteId, StreamId};
 use gundb_replication::courier::envelope::{Addressing, Envelope, Sent};
-use gundb_replication::scope::ReplicationSet;
+use gundb_replication::replication_set::ReplicationSet;
 use gundb_replication::{
     Counts, Export, LinkConfiguration, NodeStore, Origin, SessionError, StoreError, import_bundle, open_buffered,
     recovery,

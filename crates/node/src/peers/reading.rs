@@ -6,7 +6,7 @@ use gundb_core::forget::Log;
 use gundb_core::sync::filter::{Filter, Flow, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Event, SiteId, StreamId};
-use gundb_replication::scope::{Page, Query, ReplicationSet};
+use gundb_replication::replication_set::{Page, Query, ReplicationSet};
 use gundb_replication::{NodeStore, StoreError};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;

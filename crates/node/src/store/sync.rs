@@ -11,8 +11,8 @@ use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{Clock, Epoch, StreamId};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::reports::Reporter;
-use gundb_replication::scope::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::Signer;
 use gundb_replication::{

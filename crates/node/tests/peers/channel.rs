@@ -7,7 +7,7 @@ use gundb_core::bundle::{WireLimits, credentials_of, decode_hello, encode_hello,
 use gundb_core::{Clock, StreamId};
 use gundb_node::site::trust::Trust;
 use gundb_node::{Edge, New, Options};
-use gundb_replication::scope::{Page, Query};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{
     ClientSession, Identity, LinkConfiguration, Next, Origin, Request, Response, ServerSession, SessionError, Store,

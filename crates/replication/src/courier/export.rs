@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 use crate::courier::bundles::Courier;
-use crate::scope::{Page, Query, Range, ReplicationSet};
+use crate::replication_set::{Page, Query, Range, ReplicationSet};
 use crate::session::sender::{BUNDLE_BYTES, bytes_of};
 use crate::signatures::Signer;
 use crate::{Identity, Store, StoreError};

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scope::{Page, Query};
+use crate::replication_set::{Page, Query};
 use crate::session::exchange::{Exchange, FirstRefused};
 use crate::session::receiver::{Delivery, LocalState, Receiver, Stage};
 use crate::session::sender::{Sender, Turn};

@@ -4,8 +4,8 @@
 //! [`Next::Wait`]. Then wait for an answer, for news of the store ([`Store::listen`]) or of the server end, or for the
 //! time in [`Next::Wait`]. Calls must be made, and answered, in order.
 
+use crate::replication_set::Page;
 use crate::reports::{self, Peer, SentReports};
-use crate::scope::Page;
 use crate::session::client::{Action, Call, CallId, Client, Reply};
 use crate::session::handshake::{Dialled, Guard};
 use crate::session::has_come;

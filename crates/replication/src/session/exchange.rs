@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use crate::scope::Page;
+use crate::replication_set::Page;
 use crate::session::client::{Action, PULLS_MAX, RETRY_MS, RETRY_SOON_MS};
 use crate::session::gathering::Gathering;
 use crate::session::has_come;

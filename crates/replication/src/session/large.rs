@@ -1,6 +1,6 @@
 //! A transaction that is sent in parts.
 
-use crate::scope::Range;
+use crate::replication_set::Range;
 use gundb_core::sync::transfer::Partial;
 use gundb_core::{Clock, EpochRecord, Hlc, TransactionId};
 

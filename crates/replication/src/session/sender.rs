@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::epoch_deltas::EpochDeltas;
-use crate::scope::{HoldBack, Page, Query, Range, ReplicationSet};
+use crate::replication_set::{HoldBack, Page, Query, Range, ReplicationSet};
 use crate::session::abridgement::is_abridged;
 use crate::session::has_come;
 use crate::session::large::Large;

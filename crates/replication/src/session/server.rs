@@ -3,7 +3,7 @@
 //! Invariant: this state lives as long as its answers stand. If the transaction of a call is rolled back, the caller
 //! drops the `Server`; the client sees the failure and begins anew with a hello.
 
-use crate::scope::{Page, Query};
+use crate::replication_set::{Page, Query};
 use crate::session::has_come;
 use crate::session::receiver::{Check, LocalState, Receiver};
 use crate::session::sender::{HOLD_MS, Sender, Turn};

@@ -4,8 +4,8 @@
 
 use std::cell::{OnceCell, RefCell};
 
+use crate::replication_set::{Page, Query};
 use crate::reports::SentReports;
-use crate::scope::{Page, Query};
 use crate::session::abridgement::Hellos;
 use crate::session::handshake::{Arrival, Guard};
 use crate::session::negotiation::{Accepted, Acceptor};

@@ -16,7 +16,7 @@ use super::Signatures;
 use super::block::{self, StoredProof};
 use super::log::{Contexts, Mark, SignedLog, Writes, hash_after};
 use crate::Store;
-use crate::scope::{Page, Query};
+use crate::replication_set::{Page, Query};
 
 /// Maximum number of blocks of held events that one bundle proves.
 const GAP_BLOCKS_MAX: u64 = 64;

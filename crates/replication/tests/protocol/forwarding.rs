@@ -5,7 +5,7 @@ use crate::sites::{Site, clock, set_time, some, two};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Outcome, Receipt};
 use gundb_core::*;
-use gundb_replication::scope::ReplicationSet;
+use gundb_replication::replication_set::ReplicationSet;
 
 #[test]
 fn a_receiver_does_not_wait_for_a_cause_that_the_link_does_not_carry() {

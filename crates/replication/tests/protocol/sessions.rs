@@ -7,7 +7,7 @@ use gundb_core::bundle::From;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello, Mismatch, Outcome};
 use gundb_core::*;
-use gundb_replication::scope::Query;
+use gundb_replication::replication_set::Query;
 use gundb_replication::session::client::RETRY_MS;
 use gundb_replication::session::sender::{Sender, Turn};
 

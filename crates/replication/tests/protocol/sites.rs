@@ -9,7 +9,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::{Clock, Dot, Run, SiteId, StreamId};
 use gundb_replication::memory::{MemoryStore, NewEvent};
-use gundb_replication::scope::{Page, Query};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::LocalState;
 use gundb_replication::{Identity, LinkConfiguration, ServerSession, Store};
 use uuid::Uuid;

@@ -5,7 +5,7 @@ use gundb_core::forget::Content;
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Hello;
 use gundb_core::{Clock, Dot};
-use gundb_replication::scope::ReplicationSet;
+use gundb_replication::replication_set::ReplicationSet;
 use gundb_replication::session::sender::Sender;
 use gundb_replication::{ClientSession, Export, Next, Request, Response, ServerSession};
 

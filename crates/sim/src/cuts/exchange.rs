@@ -7,7 +7,7 @@ use gundb_core::retention::{Cause, Cuts, Hole, Window};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
-use gundb_replication::scope::{Page, Query, ReplicationSet};
+use gundb_replication::replication_set::{Page, Query, ReplicationSet};
 use gundb_replication::session::receiver::Delivery;
 use gundb_replication::signatures::Writes;
 use gundb_replication::{LinkConfiguration, Origin, Snapshot, Store, StoreError, read};

@@ -7,7 +7,7 @@ use gundb_core::bundle::Part;
 use gundb_core::forget::{Content, ForgetError, Log, LogMut, NewEvent, Order, Record, for_sending, is_order};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
-use gundb_replication::scope::{Page, Query};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::{Buffered, BundleBuffer, BundleId, Identity, Origin, Snapshot, Store, StoreError};
 use uuid::Uuid;

@@ -12,7 +12,7 @@ use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::Cut;
 use gundb_core::{Chain, Clock, Dot, Epoch, Event, Hlc, Lane, Limits, Seq, SiteId, StreamId, canonical_text};
 use gundb_replication::Snapshot;
-use gundb_replication::scope::Query;
+use gundb_replication::replication_set::Query;
 use gundb_replication::signatures::before_dropping;
 use uuid::Uuid;
 

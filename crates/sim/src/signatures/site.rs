@@ -11,7 +11,7 @@ use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction};
 use gundb_replication::memory::{MemoryStore, NewEvent};
-use gundb_replication::scope::{Page, Query};
+use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::{Mark, Signatures, SignedLog, Signer, Verifier, Writes};
 use gundb_replication::{Buffered, BundleBuffer, BundleId, Identity, Origin, Snapshot, Store, StoreError};

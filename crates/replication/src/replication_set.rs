@@ -252,7 +252,7 @@ impl Page {
 }
 
 impl ReplicationSet {
-    /// Returns the scope of what the site with the hello `mine` sends to the one with the hello `theirs`.
+    /// Returns the events that the site with the hello `mine` sends to the one with the hello `theirs`.
     pub fn new(mine: &Hello, theirs: &Hello) -> ReplicationSet {
         ReplicationSet {
             flow: Flow { push: mine.push.clone(), pull: theirs.pull.clone() },
@@ -273,7 +273,7 @@ impl ReplicationSet {
         }
     }
 
-    /// Returns the scope of what the site with the hello `mine` sends by courier to one that has not sent a hello yet.
+    /// Returns the events that the site with the hello `mine` sends by courier to one that has not sent a hello yet.
     pub fn before_hello(mine: &Hello) -> ReplicationSet {
         ReplicationSet {
             flow: Flow { push: mine.push.clone(), pull: Filter::all() },
