@@ -10,9 +10,12 @@ enum Must {
     Say(&'static str),
     /// The same output as with the other kind of store.
     SayTheSame,
+    /// An output that has this text.
+    Show(&'static str),
+    Succeed,
     Fail(i32, &'static str),
 }
-use Must::{Fail, Say, SayTheSame};
+use Must::{Fail, Say, SayTheSame, Show, Succeed};
 
 /// Columns with every fold, and with every type that PostgreSQL prints in its own format.
 const COLUMNS: &str = r#"{
@@ -205,22 +208,74 @@ fn script() -> Vec<(Vec<&'static str>, &'static str, Must)> {
     ]
 }
 
+/// Returns the commands for retention, forgetting, inviting and revoking. `stick` is the URL of a directory.
+#[rustfmt::skip]
+fn administration(stick: &str) -> Vec<(Vec<&str>, &'static str, Must)> {
+    vec![
+        (vec!["stream", "retain", "moves", "7d"], "", Say("stream moves drops events after 7d; they may be gone for good\n")),
+        (vec!["stream", "retain", "later", "90min"], "", Say("stream later drops events after 90min; they may be gone for good\n")),
+        (vec!["stream", "retain", "moves", "0s"], "", Fail(4, "between one second and a hundred years")),
+        (vec!["stream", "retain", "gundb", "7d"], "", Fail(4, "keeps all its events")),
+        (vec!["stream", "retain", "", "7d"], "", Fail(4, "")),
+        (vec!["stream", "retain", "weather", "7d"], "", Fail(5, "would show only the events that are kept")),
+        (vec!["stream", "retain", "weather", "7d", "--shrink-views"], "", SayTheSame),
+        (vec!["stream", "retain", "moves", "7d", "--kept-by", "boat"], "", Fail(4, "its own keeper")),
+        (vec!["stream", "retain", "moves", "7d", "--kept-by", "nobody"], "", Fail(3, "nobody")),
+        (vec!["peer", "add", "shore", stick, "--push", "moves", "--pull", "moves"], "", Succeed),
+        (vec!["stream", "retain", "shut", "7d", "--kept-by", "shore"], "", Fail(5, "does not exchange the stream")),
+        (vec!["stream", "retain", "moves", "7d", "--kept-by", "shore"], "", Say("stream moves drops events after 7d, once shore has them\n")),
+        (vec!["stream", "retain", "later", "all"], "", Say("stream later drops no more events\n")),
+        (vec!["--json", "stream", "retention"], "", Show("\"keep\":\"7d\",\"kept_by\":\"shore\"")),
+        (vec!["stream", "accept-gap", "moves"], "", Fail(5, "no peer has reported dropped events")),
+        (vec!["peer", "drop", "shore"], "", Succeed),
+
+        (vec!["forget", "moves", "--key", "A", "--keep", "qty"], "", Say("2 events forgotten by order UUID\n")),
+        (vec!["forget", "moves", "--ids", "00000000-0000-0000-0000-000000000002"], "", Say("1 event forgotten by order UUID\n")),
+        (vec!["forget", "moves", "--ids", "00000000-0000-0000-0000-000000000009"], "", Fail(3, "")),
+        (vec!["forget", "moves", "--key", "B", "--keep", "a["], "", Fail(4, "")),
+        (vec!["forget", "gundb", "--key", "moves"], "", Fail(4, "")),
+        (vec!["forget", "nowhere", "--key", "A"], "", Fail(3, "nowhere")),
+        (vec!["read", "moves", "--key", "A", "--type", "Moved"], "", Say("")),
+        (vec!["--json", "forgotten"], "", SayTheSame),
+        (vec!["forgotten", "stop", ID], "", Fail(3, "")),
+        (vec!["forgotten", "restore", ID], "", Fail(3, "")),
+        (vec!["forgotten", "receipt", ID], "", Fail(3, "")),
+        (vec!["acknowledge"], "", Say("")),
+        (vec!["retire", "boat"], "", Fail(4, "")),
+        (vec!["retire", "nobody"], "", Fail(4, "nobody")),
+
+        (vec!["--json", "invite", "buoy", "--address", stick], "", Show("\"name\":\"buoy\"")),
+        (vec!["--json", "invite", "boat", "--address", stick], "", Show("\"name\":\"boat\"")),
+        (vec!["invite", "a/b", "--address", stick], "", Fail(4, "")),
+        (vec!["invite", "raft", "--address", stick, "--push", "!"], "", Fail(4, "")),
+        (vec!["revoke", "buoy"], "", SayTheSame),
+        (vec!["revoke", "buoy"], "", Fail(3, "buoy")),
+        (vec!["revoke", "boat"], "", Fail(4, "cannot revoke itself")),
+        (vec!["revoke", "boat", "--undo"], "", Fail(5, "has not revoked")),
+        (vec!["revoked", "boat"], "", Fail(5, "is not revoked")),
+        (vec!["revoked"], "", SayTheSame),
+    ]
+}
+
 /// Runs the script and returns the differences. `same` contains the output of the other kind of store.
-fn wrong(store: &Store, same: &mut BTreeMap<Vec<&'static str>, String>) -> Vec<String> {
+fn wrong(store: &Store, stick: &str, same: &mut BTreeMap<usize, String>) -> Vec<String> {
     let mut wrong = Vec::new();
-    for (arguments, input, must) in script() {
+    for (at, (arguments, input, must)) in script().into_iter().chain(administration(stick)).enumerate() {
         let output = store.run(&arguments, input);
         let (said, complaint) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
         let (said, code) = (masked(&said), output.status.code());
         let is_right = match must {
             Say(expected) => code == Some(0) && said == expected,
-            SayTheSame => code == Some(0) && *same.entry(arguments.clone()).or_insert_with(|| said.clone()) == said,
+            SayTheSame => code == Some(0) && *same.entry(at).or_insert_with(|| said.clone()) == said,
+            Show(part) => code == Some(0) && said.contains(part),
+            Succeed => code == Some(0),
             Fail(expected, what) => code == Some(expected) && complaint.contains(what),
         };
         if !is_right {
             let expected = match must {
-                Say(expected) => format!("{expected:?}"),
-                SayTheSame => format!("{:?}", same.get(&arguments)),
+                Say(expected) | Show(expected) => format!("{expected:?}"),
+                Succeed => "code 0".to_owned(),
+                SayTheSame => format!("{:?}", same.get(&at)),
                 Fail(expected, what) => format!("code {expected}, {what:?}"),
             };
             wrong.push(format!("{arguments:?}\n  code {code:?}, said {said:?}\n  expected {expected}\n  {complaint}"));
@@ -233,13 +288,14 @@ fn wrong(store: &Store, same: &mut BTreeMap<Vec<&'static str>, String>) -> Vec<S
 async fn commands_print_the_same_output_for_a_file_and_postgresql() {
     let directory = tempfile::tempdir().expect("a directory");
     let (mut told, mut same) = (String::new(), BTreeMap::new());
+    let stick = format!("file://{}", directory.path().display());
     for postgres in Postgres::repeated() {
         let cluster = Cluster::start(&postgres, &[]);
         cluster.connect("postgres").await.run("CREATE DATABASE shop").await;
         let file = directory.path().join(format!("boat-{}", postgres.version())).display().to_string();
         for store in [Store { at: file }, Store { at: url(cluster.home(), "postgres", "shop") }] {
             store.says(&["init", "--name", "boat"]);
-            for wrong in wrong(&store, &mut same) {
+            for wrong in wrong(&store, &stick, &mut same) {
                 told.push_str(&format!("{}: {wrong}\n", store.at));
             }
         }
