@@ -15,7 +15,7 @@ const SHORT: Option<u64> = Some(1_000);
 fn sites<const N: usize>() -> [Site; N] {
     std::array::from_fn(|number| {
         let mut site = Site::new(number, number as u64, Release::New);
-        (site.keeps_parts, site.retention.now_ms) = (true, NOW_MS);
+        (site.keeps_parts, site.now_ms) = (true, NOW_MS);
         site
     })
 }

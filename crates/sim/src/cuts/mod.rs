@@ -144,14 +144,20 @@ impl World {
     fn pass(&mut self, ms: u64) {
         self.now_ms += ms;
         self.counts.simulated_ms += ms;
-        self.nodes.iter_mut().for_each(|node| node.site.retention.now_ms = self.now_ms);
+        self.nodes.iter_mut().for_each(|node| node.site.now_ms = self.now_ms);
     }
 
     fn begin(&mut self) -> Result<(), Failure> {
         self.add_node(true);
         self.hit(HUB, if self.is_troubled { "run with trouble" } else { "run without trouble" });
         let (kind, key) = (TABLE_TRACKED.to_owned(), Some(STREAM.to_owned()));
-        self.nodes[HUB].site.define(NewEvent { id: Uuid::nil(), kind, key, data: "{}".into(), meta: "{}".into() });
+        self.nodes[HUB].site.append_definition(NewEvent {
+            id: Uuid::nil(),
+            kind,
+            key,
+            data: "{}".into(),
+            meta: "{}".into(),
+        });
         self.act(HUB);
         self.close_history(HUB);
         (HUB..TABLET).try_for_each(|_| self.join(true, usize::MAX))
@@ -160,8 +166,8 @@ impl World {
     fn add_node(&mut self, takes_table: bool) {
         let at = self.nodes.len();
         let mut site = Site::new(at, self.random.bits(), Release::Old);
-        site.retention.now_ms = self.now_ms;
-        self.nodes.iter().take(1).for_each(|hub| site.retention.known = hub.site.retention.known.clone());
+        site.now_ms = self.now_ms;
+        self.nodes.iter().take(1).for_each(|hub| site.known = hub.site.known.clone());
         let (percent, keep_ms) =
             if at == HUB { (20, 4 * AFTER_MS) } else { (80, self.random.between(1, 4) * AFTER_MS) };
         let keeper = self.nodes.first().filter(|_| self.random.percent(75)).map(|hub| hub.site.id);
@@ -182,7 +188,7 @@ impl World {
         let node = &self.nodes[at];
         let closing =
             Closing { stream: STREAM.to_owned(), after_ms: Some(AFTER_MS), has_events: !node.held().is_empty() };
-        node.site.define(closing.event(Uuid::nil()));
+        node.site.append_definition(closing.event(Uuid::nil()));
         self.may_fork |= at != HUB;
     }
 
@@ -219,10 +225,10 @@ impl World {
         if self.away_until_ms == 0 && self.random.percent(25) {
             let tablet = self.nodes[TABLET].site.id;
             self.away_until_ms = self.now_ms + self.random.between(2, 5) * AFTER_MS;
-            self.nodes.iter_mut().for_each(|node| node.site.retention.known.retired = [tablet].into());
+            self.nodes.iter_mut().for_each(|node| node.site.known.retired = [tablet].into());
             self.hit(TABLET, "retired");
         } else if let Some((at, mut backup)) = self.backup.take_if(|_| self.random.percent(30)) {
-            backup.site.retention.known = self.nodes[at].site.retention.known.clone();
+            backup.site.known = self.nodes[at].site.known.clone();
             self.nodes[at] = backup;
             self.may_fork |= at == HUB;
             self.restart(at);

@@ -56,7 +56,7 @@ impl World {
             data: data.to_string(),
             meta: meta.to_string(),
         };
-        let dot = node.site.append(*TABLE, u16::from(self.random.percent(10)), event);
+        let dot = node.site.append_one(*TABLE, u16::from(self.random.percent(10)), event);
         if self.traces {
             println!("{} site{at}: key {key}, {} {} {id} {kind} {data} {meta}", self.now_ms, dot.lane, dot.seq);
         }

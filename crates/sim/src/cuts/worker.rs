@@ -58,7 +58,7 @@ impl World {
             }
         }
         let node = &self.nodes[at];
-        node.site.define(Cuts::event(&draft, &node.held(), Uuid::nil()));
+        node.site.append_definition(Cuts::event(&draft, &node.held(), Uuid::nil()));
         if node.cut().is_some_and(|present| present.site != draft.site) {
             self.hit(at, "closing site changed");
         }

@@ -11,9 +11,10 @@ use gundb_core::{Chain, Dot, Event, Hlc, SiteId, digest, verify_chain};
 use uuid::Uuid;
 
 use super::oracle::{Acknowledged, has_seen, parts_by_id};
-use super::site::{STREAM, Site};
+use super::site::STREAM;
 use super::users::BYSTANDER;
 use super::{HUB, World};
+use crate::site::Site;
 use crate::stored::Stored;
 use crate::{Failure, view};
 
@@ -31,7 +32,7 @@ fn ensure(holds: bool, property: &'static str, site: &Site, what: impl std::fmt:
 impl World {
     /// Tells the oracle what a site has written, and checks what the site shows and keeps.
     pub(super) fn observe(&mut self, at: usize) -> Result<(), Failure> {
-        for event in std::mem::take(&mut self.sites[at].written) {
+        for event in std::mem::take(&mut self.sites[at].forgetting.written) {
             self.tell(at, format_args!("writes {} {} {:?} {}", event.id, event.kind, event.key, event.data));
             self.counts.events += 1;
             self.counts.transactions += u64::from(event.xact == event.hlc);
@@ -47,12 +48,12 @@ impl World {
             }
             self.oracle.add(&self.sites[at], event);
         }
-        if !std::mem::take(&mut self.sites[at].has_changed) && !self.sites[at].is_old {
+        if !std::mem::take(&mut self.sites[at].forgetting.has_changed) && !self.sites[at].forgetting.is_old {
             return Ok(());
         }
         let site = &self.sites[at];
         let shown = site.select(*STREAM, |_| true);
-        if site.is_old {
+        if site.forgetting.is_old {
             let shortened = shown.iter().find(|event| is_shortened(event));
             return ensure(shortened.is_none(), "protocol 1 gets no shortened event", site, shortened);
         }
@@ -77,7 +78,7 @@ impl World {
                 continue;
             }
             let is_excused = if left.contains_key(&event.id) {
-                may_lack_orders && site.history.came_cut.contains(&event.id)
+                may_lack_orders && site.forgetting.history.came_cut.contains(&event.id)
             } else {
                 !unexplained(site, *STREAM, vec![event.clone()])?.is_empty()
             };
@@ -90,15 +91,17 @@ impl World {
     /// Checks that an event that came whole is still there whole, unless the site may have destroyed it.
     fn check_original(&self, at: usize, event: &Event) -> Result<(), Failure> {
         let (site, written) = (&self.sites[at], &self.oracle.events[&event.dot]);
-        if site.originals.get(&event.dot).unwrap_or(event) == written
-            || site.history.came_shortened.contains(&event.dot)
+        if site.forgetting.originals.get(&event.dot).unwrap_or(event) == written
+            || site.forgetting.history.came_shortened.contains(&event.dot)
         {
             return Ok(());
         }
-        let is_time = site.history.named_ms.get(&event.id).is_some_and(|ms| ms + FORGET_AFTER_MS <= site.now_ms);
+        let is_time =
+            site.forgetting.history.named_ms.get(&event.id).is_some_and(|ms| ms + FORGET_AFTER_MS <= site.now_ms);
         ensure(is_time, "content stays for the waiting time", site, written)?;
         // A restored hub gets the thief's orders back from sites that it trusts.
-        let guards = at == HUB && !site.history.has_approved && !self.oracle.restored_ms.contains_key(&site.id);
+        let guards =
+            at == HUB && !site.forgetting.history.has_approved && !self.oracle.restored_ms.contains_key(&site.id);
         let is_robbed = self.stolen.is_some_and(|stolen| self.sites[stolen].id != event.dot.site);
         let is_lost = guards && is_robbed && written.key.as_deref() == Some(BYSTANDER);
         ensure(!is_lost, "the hub keeps what a stolen device orders away", site, written)
@@ -159,7 +162,12 @@ impl World {
 
     fn check_stable(&self, site: &Site, member: &Site, until: Hlc) -> Result<(), Failure> {
         let (here, there) = (site.holds(), member.holds());
-        ensure(member.uncommitted().all(|event| event.hlc >= until), STABLE, site, (member.id, &member.open))?;
+        ensure(
+            member.uncommitted().all(|event| event.hlc >= until),
+            STABLE,
+            site,
+            (member.id, &member.forgetting.open),
+        )?;
         // The site's own acknowledgement of this moment came after the report.
         let is_new = |stamp: &Hlc| member.id == site.id && stamp.millis() >= site.now_ms;
         let all = self.oracle.acknowledgements.range((member.id, Hlc::MIN)..=(member.id, Hlc::MAX));
@@ -189,7 +197,7 @@ impl World {
             let roll = self.roll_of(at);
             let (members, _) = self.sites[at].upkeep(&roll, self.random.uuid())?;
             let site = &self.sites[at];
-            ensure(site.written.is_empty(), RARE, site, &site.written)?;
+            ensure(site.forgetting.written.is_empty(), RARE, site, &site.forgetting.written)?;
             let shown = site.select(*STREAM, |_| true);
             self.check_nothing_left(site, &shown, &members)?;
             excused.extend(self.deviations(site, &shown, may_lack_orders)?);
@@ -206,14 +214,17 @@ impl World {
     }
 
     fn check_nothing_left(&self, site: &Site, shown: &[Event], members: &Members) -> Result<(), Failure> {
-        ensure(site.originals.is_empty(), NOTHING_LEFT, site, &site.originals)?;
+        ensure(site.forgetting.originals.is_empty(), NOTHING_LEFT, site, &site.forgetting.originals)?;
         for request in site.requests() {
             for (member, standing, _) in members.standings(&request) {
                 let is_done = standing.is_destroyed() || standing == ErasureState::Retired;
                 ensure(is_done, NOTHING_LEFT, site, (member, standing, request.first.id))?;
             }
         }
-        site.records.values().try_for_each(|record| ensure(!record.is_open(), NOTHING_LEFT, site, record))?;
+        site.forgetting
+            .records
+            .values()
+            .try_for_each(|record| ensure(!record.is_open(), NOTHING_LEFT, site, record))?;
         for event in shown {
             ensure(!is_order(event) || Order::read(event).key.is_none(), NOTHING_LEFT, site, event)?;
             // Late events of other sites can turn up when no order has the key any more.

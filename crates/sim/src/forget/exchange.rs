@@ -10,8 +10,8 @@ use gundb_replication::{
 };
 
 use super::World;
-use super::site::Site;
 use crate::Failure;
+use crate::site::Site;
 
 /// Sizes of bundles. With the least, orders and transactions of two events travel in parts.
 const BUNDLE_BYTES: [u64; 3] = [400, 2_000, 1 << 20];
@@ -92,7 +92,7 @@ impl World {
             return Ok(());
         };
         let (site, origin) = (&self.sites[at], Origin { peer: String::new(), accept: self.accept(at, stick.from) });
-        for bundle in stick.bundles.iter().filter(|bundle| !site.is_old || bundle[VERSION_AT] == 1) {
+        for bundle in stick.bundles.iter().filter(|bundle| !site.forgetting.is_old || bundle[VERSION_AT] == 1) {
             import_bundle(site, &origin, bundle, &WireLimits::default()).map_err(undelivered)?;
         }
         self.hit(at, "old stick");
@@ -102,16 +102,16 @@ impl World {
 
     /// Notes in which form events have arrived at a site, and lets the site carry out the orders.
     pub(super) fn absorb(&mut self, at: usize) -> Result<(), Failure> {
-        if self.sites[at].is_old || self.sites[at].arrivals.borrow().is_empty() {
+        if self.sites[at].forgetting.is_old || self.sites[at].forgetting.arrivals.borrow().is_empty() {
             return Ok(());
         }
-        let arrivals = self.sites[at].arrivals.take();
+        let arrivals = self.sites[at].forgetting.arrivals.take();
         for arrival in arrivals.iter().filter(|arrival| arrival.is_new) {
             let event = &arrival.event;
             self.tell(at, format_args!("gets {} of {}, trusted: {}", event.id, event.dot.site, arrival.is_trusted));
             if is_shortened(event) {
                 self.hit(at, "came shortened");
-                let history = &mut self.sites[at].history;
+                let history = &mut self.sites[at].forgetting.history;
                 history.came_shortened.insert(event.dot);
                 if let Some(given) = self.oracle.orders.get(&event.dot) {
                     let entries = Order::read(event).events.into_iter();
@@ -121,7 +121,7 @@ impl World {
                 }
             }
         }
-        self.sites[at].arrivals.replace(arrivals);
+        self.sites[at].forgetting.arrivals.replace(arrivals);
         for _ in 0..self.sites[at].absorb()? {
             self.hit(at, "filled in");
         }
@@ -130,7 +130,7 @@ impl World {
 }
 
 fn as_said_by(site: &Site, hello: &[u8]) -> Vec<u8> {
-    if !site.is_old {
+    if !site.forgetting.is_old {
         return hello.to_vec();
     }
     encode_hello(&Hello { protocol: (1, 1), ..decode_hello(hello, &WireLimits::default()).expect("a hello") })

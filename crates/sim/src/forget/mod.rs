@@ -6,7 +6,6 @@
 //! | file | contents |
 //! |---|---|
 //! | `site.rs` | a site: appends, arrivals, upkeep |
-//! | `store.rs` | core's and the engine's traits over a site, with the planted faults |
 //! | `exchange.rs` | sessions and sticks |
 //! | `users.rs` | events, orders, and forged orders |
 //! | `oracle.rs` | what really happened |
@@ -16,7 +15,6 @@ mod check;
 mod exchange;
 mod oracle;
 mod site;
-mod store;
 mod users;
 
 use gundb_core::forget::{DAY_MS, Decision, FORGET_AFTER_MS, Request};
@@ -24,9 +22,10 @@ use gundb_core::members::{ErasureState, KnownSites, Members};
 use gundb_core::sync::message::Accept;
 
 use crate::random::Random;
+use crate::site::Site;
 use crate::{Counts, Failure};
 use oracle::Oracle;
-use site::Site;
+pub(crate) use site::{Forgetting, STREAM};
 
 /// Lengths of runs. Most are short, since the cost of a step grows with the number of orders.
 const STEPS: [usize; 6] = [16, 20, 24, 28, 32, 50];
@@ -94,9 +93,9 @@ pub fn run(seed: u64, mutation: Option<Mutation>, trace: bool) -> Result<Counts,
 impl World {
     fn new(mut random: Random, mutation: Option<Mutation>, trace: bool) -> World {
         let count = *random.pick(&[3, 3, 4]);
-        let mut sites: Vec<Site> = (0..count).map(|number| Site::new(number, &mut random, mutation)).collect();
-        sites[1].is_old = random.percent(25);
-        sites[HUB].shortens_without_order = random.percent(15);
+        let mut sites: Vec<Site> = (0..count).map(|number| Site::with_orders(number, &mut random, mutation)).collect();
+        sites[1].forgetting.is_old = random.percent(25);
+        sites[HUB].forgetting.shortens_without_order = random.percent(15);
         let own_percent = *random.pick(&[0, 0, 30]);
         let pairs = (0..count).flat_map(|to| (0..count).map(move |from| (to, from)));
         World {
@@ -161,7 +160,7 @@ impl World {
     }
 
     fn update(&mut self, at: usize) -> Result<(), Failure> {
-        if std::mem::take(&mut self.sites[at].is_old) {
+        if std::mem::take(&mut self.sites[at].forgetting.is_old) {
             self.hit(at, "update from protocol 1");
             self.absorb(at)?;
         }
@@ -172,7 +171,7 @@ impl World {
     fn upkeep(&mut self, at: usize) -> Result<(), Failure> {
         let roll = self.roll_of(at);
         let site = &mut self.sites[at];
-        if site.is_old || site.wakes_ms.is_none_or(|at_ms| at_ms > site.now_ms) {
+        if site.forgetting.is_old || site.forgetting.wakes_ms.is_none_or(|at_ms| at_ms > site.now_ms) {
             return Ok(());
         }
         let (members, requests) = site.upkeep(&roll, self.random.uuid())?;
@@ -190,7 +189,7 @@ impl World {
         self.check_reach()?;
         (self.stolen, self.own_only, self.narrowed) = (None, Vec::new(), None);
         for at in 0..self.sites.len() {
-            self.sites[at].shortens_without_order = false;
+            self.sites[at].forgetting.shortens_without_order = false;
             self.update(at)?;
             self.commit(at)?;
         }
@@ -207,7 +206,7 @@ impl World {
                 }
             }
             let holds = self.sites[HUB].holds();
-            if self.sites.iter().all(|site| site.wakes_ms.is_none() && site.holds() == holds) {
+            if self.sites.iter().all(|site| site.forgetting.wakes_ms.is_none() && site.holds() == holds) {
                 return Ok(());
             }
             self.pass(FORGET_AFTER_MS);
@@ -223,7 +222,9 @@ impl World {
         for request in &lost {
             self.hit(at, "order lost");
             let id = request.first.request;
-            if let Some(site) = self.sites.iter().find(|site| site.records.values().any(|record| record.id == id)) {
+            if let Some(site) =
+                self.sites.iter().find(|site| site.forgetting.records.values().any(|record| record.id == id))
+            {
                 return Err(Failure::new("an order is reported lost only if it is", format!("{} has {id}", site.id)));
             }
         }

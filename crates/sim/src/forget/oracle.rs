@@ -9,7 +9,8 @@ use gundb_core::members::ACKNOWLEDGED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, SiteId, happened_before};
 use uuid::Uuid;
 
-use super::site::{STREAM, Site};
+use super::site::STREAM;
+use crate::site::Site;
 
 /// The path to each part of an event, and the marker by which it is found. The key needs none.
 pub const PARTS: [(&str, &str); 6] = [
@@ -86,9 +87,12 @@ impl Oracle {
 
     /// Returns the orders of which a site has content anywhere.
     fn undone(&self, site: &Site, shown: &[Event]) -> BTreeSet<Dot> {
-        let found = parts_by_id(shown.iter().chain(site.originals.values()).chain(site.uncommitted()));
+        let found = parts_by_id(shown.iter().chain(site.forgetting.originals.values()).chain(site.uncommitted()));
         let has_key = |dot: &Dot| {
-            site.records.values().any(|record| record.dot == *dot && record.key.is_some() && !record.is_key_inferred)
+            site.forgetting
+                .records
+                .values()
+                .any(|record| record.dot == *dot && record.key.is_some() && !record.is_key_inferred)
         };
         // A site believes its own orders, also one by which a thief has named a late event and taken nothing.
         let is_own_forgery = |dot: &Dot| dot.site == site.id && self.forged.contains(&self.events[dot].id);

@@ -4,19 +4,23 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use gundb_core::apply::{Verdict, Wait};
 use gundb_core::forget::{
-    self, DAY_MS, FORGET_AFTER_MS, LogMut, NewEvent, Progress, Record, Request, UpkeepInput, is_order,
+    self, DAY_MS, FORGET_AFTER_MS, LogMut, Order, Progress, Record, Request, UpkeepInput, is_order,
 };
 use gundb_core::members::{KnownSites, Members, Readers};
 use gundb_core::sync::filter::system_stream;
-use gundb_core::{Chain, Clock, Dot, Event, Lane, Limits, Run, SiteId, StreamId, canonical_text};
+use gundb_core::sync::message::Accept;
+use gundb_core::{Dot, Event, Run, SiteId, StreamId};
 use gundb_replication::memory::MemoryStore;
-use gundb_replication::{Identity, Store};
+use gundb_replication::session::receiver::Delivery;
+use gundb_replication::{Identity, Origin, StoreError};
 use uuid::Uuid;
 
 use super::{Mutation, RESTS};
 use crate::Failure;
 use crate::random::Random;
+use crate::site::{Release, Site};
 
 const STREAM_NAME: &str = "patients";
 pub static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(STREAM_NAME));
@@ -24,12 +28,13 @@ const SKEW_MS_MAX: u64 = 20_000;
 /// Calls of `run_due` within which all that is due must be done.
 const CALLS_MAX: usize = 300;
 
-/// A site. A clone of it is a backup.
-#[derive(Clone)]
-pub struct Site {
-    pub id: SiteId,
-    /// The events as readers see them.
-    pub store: MemoryStore,
+/// The state of a site that only forgetting reads.
+#[derive(Clone, Default)]
+pub struct Forgetting {
+    /// False if the site stores orders like other events.
+    pub is_on: bool,
+    /// The ids of the site's own definitions are derived from this one.
+    pub id_namespace: Uuid,
     pub originals: BTreeMap<Dot, Event>,
     pub records: BTreeMap<(Uuid, SiteId), Record>,
     /// The orders that name each id, in the sequence of their arrival.
@@ -40,7 +45,6 @@ pub struct Site {
     pub written: Vec<Event>,
     /// Start and events of the open transaction.
     pub open: Option<(u64, Vec<Event>)>,
-    pub now_ms: u64,
     /// Time of the next upkeep.
     pub wakes_ms: Option<u64>,
     /// Time from which the orders need upkeep.
@@ -75,32 +79,20 @@ pub struct History {
 }
 
 impl Site {
-    pub fn new(number: usize, random: &mut Random, mutation: Option<Mutation>) -> Site {
-        let id = SiteId(Uuid::from_u128(number as u128 + 1));
+    /// Returns a site that carries out orders, and does not sign.
+    pub fn with_orders(number: usize, random: &mut Random, mutation: Option<Mutation>) -> Site {
+        let site = Site::new(number, 0, Release::Old);
         Site {
-            id,
-            store: MemoryStore::new(Identity { site: id, run: run(random), name: String::new() }, &[STREAM_NAME]),
-            originals: BTreeMap::new(),
-            records: BTreeMap::new(),
-            names: BTreeMap::new(),
-            arrivals: RefCell::default(),
-            written: Vec::new(),
-            open: None,
+            store: MemoryStore::new(Identity { site: site.id, run: run(random), name: String::new() }, &[STREAM_NAME]),
             now_ms: 100 * DAY_MS + random.below(SKEW_MS_MAX),
-            wakes_ms: None,
-            orders_due_ms: None,
-            has_changed: false,
-            is_old: false,
-            shortens_without_order: false,
-            is_in_upkeep: false,
-            mutation,
-            history: History::default(),
+            forgetting: Forgetting { is_on: true, mutation, ..Forgetting::default() },
+            ..site
         }
     }
 
     pub fn restart(&mut self, random: &mut Random) {
         self.store.contents().identity.run = run(random);
-        self.open = None;
+        self.forgetting.open = None;
         self.wake();
     }
 
@@ -109,32 +101,22 @@ impl Site {
     }
 
     fn note_news(&mut self, stream: StreamId) {
-        self.wakes_ms = Some(0);
+        self.forgetting.wakes_ms = Some(0);
         if stream == *STREAM {
-            (self.orders_due_ms, self.has_changed) = (Some(0), true);
+            (self.forgetting.orders_due_ms, self.forgetting.has_changed) = (Some(0), true);
         }
     }
 
     pub fn has(&self, mutation: Mutation) -> bool {
-        self.mutation == Some(mutation)
-    }
-
-    pub fn holds(&self) -> Clock {
-        self.store.clock().unwrap_or_default()
-    }
-
-    /// Returns some events of a stream, as readers see them.
-    pub fn select(&self, stream: StreamId, is_wanted: impl Fn(&Event) -> bool) -> Vec<Event> {
-        let contents = self.store.contents();
-        contents.events.values().filter(|event| event.dot.stream == stream && is_wanted(event)).cloned().collect()
+        self.forgetting.mutation == Some(mutation)
     }
 
     pub fn uncommitted(&self) -> impl Iterator<Item = &Event> {
-        self.open.iter().flat_map(|(_, events)| events)
+        self.forgetting.open.iter().flat_map(|(_, events)| events)
     }
 
     pub fn requests(&self) -> Vec<Request> {
-        forget::requests(self.records.values().cloned().collect())
+        forget::requests(self.forgetting.records.values().cloned().collect())
     }
 
     /// Returns the requests that wait for the owner.
@@ -142,38 +124,50 @@ impl Site {
         self.requests().into_iter().filter(|request| request.progress() >= Progress::Stopped).collect()
     }
 
-    /// Stamps the events of a transaction, without storing them.
-    pub fn stamp(&self, stream: StreamId, lane: u16, events: Vec<NewEvent>) -> Vec<Event> {
-        let mut contents = self.store.contents();
-        let (site, lane) = (self.id, Lane::new(contents.identity.run, lane));
-        let head = contents.head(site, stream, lane);
-        let (mut seq, mut chain) = head.map_or((0, Chain::genesis(site, stream, lane)), |head| (head.seq, head.chain));
-        let (epoch, mut first_stamp) = (contents.current_epoch().number, None);
-        let canonical = |text: String| canonical_text(&text, Limits { depth: 20, bytes: 1 << 20 }).expect("it is JSON");
-        let stamp = |NewEvent { id, kind, key, data, meta }| {
-            seq += 1;
-            let (dot, hlc) = (Dot { site, stream, lane, seq }, contents.tick(self.now_ms));
-            let (xact, data, meta) = (*first_stamp.get_or_insert(hlc), canonical(data), canonical(meta));
-            let event = Event { dot, hlc, xact, epoch, id, kind, key, data, meta, salt: id.into_bytes(), chain };
-            chain = event.chain_after(&chain);
-            Event { chain, ..event }
-        };
-        events.into_iter().map(stamp).collect()
-    }
-
     pub fn commit(&mut self, events: Vec<Event>) {
         for event in events {
             self.note_news(event.dot.stream);
             self.store.contents().insert(event.clone());
-            self.written.push(event);
+            self.forgetting.written.push(event);
         }
+    }
+
+    /// Applies a delivery, and notes its events for [`Site::absorb`].
+    pub(crate) fn apply_with_orders(
+        &self,
+        origin: &Origin,
+        mut delivery: Delivery,
+    ) -> Result<Vec<Verdict>, StoreError> {
+        let waiting = if self.has(Mutation::OrderBlocksItsRun) { self.take_blocked(&mut delivery) } else { 0 };
+        let (before, mut arrivals) = (self.holds(), self.forgetting.arrivals.borrow_mut());
+        let is_new = |event: &&Event| !before.covers(&event.dot);
+        let is_trusted = origin.accept == Accept::Any;
+        let arrival = |event: &Event| Arrival { event: event.clone(), is_new: is_new(&event), is_trusted };
+        let delivered = delivery.transactions.iter().flat_map(|transaction| &transaction.events);
+        arrivals.extend(delivered.filter(|event| !is_new(event)).map(arrival));
+        let verdicts = self.take(origin, delivery)?;
+        arrivals.extend(self.store.contents().events.values().filter(is_new).map(arrival));
+        match verdicts.iter().find(|verdict| !matches!(verdict, Verdict::Take(_) | Verdict::Held)) {
+            Some(verdict) => Err(StoreError::Broken(format!("{verdict:?}").into())),
+            None => Ok([verdicts, vec![Verdict::Wait(Wait::Rules); waiting]].concat()),
+        }
+    }
+
+    /// Takes the first order that names an unknown event out of a delivery, with the rest. Returns their number.
+    fn take_blocked(&self, delivery: &mut Delivery) -> usize {
+        let all = &mut delivery.transactions;
+        let held = self.select(*STREAM, |_| true);
+        let known = held.iter().chain(all.iter().flat_map(|one| &one.events)).map(|event| event.id).collect();
+        let waits = |event: &Event| is_order(event) && !Order::read(event).ids().is_subset(&known);
+        let first = all.iter().position(|transaction| transaction.events.iter().any(waits));
+        all.split_off(first.unwrap_or(all.len())).len()
     }
 
     /// Learns of the orders that have arrived, and hides what they name. Returns the number of events that were
     /// shortened without an order and have now come whole.
     pub fn absorb(&mut self) -> Result<usize, Failure> {
         let (mut ids, mut filled, now_ms) = (BTreeSet::new(), 0, self.now_ms);
-        for Arrival { event, is_new, is_trusted } in self.arrivals.take() {
+        for Arrival { event, is_new, is_trusted } in self.forgetting.arrivals.take() {
             self.note_news(event.dot.stream);
             ids.insert(event.id);
             if is_new && is_order(&event) {
@@ -190,13 +184,13 @@ impl Site {
     pub fn upkeep(&mut self, roll: &KnownSites, id: Uuid) -> Result<(Members, Vec<Request>), Failure> {
         let now_ms = self.now_ms;
         let open_since_ms =
-            self.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
+            self.forgetting.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
         let situation =
             UpkeepInput { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..UpkeepInput::default() };
-        self.is_in_upkeep = true;
+        self.forgetting.is_in_upkeep = true;
         let members = loop {
-            if self.orders_due_ms.is_some_and(|at_ms| at_ms <= now_ms) {
-                self.orders_due_ms = self.run_due(&situation)?;
+            if self.forgetting.orders_due_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+                self.forgetting.orders_due_ms = self.run_due(&situation)?;
             }
             let members = Members::read(self, roll.clone())?;
             match members.unanswered().first() {
@@ -205,7 +199,7 @@ impl Site {
             }
         };
         let requests = members.requests(self, &Readers::default())?;
-        self.is_in_upkeep = false;
+        self.forgetting.is_in_upkeep = false;
         for (number, recall) in members.recalls_due(self, &requests)?.iter().enumerate() {
             self.append(system_stream(), vec![recall.event(Uuid::new_v5(&id, &number.to_be_bytes()))])?;
         }
@@ -216,7 +210,7 @@ impl Site {
         let run = self.store.contents().identity.run;
         let due = members.due(self, &statement, Some(run), &situation)?;
         let due_ms = due.orders_ms.into_iter().chain(due.events_ms).min();
-        self.wakes_ms = self.orders_due_ms.into_iter().chain(due_ms).min();
+        self.forgetting.wakes_ms = self.forgetting.orders_due_ms.into_iter().chain(due_ms).min();
         if due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
             self.append(system_stream(), vec![statement.event(self.id, id)])?;
         }

@@ -10,9 +10,9 @@ use uuid::Uuid;
 use super::World;
 use super::oracle::PARTS;
 use super::site::STREAM;
-use super::store::GONE;
 use crate::Failure;
 use crate::content::DELETED;
+use crate::site::GONE;
 
 /// Keys that owners forget.
 const KEYS: [&str; 2] = ["#anna", "#ben"];
@@ -21,9 +21,9 @@ pub const BYSTANDER: &str = "#carl";
 
 impl World {
     pub(super) fn act(&mut self, at: usize) -> Result<(), Failure> {
-        let can_forget = !self.sites[at].is_old;
+        let can_forget = !self.sites[at].forgetting.is_old;
         match self.random.below(100) {
-            _ if self.sites[at].open.is_some() && self.random.percent(60) => return self.commit(at),
+            _ if self.sites[at].forgetting.open.is_some() && self.random.percent(60) => return self.commit(at),
             0..14 if can_forget => self.forget(at)?,
             14..20 if can_forget => self.reconsider(at)?,
             20..75 if self.stolen == Some(at) => self.forge(at)?,
@@ -77,9 +77,10 @@ impl World {
             return Ok(());
         }
         // An order can be held without an event that it names.
-        let named: BTreeSet<_> = events.iter().map(|new| new.id).filter(|id| site.names.contains_key(id)).collect();
-        if named.is_empty() && site.open.is_none() && self.random.percent(15) {
-            site.open = Some((site.now_ms, site.stamp(*STREAM, 1, events)));
+        let named: BTreeSet<_> =
+            events.iter().map(|new| new.id).filter(|id| site.forgetting.names.contains_key(id)).collect();
+        if named.is_empty() && site.forgetting.open.is_none() && self.random.percent(15) {
+            site.forgetting.open = Some((site.now_ms, site.stamp(*STREAM, 1, events)));
             self.hit(at, "open transaction");
         } else {
             site.append(*STREAM, events)?;
@@ -91,7 +92,7 @@ impl World {
 
     /// Commits the open transaction. Upkeep must hide its events if orders came meanwhile.
     pub(super) fn commit(&mut self, at: usize) -> Result<(), Failure> {
-        let Some((_, events)) = self.sites[at].open.take() else { return Ok(()) };
+        let Some((_, events)) = self.sites[at].forgetting.open.take() else { return Ok(()) };
         self.sites[at].commit(events);
         self.upkeep(at)?;
         self.observe(at)
@@ -120,8 +121,8 @@ impl World {
         let Some(request) = requests.get(self.random.index(requests.len())) else { return Ok(()) };
         let done = match self.random.below(3) {
             0 => self.decide(at, request, Decision::Stop),
-            1 if self.sites[at].open.is_none() => forget::restore(&mut self.sites[at], request).map(|_| {
-                self.sites[at].history.has_approved = true;
+            1 if self.sites[at].forgetting.open.is_none() => forget::restore(&mut self.sites[at], request).map(|_| {
+                self.sites[at].forgetting.history.has_approved = true;
                 self.sites[at].wake();
                 self.hit(at, "appended anew");
             }),
@@ -132,7 +133,7 @@ impl World {
 
     pub(super) fn decide(&mut self, at: usize, request: &Request, decision: Decision) -> Result<(), Failure> {
         forget::decide(&mut self.sites[at], request, decision)?;
-        self.sites[at].history.has_approved |= decision == Decision::Approve;
+        self.sites[at].forgetting.history.has_approved |= decision == Decision::Approve;
         self.sites[at].wake();
         self.hit(at, if decision == Decision::Stop { "stopped" } else { "approved" });
         Ok(())

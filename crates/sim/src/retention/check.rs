@@ -52,7 +52,7 @@ pub fn witnesses(site: &Site) -> BTreeSet<SiteId> {
     }
     let (held, id) = (site.holds(), StreamId::of_name(STREAM));
     let authors = held.origins().filter(|(_, stream)| *stream == id).map(|(author, _)| author);
-    authors.filter(|author| *author != site.id && !site.retention.known.retired.contains(author)).collect()
+    authors.filter(|author| *author != site.id && !site.known.retired.contains(author)).collect()
 }
 
 /// Checks a site that has met all others, which hold `all` together.

@@ -83,8 +83,8 @@ impl World {
         self.now_ms += ms;
         self.counts.simulated_ms += ms;
         for site in &mut self.sites {
-            (site.retention.now_ms, site.retention.ahead_ms) = (self.now_ms, 0);
-            site.retention.known.retired.clone_from(&self.retired);
+            (site.now_ms, site.ahead_ms) = (self.now_ms, 0);
+            site.known.retired.clone_from(&self.retired);
         }
     }
 
@@ -118,7 +118,7 @@ impl World {
             0..24 => self.write(at),
             24..66 => return self.meet(other, at),
             66..69 if !check::witnesses(site).is_empty() => {
-                site.retention.ahead_ms = 100_000;
+                site.ahead_ms = 100_000;
                 self.hit(at, "clock jumps");
                 self.exchange(other, at, Link::default(), false)?;
                 if !check::witnesses(&self.sites[at]).is_empty() {

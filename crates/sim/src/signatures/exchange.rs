@@ -48,7 +48,7 @@ impl Link<'_> {
             ServerSession::new("peers", LinkConfiguration { accept: self.accept, ..configuration }, limits);
         client.connected();
         for _ in 0..self.calls_max {
-            let there_ms = now_ms + there.retention.ahead_ms;
+            let there_ms = now_ms + there.ahead_ms;
             match client.next(here, now_ms)? {
                 Next::Call(call, request) => {
                     let response = match request {

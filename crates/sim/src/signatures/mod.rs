@@ -6,13 +6,11 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `site.rs` | a site, with the checks that can be switched off |
 //! | `exchange.rs` | sessions and sticks |
 //! | `attack.rs` | the lies of a relay |
 
 mod attack;
 mod exchange;
-mod site;
 
 use std::collections::BTreeMap;
 
@@ -24,10 +22,10 @@ use gundb_replication::{Origin, SessionError, Store};
 use gundb_trust::signatures::set_required;
 
 use crate::random::Random;
+pub use crate::site::{Release, STREAMS, Site};
 use crate::{Counts, Failure};
 pub use attack::Attack;
 pub use exchange::Link;
-pub use site::{Release, STREAMS, Site};
 
 const STEPS: usize = 40;
 /// Sizes of bundles. With the least, a transaction of four events travels in parts.

@@ -1,0 +1,177 @@
+//! A site as core's [`Log`]. Most faults of forgetting are planted here.
+
+use std::collections::BTreeSet;
+
+use gundb_core::forget::{ForgetError, Log, LogMut, NewEvent, Order, Record, is_order};
+use gundb_core::retention::{Final, Hole, RetainedLog, RetentionError};
+use gundb_core::tracked::Cut;
+use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Seq, SiteId, StreamId};
+use gundb_replication::Snapshot;
+use uuid::Uuid;
+
+use super::Site;
+use crate::forget::{Mutation, STREAM};
+use crate::{Failure, retention};
+
+/// Property of the failure that says that an order's content is no longer at a site, or is to stay hidden.
+pub const GONE: &str = "the content is still there";
+
+impl From<ForgetError> for Failure {
+    fn from(error: ForgetError) -> Failure {
+        let is_gone = matches!(error, ForgetError::Gone(_) | ForgetError::InForce(_));
+        Failure::new(if is_gone { GONE } else { "a valid order is taken" }, error.to_string())
+    }
+}
+
+impl From<RetentionError> for Failure {
+    fn from(error: RetentionError) -> Failure {
+        Failure::new("a valid retention is taken", error.to_string())
+    }
+}
+
+impl From<Final> for Failure {
+    fn from(error: Final) -> Failure {
+        Failure::new("a revert of open history is taken", error.to_string())
+    }
+}
+
+impl Log for Site {
+    type Error = Failure;
+
+    fn site(&self) -> SiteId {
+        self.id
+    }
+
+    fn clock(&self) -> Result<Clock, Failure> {
+        Ok(self.holds())
+    }
+
+    fn epoch_clock(&self, epoch: &Epoch) -> Result<Option<Clock>, Failure> {
+        if self.retention.mutation == Some(retention::Mutation::NoConfirmationAwaited) && epoch.site != self.id {
+            return Ok(Some(self.holds()));
+        }
+        Ok(self.store.contents().epochs.get(epoch).cloned())
+    }
+
+    fn event(&self, dot: &Dot) -> Result<Option<Event>, Failure> {
+        let is_blind = self.forgetting.is_in_upkeep && self.has(Mutation::RestoreUnnoticed);
+        Ok(self.store.contents().events.get(dot).filter(|_| !is_blind).cloned())
+    }
+
+    fn events_of_ids(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<Event>, Failure> {
+        Ok(self.select(stream, |event| ids.contains(&event.id)))
+    }
+
+    fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>, Failure> {
+        let is_blind = self.forgetting.is_in_upkeep && stream == *STREAM && self.has(Mutation::LateEventsNotNamed);
+        let contents = self.store.contents();
+        let has_key = |event: &&Event| event.dot.stream == stream && event.key.as_deref() == Some(key) && !is_blind;
+        let mut events: Vec<&Event> = contents.events.values().filter(has_key).collect();
+        events.sort_by(|a, b| Event::cmp_total(a, b));
+        Ok(events.into_iter().rev().take(count_max).cloned().collect())
+    }
+
+    fn records(&self) -> Result<Vec<Record>, Failure> {
+        Ok(self.forgetting.records.values().cloned().collect())
+    }
+
+    fn records_of(&self, _: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>, Failure> {
+        Ok(self.forgetting.records.values().filter(|record| orders.contains(&record.id)).cloned().collect())
+    }
+
+    fn names(&self, _: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Failure> {
+        let count = if self.has(Mutation::LastOrderCounts) && !self.forgetting.is_in_upkeep { 1 } else { usize::MAX };
+        let named = ids.iter().filter_map(|id| self.forgetting.names.get_key_value(id));
+        Ok(named.flat_map(|(id, orders)| orders.iter().rev().take(count).map(|order| (*id, *order))).collect())
+    }
+
+    fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Failure> {
+        Ok(dots.iter().filter_map(|dot| self.forgetting.originals.get(dot)).cloned().collect())
+    }
+}
+
+impl LogMut for Site {
+    fn append(&mut self, stream: StreamId, events: Vec<NewEvent>) -> Result<(), Failure> {
+        if let Some(held) = self.select(stream, |held| events.iter().any(|new| new.id == held.id)).first() {
+            return Err(Failure::new("no id is appended that is held", format!("{held:?}")));
+        }
+        self.commit(self.stamp(stream, 0, events));
+        Ok(())
+    }
+
+    fn replace(&mut self, _: &Dot, changes: &[(Event, Event)]) -> Result<(), Failure> {
+        self.forgetting.has_changed = true;
+        for (before, after) in changes {
+            let is_skipped = match self.forgetting.mutation.filter(|_| is_order(before)) {
+                Some(Mutation::OrdersNotCut) => Order::read(before).events != Order::read(after).events,
+                Some(Mutation::KeyStays) => Order::read(before).key != Order::read(after).key,
+                _ => false,
+            };
+            if !is_skipped && self.store.contents().events.insert(after.dot, after.clone()).as_ref() != Some(before) {
+                return Err(Failure::new("the event that is replaced is the stored one", format!("{before:?}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn put_record(&mut self, record: &Record) -> Result<(), Failure> {
+        self.forgetting.records.insert((record.id, record.dot.site), record.clone());
+        Ok(())
+    }
+
+    fn add_names(&mut self, _: StreamId, order: Uuid, ids: &BTreeSet<Uuid>) -> Result<(), Failure> {
+        for id in ids {
+            self.forgetting.names.entry(*id).or_default().push(order);
+            self.forgetting.history.named_ms.entry(*id).or_insert(self.now_ms);
+        }
+        Ok(())
+    }
+
+    fn set_aside(&mut self, originals: &[&Event]) -> Result<(), Failure> {
+        for &original in originals {
+            if !self.has(Mutation::DestroyedAtOnce)
+                && self.forgetting.originals.insert(original.dot, original.clone()).is_some()
+            {
+                return Err(Failure::new("a dot has one original", format!("{original:?}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn discard(&mut self, dots: &[Dot]) -> Result<(), Failure> {
+        self.forgetting.has_changed = true;
+        self.forgetting.originals.retain(|dot, _| !dots.contains(dot));
+        Ok(())
+    }
+}
+
+/// Only one stream has a retention, so the arguments that name a stream are ignored.
+impl RetainedLog for Site {
+    fn event_from(&self, dot: &Dot) -> Result<Option<Event>, Failure> {
+        Ok(self.store.contents().events.range(*dot..=Dot { seq: Seq::MAX, ..*dot }).next().map(|(_, one)| one.clone()))
+    }
+
+    fn holes(&self, _: Option<StreamId>) -> Result<Vec<Hole>, Failure> {
+        Ok(self.store.contents().holes.values().copied().collect())
+    }
+
+    fn since(&self, _: &str) -> Result<Option<Hlc>, Failure> {
+        Ok(self.retention.since)
+    }
+
+    fn cut(&self, _: &str) -> Result<Option<Cut>, Failure> {
+        Ok(self.retention.window_cut.clone())
+    }
+
+    fn is_definer(&self, _: &SiteId) -> Result<bool, Failure> {
+        Ok(true)
+    }
+
+    fn consumers(&self, _: &str) -> Result<Vec<(String, Clock)>, Failure> {
+        Ok(self.retention.consumer.iter().map(|done| ("reader".to_owned(), done.clone())).collect())
+    }
+
+    fn orders(&self, _: StreamId) -> Result<BTreeSet<Dot>, Failure> {
+        Ok(self.store.contents().orders(retention::STREAM).expect("memory").unwrap_or_default())
+    }
+}
