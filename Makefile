@@ -100,13 +100,13 @@ test-arm64: binary-arm64 extension-15 ## The program for 64-bit ARM under qemu
 # --- prove it ---------------------------------------------------------------------------------------------------------
 
 .PHONY: check check-crates check-sql
-check: setup ## The quick tests: formatting, the crates core, replication and trust, and tests/sql on PostgreSQL 15
+check: setup ## The quick tests: formatting, the crates core, replication, site and trust, and tests/sql on PostgreSQL 15
 	@$(MAKE) --no-print-directory --jobs=2 lint-format check-crates check-sql
 
 check-crates:
 	@if command -v cargo-nextest >/dev/null; then \
-	    cargo nextest run $(GUNDB_PACKAGES) -E 'package(gundb-core) + package(gundb-replication) + package(gundb-trust)'; \
-	else cargo test -p gundb-core -p gundb-replication -p gundb-trust --all-targets; fi
+	    cargo nextest run $(GUNDB_PACKAGES) -E 'package(gundb-core) + package(gundb-replication) + package(gundb-site) + package(gundb-trust)'; \
+	else cargo test -p gundb-core -p gundb-replication -p gundb-site -p gundb-trust --all-targets; fi
 
 check-sql: extension-15
 	@tests/regress.sh 15 $(basename $(notdir $(wildcard tests/sql/*.sql)))

@@ -8,6 +8,8 @@ use crate::error::{Error, Result, internal, state};
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use crate::state::deferred::DeferredWork;
 use crate::state::{shared, transaction};
+use gundb_core::sync::filter::Filter;
+use gundb_replication::ConfiguredLink;
 use pgrx::pg_sys::{self, Oid};
 
 /// A peer that this site connects to.
@@ -63,6 +65,18 @@ fn grant(row: Row, first: usize) -> Result<Grant> {
 /// Returns the peers that this site connects to, by name, as of now.
 pub fn peers() -> Result<Vec<Peer>> {
     ask(|spi| spi.run(&format!("{PEER} ORDER BY name"), &[], Mode::Read, 0)?.iter().map(peer).collect())
+}
+
+/// Returns the peers with their filters.
+pub fn configured_links() -> Result<Vec<ConfiguredLink>> {
+    let filter = |patterns: &[String]| Filter::parse(patterns).unwrap_or_default();
+    let link = |peer: Peer| ConfiguredLink {
+        is_peer: true,
+        push: filter(&peer.push),
+        pull: filter(&peer.pull),
+        name: peer.name,
+    };
+    Ok(peers()?.into_iter().map(link).collect())
 }
 
 /// Returns a peer that this site connects to.

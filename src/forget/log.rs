@@ -20,7 +20,7 @@ use crate::view::online_build::with_stream;
 use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
 use gundb_core::retention::{Hole, RetainedLog};
-use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
 use pgrx::pg_sys;
@@ -225,14 +225,7 @@ impl RetainedLog for Database {
     }
 
     fn unanswered_peers(&self, stream: &str) -> Result<Vec<String>> {
-        let mut names = Vec::new();
-        for peer in catalog::peers()? {
-            let is_sent = Filter::parse(&peer.push).is_ok_and(|filter| filter.matches(stream));
-            if is_sent && keyring::read(|keys| gundb_trust::site_of_peer(keys, &peer.name))?.is_none() {
-                names.push(peer.name);
-            }
-        }
-        Ok(names)
+        keyring::read(|keys| gundb_site::retention::unanswered_peers(keys, catalog::configured_links()?, stream))
     }
 
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {

@@ -1,14 +1,12 @@
-//! Dropping of old events. [`gundb_core::retention`] decides.
+//! The SQL functions of retention, and the cuts of tables. [`gundb_site::dropping`] drops events.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `setting` | `set_retention`, `close_history` and `accept_gap` |
 //! | `cutting` | making the cuts of a table, and following them |
-//! | `dropping` | moving the window of views, and deleting events |
 //! | `status` | `gundb.retention` and the health check |
 
 pub mod cutting;
-pub mod dropping;
 mod setting;
 mod status;
 

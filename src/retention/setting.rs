@@ -2,37 +2,25 @@
 //!
 //! Must hold: a setting changes under the lock that dropping holds, so nothing is dropped by an earlier one afterwards.
 
-use crate::error::{Error, Failure, Result, state};
+use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::forget::members;
 use crate::log::{clock_at, run};
 use crate::pg::call::ret;
 use crate::pg::{advisory, boundary, spi};
 use crate::replication::keyring;
+use crate::site::Site;
 use crate::tracking::table;
 use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
 use gundb_core::forget::Log;
-use gundb_core::retention::{self, Closing, KEEP_MS, Keeper, RetentionError, Setting, Settings};
-use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
-use gundb_core::{Hlc, StreamId, StreamName};
-use gundb_trust::signatures::new_hellos;
+use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings};
+use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::{StreamId, StreamName};
+use gundb_site::Backend;
+use gundb_site::retention::{self, NewSetting};
 use pgrx::pg_sys;
 use uuid::Uuid;
-
-impl From<RetentionError> for Failure {
-    fn from(error: RetentionError) -> Failure {
-        let (sqlstate, hint) = match error {
-            RetentionError::Definitions => (state::WRONG_OBJECT, None),
-            RetentionError::Keep | RetentionError::Itself => (state::INVALID_PARAMETER, error.hint()),
-            RetentionError::Views(_) => {
-                (state::WRONG_STATE, Some("If that is what you want, add shrink_views => true."))
-            }
-            _ => (state::WRONG_STATE, error.hint()),
-        };
-        hint.into_iter().fold(Error::new(sqlstate, format!("cannot set the retention: {error}")), Error::hint).into()
-    }
-}
 
 sql_function! {
     /// `set_retention(stream, keep, kept_by, shrink_views)`
@@ -41,7 +29,8 @@ sql_function! {
         let keep_ms = call.arg(1).map(catalog::keep_ms).transpose()?;
         let (kept_by, shrinks_views) = (call.text(2).filter(|_| keep_ms.is_some()), call.bool(3) == Some(true));
         let is_here = lock(name)?;
-        keyring::read(|keys| set(keys.log()?, name, keep_ms, kept_by, shrinks_views))?;
+        let keeper = kept_by.map(|kept_by| retention::find_keeper(&Site, name, kept_by, false)).transpose()?;
+        Site.in_snapshot(|| retention::set(&mut Site, NewSetting { stream: name, keep_ms, keeper, shrinks_views }))?;
         if !is_here && keep_ms.is_some() {
             boundary::notice(format!("stream \"{name}\" does not exist here; the retention applies once it does"))?;
         }
@@ -68,7 +57,11 @@ sql_function! {
     fn gundb_accept_gap(call) {
         let name = call.required(call.text(0), "stream")?;
         lock(name)?;
-        let before = keyring::read(|keys| accept_gap(keys.log()?, name))?;
+        let Some(before) = Site.in_snapshot(|| retention::accept_gap(&mut Site, name))? else {
+            let message = format!("no peer has reported dropped events that stream \"{name}\" lacks");
+            let hint = "The check retention of gundb.health names the streams that lack any.";
+            return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
+        };
         Ok(ret::int8(clock_at::time_of(before)))
     }
 }
@@ -88,19 +81,6 @@ fn lock(name: &str) -> Result<bool> {
     Ok(is_here)
 }
 
-fn set(log: &Database, name: &str, keep_ms: Option<u64>, kept_by: Option<&str>, shrinks_views: bool) -> Result<()> {
-    let settings = Settings::read(log)?;
-    let (old, keeper) = (settings.of(name), kept_by.map(|kept_by| keeper(kept_by, name)).transpose()?);
-    let new = Setting { keep_ms, keeper, ..old.clone() };
-    settings.check(log, &members::read(log)?, &new, |site| catalog::name_of_site(&site))?;
-    let views = catalog::views_of(name)?;
-    if new.keeps_less_than(&old) && !views.is_empty() && !shrinks_views {
-        let labels = views.iter().map(|view| catalog::table_label(view.relation));
-        return Err(RetentionError::Views(labels.collect::<Result<_>>()?).into());
-    }
-    if new == old { Ok(()) } else { state_setting(&new) }
-}
-
 fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {
     let former = Settings::read(log)?.closing(&members::read(log)?, stream).map(|(_, stated)| stated.dot.site);
     if let Some(former) = former.filter(|former| *former != log.site()) {
@@ -111,40 +91,6 @@ fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {
     }
     let has_events = log.clock()?.origins().any(|(_, id)| id == StreamId::of_name(stream));
     catalog::append_definition(&Closing { stream: stream.to_owned(), after_ms, has_events }.event(Uuid::nil()))
-}
-
-/// Finds a keeper, and checks the filters of the links to it as far as they are known.
-fn keeper(name: &str, stream: &str) -> Result<Keeper> {
-    let peer = catalog::peers()?.into_iter().find(|peer| peer.name == name);
-    let keeper = keyring::read(|keys| gundb_trust::keeper(keys, name, peer.is_some()))?;
-    let passes = |patterns: &Vec<String>| Filter::parse(patterns).is_ok_and(|filter| filter.matches(stream));
-    let theirs = keeper.site.map(catalog::filters_of).transpose()?.unwrap_or_default();
-    if peer.is_some_and(|peer| !passes(&peer.push) && !passes(&peer.pull))
-        || !theirs.is_empty() && !theirs.iter().any(passes)
-    {
-        return Err(RetentionError::KeeperLacksStream(keeper.name).into());
-    }
-    Ok(keeper)
-}
-
-fn accept_gap(log: &Database, name: &str) -> Result<Hlc> {
-    let settings = Settings::read(log)?;
-    let Some(before) = retention::gaps(log, &settings)?.remove(&StreamId::of_name(name)) else {
-        return Err(Error::new(
-            state::WRONG_STATE,
-            format!("no peer has reported dropped events that stream \"{name}\" lacks"),
-        )
-        .hint("The check retention of gundb.health names the streams that lack any.")
-        .into());
-    };
-    let before = before.min(Hlc::new(run::now_ms(), 0).unwrap_or(before));
-    state_setting(&Setting { gaps_before: Some(before), ..settings.of(name) }).map(|()| before)
-}
-
-/// Appends a setting, and lets sessions begin anew with it.
-fn state_setting(setting: &Setting) -> Result<()> {
-    catalog::append_definition(&setting.event(Uuid::nil()))?;
-    keyring::apply(new_hellos(run::now_ms()))
 }
 
 /// Fails if this site is the keeper of a stream for another.

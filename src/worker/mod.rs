@@ -14,6 +14,8 @@
 //! | `tables` | late rows and blocks of keys of tracked tables |
 //! | `waiting_tables` | tables that wait to be tracked |
 //! | `views` | shared views, and rebuilds for upcasts of other sites |
+//! | `upkeep` | the duties that all sites share: revocations, orders to forget, acknowledgements, retention |
+//! | `cuts` | cuts of the histories of tracked tables |
 //! | `orders` | orders to forget, and acknowledgements |
 //! | `revocations` | revocations, and the reverts that follow from them |
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
@@ -26,7 +28,6 @@
 //! | `launcher` | the process that starts a worker for each database |
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
-//! | `retention` | dropping of old events |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
 //! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
@@ -38,6 +39,7 @@ mod chore;
 mod compare;
 mod connection;
 mod copy_detection;
+mod cuts;
 mod deferred;
 mod epochs;
 pub mod event_loop;
@@ -46,13 +48,13 @@ mod notices;
 mod orders;
 mod peers;
 mod probes;
-mod retention;
 mod reviews;
 mod revocations;
 mod self_check;
 mod store;
 mod tables;
 mod transaction;
+mod upkeep;
 mod views;
 mod violations;
 mod waiting_tables;
@@ -172,7 +174,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut orders = orders::Orders::new(Instant::now());
-    let mut retention = retention::Retention::new(Instant::now());
+    let mut upkeep = upkeep::Upkeep::new(Instant::now());
     let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     let mut probes = probes::Probes::default();
@@ -213,7 +215,7 @@ fn work(mine: &Database) -> Result<bool> {
             key_blocks.news(now, &streams);
             waiting_tables.news(now, &streams);
             orders.news(&streams);
-            retention.news(&streams);
+            upkeep.news(&streams);
             revocations.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
@@ -222,13 +224,14 @@ fn work(mine: &Database) -> Result<bool> {
         let keys_in = key_blocks.run_due(mine.peers_generation())?;
         let (orders_in, tidy_in) =
             (orders.run_due(mine)?, packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?));
-        let tidy_in = tidy_in.min(retention.run_due()?);
+        upkeep.run_due()?;
         let revocations_in = revocations.run_due(mine)?;
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let callers_in = callers.run_due(mine, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
         notices.send()?;
         let now = Instant::now();
+        let tidy_in = tidy_in.min(upkeep.wakes_in(now));
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
         has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;

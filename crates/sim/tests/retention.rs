@@ -61,6 +61,7 @@ fn old_events_go_and_no_others() {
     for kind in ["dropped with a keeper", "dropped without", "events skipped", "hole passed on", "restore", "retired"] {
         assert!(counts.hits.contains_key(kind), "never happened: {kind}");
     }
+    assert!(counts.hits.contains_key("hole split"));
     assert_eq!(run(1, None, false), run(1, None, false));
 }
 
@@ -78,11 +79,11 @@ fn each_planted_fault_breaks_its_property() {
 
 #[test]
 fn event_is_not_lost_when_a_device_goes_past_its_keeper() {
-    let [archive, hub, mut relay, device] = sites();
+    let [archive, mut hub, mut relay, mut device] = sites();
     let dots = write(&relay, 3);
-    for (site, keep_ms, keeper) in [(&hub, 4_000, &archive), (&relay, 2_000, &hub), (&device, 1_000, &relay)] {
-        site.retain(Some(keep_ms), Some(keeper.id)).unwrap();
-    }
+    hub.retain(Some(4_000), Some(archive.id)).unwrap();
+    relay.retain(Some(2_000), Some(hub.id)).unwrap();
+    device.retain(Some(1_000), Some(relay.id)).unwrap();
     sync(&device, &relay);
     sync(&device, &hub);
     hub.acknowledge();
@@ -104,7 +105,7 @@ fn longer_keep_protects_events_before_earlier_holes() {
 
 #[test]
 fn hole_whose_anchor_was_refused_does_not_hide_a_gap() {
-    let [author, site] = sites();
+    let [author, mut site] = sites();
     let dots = write(&author, 4);
     let author = after_dropping(&author, 2);
     site.retain(SHORT, None).unwrap();
@@ -131,7 +132,7 @@ fn dropping_a_transaction_between_its_parts_is_no_damage() {
 #[test]
 fn waiting_anchor_keeps_its_signature_when_its_hole_arrives() {
     for (bundle_bytes, stamp_max) in [(1 << 20, Hlc::MAX), (1 << 20, Hlc::MIN), (400, Hlc::MIN)] {
-        let [author, relay, site] = sites();
+        let [author, mut relay, mut site] = sites();
         write(&author, 6);
         relay.retain(SHORT, None).unwrap();
         relay.store.contents().bounds.stamp_max = Hlc::MIN;
@@ -149,7 +150,7 @@ fn waiting_anchor_keeps_its_signature_when_its_hole_arrives() {
 
 #[test]
 fn proof_of_an_anchor_does_not_continue_that_of_refused_parts() {
-    let [author, relay, site] = sites();
+    let [author, mut relay, mut site] = sites();
     let dots = write(&author, 5);
     damaging(dots[4], 400).session(&author, &relay, NOW_MS).unwrap();
     assert!(!has(&relay, &dots[0]));

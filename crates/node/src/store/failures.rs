@@ -63,8 +63,9 @@ impl Failures {
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         let earlier = entries.extract_if(.., |entry| entry.duty == duty).next();
         if let Some((task, Error { message: error, hint, .. })) = failed {
-            let is_repeated = |entry: &Entry| entry.is_logged && entry.failure.error == error;
-            if !earlier.as_ref().is_some_and(is_repeated) {
+            let is_repeated =
+                |entry: &Entry| entry.is_logged && entry.failure.task == task && entry.failure.error == error;
+            if !entries.iter().chain(&earlier).any(is_repeated) {
                 // The writer thread must outlive a closed standard error.
                 let _ = writeln!(std::io::stderr(), "gundb: cannot {task}: {error}");
             }

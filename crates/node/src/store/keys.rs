@@ -267,6 +267,12 @@ pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>
     })
 }
 
+/// Returns true if the site has had a secret key, and its file is gone. A user who may not read that file can tell too.
+pub(super) fn has_lost_key(writing: &StoreTransaction<'_, '_>) -> Result<bool> {
+    let has_file = writing.directory.is_some_and(|directory| directory.join(SECRET_FILE).exists());
+    Ok(!has_file && gundb_trust::signatures::has_lost_secret(&Keys::of(writing))?)
+}
+
 /// Notes that this site removes these events on purpose, so that its own among them never count as lost.
 pub(super) fn note_removal(writing: &mut StoreTransaction<'_, '_>, events: &Clock) -> Result<()> {
     let note = lost::given_up_note(writing.state.site, events);

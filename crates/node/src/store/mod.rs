@@ -12,8 +12,9 @@
 //! | `definitions` | streams, event types, names |
 //! | `shutdown_token` | clean-shutdown token: is this the file that was closed last? |
 //! | `writer` | the writer thread and group commit |
-//! | `failures` | failures of the work that this thread does by itself |
+//! | `upkeep`, `failures` | the work that this thread does by itself, and its failures |
 //! | `transaction` | the current write transaction |
+//! | `backend` | that transaction, for the procedures that all sites share |
 //! | `append` | appends of this site's events |
 //! | `apply` | events from other sites |
 //! | `frames` | such events as bundles, while they wait |
@@ -37,6 +38,7 @@
 
 pub(crate) mod append;
 pub(crate) mod apply;
+mod backend;
 mod compact;
 mod consume;
 pub(crate) mod corruption;
@@ -70,6 +72,7 @@ pub mod tables;
 #[doc(hidden)]
 pub mod transaction;
 mod transfers;
+mod upkeep;
 mod writer;
 #[doc(hidden)]
 pub mod writer_state;
@@ -289,9 +292,9 @@ impl Edge {
             directory,
             failures: failures.clone(),
         };
-        let upkeep = thread.upkeep();
+        let timers = thread.first_upkeep();
         let thread =
-            std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, upkeep))?;
+            std::thread::Builder::new().name("gundb writer".to_owned()).spawn(move || thread.run(&receiver, timers))?;
         let mut edge = Edge::new(shared, Writer::new(sender), Some(thread), file, options);
         edge.failures = Some(failures);
         Ok(edge)

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use gundb_core::retry::RetrySchedule;
 use gundb_core::{Clock, Hlc, Run, SiteId};
 use gundb_replication::Listener;
+use gundb_site::{Timer, Upkeep};
 use redb::{Database, ReadOnlyDatabase, ReadableDatabase, WriteTransaction};
 
 use crate::error::{Error, Kind, Result};
@@ -20,13 +21,12 @@ use crate::store::apply;
 use crate::store::corruption::catch_corruption;
 use crate::store::definitions::Definitions;
 use crate::store::failures::Failures;
-use crate::store::forget::upkeep::run_due;
 use crate::store::lazy_file::Anchor;
 use crate::store::reader::{ReadSnapshot, WriteTables};
 use crate::store::shutdown_token::TokenPaths;
-use crate::store::transaction::{StoreTransaction, now_ms};
+use crate::store::transaction::StoreTransaction;
 use crate::store::writer_state::{Views, WriterState};
-use crate::view::self_check::{self, Schedule};
+use crate::view::self_check::Schedule;
 
 /// Maximum calls in one transaction of the file.
 const GROUP_MAX: usize = 1_024;
@@ -265,117 +265,33 @@ pub struct Thread {
     pub failures: Arc<Failures>,
 }
 
-/// Times of the next upkeep of revocations, orders to forget, acknowledgements, retention, contested keys and the
-/// self-check.
-pub struct Upkeep {
-    due: Instant,
-    /// Earliest time because of new events, so that upkeep takes at most a twentieth of the thread's time.
-    rested: Instant,
-    /// Streams that may have events to drop.
-    dropping: Vec<String>,
-    /// Time at which more of these are deleted. Deleting takes at most half of the thread's time.
-    next_deletion: Instant,
-    /// Time of the next deletion if a call comes meanwhile. Calls wait for it, so beside them it takes a twentieth.
-    next_deletion_if_busy: Instant,
-}
-
-impl Upkeep {
-    const PAUSE_MIN: Duration = Duration::from_millis(500);
-    /// Maximum pause, after which a clock that was set is noticed.
-    const PAUSE_MAX: Duration = Duration::from_secs(600);
-
-    /// Returns the time until more old events are deleted, if there may be any.
-    fn deletion_wait(&self) -> Option<Duration> {
-        (!self.dropping.is_empty()).then(|| self.next_deletion.saturating_duration_since(Instant::now()))
-    }
-
-    fn wait(&self, has_news: bool) -> Duration {
-        if has_news { self.rested } else { self.due }.saturating_duration_since(Instant::now())
-    }
+/// Times of the thread's upkeep.
+pub struct Timers {
+    pub started: Instant,
+    /// The duties that all sites share.
+    pub duties: Upkeep,
+    /// The chores of views. The duties hear of news only when these are due, since the store cannot tell its kind.
+    pub chores: Timer,
 }
 
 impl Thread {
-    /// Does the upkeep that is due. After a failure, which the next call will meet too, it is left for later.
-    pub fn upkeep(&mut self) -> Upkeep {
-        let started = Instant::now();
-        while self.state.definitions.has_revocations
-            && self.call("follow revocations", crate::store::keys::run_due) == Some(true)
-        {}
-        let pause = loop {
-            match self.call("carry out orders to forget", run_due) {
-                Some(Some(next_ms)) if next_ms <= now_ms() => {}
-                Some(Some(next_ms)) => break Duration::from_millis(next_ms.saturating_sub(now_ms())),
-                _ => break Upkeep::PAUSE_MAX,
-            }
-        };
-        let (dropping, review_in_ms) =
-            self.call("look for old events", |writing| writing.review_retention()).unwrap_or_default();
-        let mut pause = pause.min(review_in_ms.map_or(Upkeep::PAUSE_MAX, Duration::from_millis));
-        for stream in dropping.clone() {
-            let task = format!("move the window of stream \"{stream}\"");
-            if self.call(&task, move |writing| writing.move_window(&stream)) == Some(true) {
-                pause = pause.min(Duration::from_secs(1));
-            }
-        }
-        // An earlier release may have stored their definitions, or their author may have become trusted since.
-        self.call("follow shared views", crate::view::follow_shared);
-        self.call("review conflicts", crate::view::contested::review);
-        self.call("schedule the self-check", self_check::mark_new);
-        if self.walks.pause().is_zero()
-            && let Some(finish) = self.walks.step(self.shared.snapshot(), &self.state.views)
-        {
-            self.call("store the result of the self-check", finish);
-        }
-        let pause = pause.min(self.walks.pause());
-        self.state.needs_upkeep = false;
-        let rested = Instant::now() + (started.elapsed() * 20).clamp(Upkeep::PAUSE_MIN, Upkeep::PAUSE_MAX);
-        Upkeep {
-            due: rested.max(Instant::now() + pause.min(Upkeep::PAUSE_MAX)),
-            rested,
-            dropping,
-            next_deletion: Instant::now(),
-            next_deletion_if_busy: Instant::now(),
-        }
-    }
-
-    /// Deletes some old events of the next stream. After a failure, the stream is left to the next upkeep.
-    fn drop_old_events(&mut self, upkeep: &mut Upkeep) {
-        let Some(stream) = upkeep.dropping.pop() else { return };
-        let (started, name) = (Instant::now(), stream.clone());
-        let task = format!("drop old events of stream \"{stream}\"");
-        if self.call(&task, move |writing| writing.drop_old_events(&name)) == Some(true) {
-            upkeep.dropping.insert(0, stream);
-        }
-        let took = started.elapsed();
-        (upkeep.next_deletion, upkeep.next_deletion_if_busy) = (started + took * 2, started + took * 20);
-    }
-
-    /// Runs a call of this thread in a transaction of its own. Notes a failure, and returns None for it.
-    fn call<T: Send + 'static>(
+    /// Runs a call of this thread in a transaction of its own, which waits for the disk.
+    pub fn call<T: Send + 'static>(
         &mut self,
-        task: &str,
         call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
-    ) -> Option<T> {
+    ) -> Result<T> {
         let (answer, answered) = sync_channel(1);
         let _ = self.write(&mut vec![Box::new(Call { call, value: None, must_last: true, answer })], true);
-        let result = answered.try_recv().unwrap_or_else(|_| Err(gone()));
-        self.failures.note(task, result.as_ref().err().map(|error| (task.to_owned(), error.clone())), now_ms());
-        result.ok()
+        answered.try_recv().map_err(|_| gone())?
     }
 
     /// Runs jobs until all senders are gone, then leaves the clean-shutdown token.
-    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>, mut upkeep: Upkeep) {
+    pub fn run(mut self, jobs: &Receiver<Box<dyn Job>>, mut timers: Timers) {
         let mut unsynced: Option<Instant> = None;
         let (started, mut retries) = (Instant::now(), RetrySchedule::default());
         let uptime_ms = || started.elapsed().as_millis() as u64;
         loop {
-            if upkeep.wait(self.state.needs_upkeep).is_zero() {
-                upkeep = self.upkeep();
-            }
-            if upkeep.deletion_wait() == Some(Duration::ZERO) {
-                self.drop_old_events(&mut upkeep);
-            }
-            let idle = upkeep.wait(self.state.needs_upkeep).min(upkeep.deletion_wait().unwrap_or(Duration::MAX));
+            let idle = self.upkeep(&mut timers);
             let lazy = unsynced.map(|since| LAZY_FOR.saturating_sub(since.elapsed()));
             let pause = Duration::from_millis(retries.next_ms().unwrap_or(0).saturating_sub(uptime_ms()));
             let due = self.state.due.map(|stamp| apply::until(stamp).max(pause));
@@ -384,7 +300,7 @@ impl Thread {
             let mut retried_ms = None;
             let mut group: Vec<Box<dyn Job>> = match first {
                 Ok(job) => {
-                    upkeep.next_deletion = upkeep.next_deletion_if_busy;
+                    timers.duties.note_busy();
                     vec![job]
                 }
                 Err(RecvTimeoutError::Timeout) if patience.is_none() => continue,
@@ -416,13 +332,7 @@ impl Thread {
                 retries.tried(retried_ms, uptime_ms(), is_due);
             }
         }
-        if self.state.needs_upkeep && !self.has_failed {
-            upkeep = self.upkeep();
-        }
-        // A device without a daemon has no other time for this.
-        while !upkeep.dropping.is_empty() && !self.has_failed {
-            self.drop_old_events(&mut upkeep);
-        }
+        self.last_upkeep(timers);
         let is_synced = unsynced.is_none() || self.write(&mut Vec::new(), true).is_ok();
         if is_synced
             && !self.has_failed

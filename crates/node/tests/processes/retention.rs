@@ -150,6 +150,24 @@ fn device_keeps_old_events_for_a_peer_that_has_never_answered() {
 }
 
 #[test]
+fn store_without_its_secret_key_drops_nothing() {
+    let root = TempDir::new().unwrap();
+    let (mast, (stick, _)) = (Site::new(root.path(), "mast", &["readings"]), medium(root.path(), "stick"));
+    mast.append("readings", 20);
+    mast.says(&["bundle", "export", stick.to_str().unwrap()]);
+    let (key, safe) = (mast.directory.join("secret.key"), root.path().join("secret.key"));
+    std::fs::rename(&key, &safe).unwrap();
+    mast.says(&RETAIN[..4]);
+    until("the events are overdue", || health(&mast) == "WARNING");
+    mast.says(&["stream", "create", "readings"]);
+    assert_eq!(held(&mast), 20);
+
+    std::fs::rename(&safe, &key).unwrap();
+    mast.says(&["stream", "create", "readings"]);
+    has(&mast, 1);
+}
+
+#[test]
 fn library_refuses_a_keeper_whose_filters_stop_the_stream() {
     let root = TempDir::new().unwrap();
     let (_, stick) = medium(root.path(), "stick");

@@ -19,7 +19,7 @@ impl World {
     /// Acknowledges, follows the newest cut, and makes the next if this is the closing site.
     pub(super) fn work(&mut self, at: usize) -> Result<(), Failure> {
         let settings = self.nodes[at].site.settings();
-        self.nodes[at].site.acknowledge_once(&settings);
+        self.nodes[at].site.review_retention();
         self.follow(at)?;
         self.cut(at, &settings)?;
         self.check_rows(at)
@@ -123,10 +123,6 @@ impl World {
         let dropped = site.drop_old(*self.random.pick(&[2, 1_000, 1_000]));
         if dropped.is_empty() {
             return Ok(());
-        }
-        let run = site.store.contents().identity.run;
-        if dropped.iter().any(|event| event.dot.lane.run() == run) {
-            self.restart(at);
         }
         self.hit(at, "dropped");
         let node = &self.nodes[at];

@@ -128,7 +128,7 @@ impl Site {
         for event in events {
             self.note_news(event.dot.stream);
             self.store.contents().insert(event.clone());
-            self.forgetting.written.push(event);
+            self.forgetting.written.extend(self.forgetting.is_on.then_some(event));
         }
     }
 

@@ -144,7 +144,10 @@ impl World {
                 self.hit(at, "events wait");
             }
             90..96 => self.sites.iter().for_each(|site| site.store.contents().bounds.stamp_max = Hlc::MAX),
-            96.. if site.accept_gap() => self.hit(at, "gap accepted"),
+            96.. if site.gap().is_some() => {
+                site.accept_gap();
+                self.hit(at, "gap accepted");
+            }
             _ => {}
         }
         Ok(())
@@ -220,6 +223,9 @@ impl World {
             at,
             if self.sites[at].setting().keeper.is_some() { "dropped with a keeper" } else { "dropped without" },
         );
+        if std::mem::take(&mut self.sites[at].retention.has_split_hole) {
+            self.hit(at, "hole split");
+        }
         self.check_dropped(&self.sites[at], &dropped)
     }
 
@@ -246,13 +252,13 @@ impl World {
         }
         self.exchange_all()?;
         let all = self.sites.iter().fold(Clock::new(), |all, site| all.join(&site.holds()));
-        for site in &self.sites {
+        for site in &mut self.sites {
             check::gap_is_reported(site, &all)?;
             site.accept_gap();
         }
         self.pass(2 * KEEP_MS[0]);
         self.exchange_all()?;
-        self.sites.iter().for_each(Site::acknowledge);
+        self.sites.iter_mut().for_each(Site::acknowledge);
         self.exchange_all()?;
         for at in 0..self.sites.len() {
             self.sites[at].retention.consumer = Some(all.clone());

@@ -1,17 +1,15 @@
-//! The retention of a signing site, which calls core as a database's worker does. Faults are planted here.
+//! The retention of a signing site, by the procedures that ship. Faults are planted here.
 
 use std::collections::BTreeSet;
 
-use gundb_core::forget::UpkeepInput;
-use gundb_core::members::{Members, Statement};
-use gundb_core::retention::{
-    Keeper, Plan, RetainedLog, Setting, Settings, Window, acknowledgement_due, gaps, obsolete, promises,
-};
+use gundb_core::members::Members;
+use gundb_core::retention::{Keeper, Plan, Setting, Settings, Window, gaps};
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Event, Hlc, Seq, SiteId};
 use gundb_replication::replication_set::Query;
-use gundb_replication::signatures::before_dropping;
-use uuid::Uuid;
+use gundb_site::Backend;
+use gundb_site::dropping::{self, Deleted};
+use gundb_site::retention::{self, NewSetting};
 
 use super::{Mutation, STREAM};
 use crate::Failure;
@@ -28,6 +26,10 @@ pub struct Retention {
     pub(crate) window_cut: Option<Cut>,
     pub(crate) mutation: Option<Mutation>,
     pub(super) dropped: BTreeSet<Dot>,
+    /// Events that were deleted, and that the checks have not seen.
+    pub(crate) deleted: Vec<Event>,
+    /// True if events have arrived after their hole was noted, and only the later ones were dropped.
+    pub(crate) has_split_hole: bool,
     pub(crate) since: Option<Hlc>,
 }
 
@@ -48,12 +50,9 @@ impl Site {
     }
 
     /// Sets the retention, unless core refuses it.
-    pub fn retain(&self, keep_ms: Option<u64>, keeper: Option<SiteId>) -> Result<(), Failure> {
+    pub fn retain(&mut self, keep_ms: Option<u64>, keeper: Option<SiteId>) -> Result<(), Failure> {
         let keeper = keep_ms.and(keeper).map(|site| Keeper { name: site.to_string(), site: Some(site) });
-        let new = Setting { keep_ms, keeper, ..self.setting() };
-        self.settings().check(self, &self.members(), &new, |site| Ok(site.to_string()))?;
-        self.append_definition(new.event(Uuid::nil()));
-        Ok(())
+        retention::set(self, NewSetting { stream: STREAM, keep_ms, keeper, shrinks_views: false })
     }
 
     /// Returns the stamp before which the site reports missing events.
@@ -62,48 +61,34 @@ impl Site {
     }
 
     /// Returns false if no gap is reported.
-    pub fn accept_gap(&self) -> bool {
-        let Some(before) = self.gap() else { return false };
-        self.append_definition(Setting { gaps_before: Some(before), ..self.setting() }.event(Uuid::nil()));
-        true
+    pub fn accept_gap(&mut self) -> bool {
+        retention::accept_gap(self, STREAM).expect("memory").is_some()
     }
 
-    /// Acknowledges if another site waits for that.
-    pub fn acknowledge(&self) {
-        while self.acknowledge_once(&self.settings()) {}
+    /// Completes the settings and acknowledges, until neither is due.
+    pub fn acknowledge(&mut self) {
+        while self.review_retention() {}
     }
 
-    /// Completes the setting, or else acknowledges. Returns false if neither is due.
-    pub(crate) fn acknowledge_once(&self, settings: &Settings) -> bool {
-        let (members, now_ms) = (self.members(), self.now_ms);
-        if let Some(setting) = settings.of(STREAM).completed(&members, |_| Ok::<_, ()>(None)).expect("no peer") {
-            self.append_definition(setting.event(Uuid::nil()));
-            return true;
-        }
-        let input = UpkeepInput { now_ms, ..UpkeepInput::default() };
-        if acknowledgement_due(self, &members, settings, &input).expect("memory").is_none_or(|ms| ms > now_ms) {
-            return false;
-        }
-        let promises = promises(self, &members, settings, now_ms).expect("memory");
-        self.append_definition(Statement::default().with_promises(promises).event(self.id, Uuid::nil()));
-        true
+    /// Does that once. Returns false if nothing was due.
+    pub(crate) fn review_retention(&mut self) -> bool {
+        let before = self.holds();
+        retention::review(self).expect("memory");
+        self.holds() != before
     }
 
     /// Drops about so many old events, and returns them.
     pub fn drop_old(&mut self, events_max: Seq) -> Vec<Event> {
-        let obsolete = obsolete(&self.holes(None).expect("memory"), &self.holds());
-        self.store.contents().holes.retain(|anchor, _| !obsolete.contains(anchor));
-        let (mut plan, mut dropped) = (self.plan(), Vec::new());
-        (self.retention.since, self.retention.window_cut) = (plan.since, plan.cut.clone());
-        plan.limit_to(self.retention.rows_cut.as_ref());
-        for removal in plan.removals(self, events_max).expect("memory") {
-            let writes = before_dropping(self, &removal).expect("memory");
-            self.store.contents().holes.retain(|anchor, _| !removal.replaced.contains(anchor));
-            self.make(writes);
-            let (first, anchor) = (removal.first.dot, removal.anchor.dot);
-            let remove = |seq| self.store.contents().events.remove(&Dot { seq, ..first });
-            dropped.extend((first.seq..anchor.seq).filter_map(remove));
+        dropping::move_window(self, STREAM).expect("memory");
+        loop {
+            let left = events_max.saturating_sub(self.retention.deleted.len() as Seq);
+            match dropping::delete_some(self, STREAM, left).expect("memory") {
+                Deleted::Nothing => break,
+                Deleted::Some => {}
+                Deleted::NotOfThisRun => self.end_run().expect("memory"),
+            }
         }
+        let dropped = std::mem::take(&mut self.retention.deleted);
         self.retention.dropped.extend(dropped.iter().map(|event| event.dot));
         dropped
     }

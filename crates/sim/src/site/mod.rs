@@ -2,10 +2,12 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `backend.rs` | the site as the procedures of `gundb-site` use it |
 //! | `log.rs` | the site as core reads and changes it |
 //! | `keyring.rs` | its keys and proofs |
 //! | `store.rs` | the site as sessions and couriers use it |
 
+mod backend;
 mod keyring;
 mod log;
 mod store;

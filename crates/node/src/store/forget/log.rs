@@ -8,6 +8,7 @@ use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Reque
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
 use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::sync::message::Hello;
 use gundb_core::sync::transfer::Transfers;
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, LaneKey, SiteId, StreamId};
@@ -164,11 +165,8 @@ macro_rules! log {
             }
 
             fn unanswered_peers(&self, stream: &str) -> Result<Vec<String>> {
-                all(links::all(self.parts().0, self.directory())?, |link| {
-                    let is_sent = link.is_peer && link.push.matches(stream);
-                    let is_awaited = is_sent && gundb_trust::site_of_peer(&Keys::of(self), &link.name)?.is_none();
-                    Ok(Vec::from_iter(is_awaited.then_some(link.name)))
-                })
+                let links = links::all(self.parts().0, self.directory())?;
+                gundb_site::retention::unanswered_peers(&Keys::of(self), links, stream)
             }
 
             /// An order gets its record in the commit that stores it.
@@ -251,11 +249,15 @@ impl ReadLog {
     }
 }
 
+/// Returns the stored hellos of peers, without those that cannot be decoded.
+pub fn hellos(reader: &dyn Reader) -> Result<Vec<Hello>> {
+    let stored = reader.metas(&meta_keys::hello_key(""))?;
+    Ok(stored.iter().filter_map(|bytes| decode_hello(bytes, &frames::limits()).ok()).collect())
+}
+
 pub fn members(log: &(impl Log<Error = Error> + Parts)) -> Result<Members> {
     let reader = log.parts().0;
-    let hellos = reader.metas(&meta_keys::hello_key(""))?;
-    let hellos = hellos.iter().filter_map(|bytes| decode_hello(bytes, &frames::limits()).ok());
-    let peers = hellos.map(|hello| (hello.site, hello.software)).collect();
+    let peers = hellos(reader)?.into_iter().map(|hello| (hello.site, hello.software)).collect();
     let retired = members::retired(log, |site| reader.is_definer(&site.0))?;
     Members::read(log, KnownSites { retired, peers, ..gundb_trust::roll(&Keys::of(log))? })
 }

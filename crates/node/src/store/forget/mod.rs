@@ -29,7 +29,7 @@ use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::{Edge, meta_keys};
 
 pub use log::{Parts, ReadLog};
-pub(super) use log::{members, requests};
+pub(super) use log::{hellos, members, requests};
 
 impl Edge {
     /// Removes the content of events, here and at every site that the order reaches. `keep` has the paths that stay.

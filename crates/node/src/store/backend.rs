@@ -1,0 +1,177 @@
+//! The write transaction as the [`Backend`] of the procedures that all sites share.
+//!
+//! Invariant: only the writer thread has such a transaction. So it needs no locks, and no other transaction is open.
+
+use std::collections::BTreeSet;
+use std::ops::Deref;
+
+use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
+use gundb_core::members::{Members, Statement};
+use gundb_core::retention::{Removal, RetainedLog};
+use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::tracked::Cut;
+use gundb_core::{Dot, Run, SiteId, StreamId};
+use gundb_replication::ConfiguredLink;
+use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::{Backend, ViewWindow};
+use gundb_trust::Change;
+use uuid::Uuid;
+
+use crate::error::{Error, Result};
+use crate::progress::Progress;
+use crate::store::keys::{self, Keys};
+use crate::store::reader::Reader;
+use crate::store::retention::deleting;
+use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
+use crate::store::writer_state::number_of;
+use crate::store::{forget, links, meta_keys};
+use crate::view::{fold_anew, rebuild_outdated};
+
+impl StoreTransaction<'_, '_> {
+    fn stored_number(&self, key: &str) -> Result<Option<u64>> {
+        self.tables.meta(key)?.map(|bytes| number_of(&bytes)).transpose()
+    }
+}
+
+impl Backend for StoreTransaction<'_, '_> {
+    type Error = Error;
+    type Log = Self;
+
+    fn in_snapshot<T>(&self, read: impl FnOnce() -> Result<T>) -> Result<T> {
+        read()
+    }
+
+    fn log(&self) -> Result<impl Deref<Target = Self>> {
+        Ok(self)
+    }
+
+    fn keys(&self) -> Result<impl Deref<Target = impl SignedLog<Error = Error>>> {
+        Ok(Box::new(Keys::of(self)))
+    }
+
+    fn members(log: &Self) -> Result<Members> {
+        forget::members(log)
+    }
+
+    fn requests(log: &Self, members: &Members) -> Result<Vec<Request>> {
+        forget::requests(log, members)
+    }
+
+    fn stored_stream(&self, stream: StreamId) -> Result<Option<String>> {
+        Ok(self.group_of(stream).and(self.state.definitions.name(stream)).map(str::to_owned))
+    }
+
+    fn links(&self) -> Result<Vec<ConfiguredLink>> {
+        links::all(self.tables, self.directory)
+    }
+
+    fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>> {
+        let hellos = forget::hellos(self.tables)?.into_iter().filter(|hello| hello.site == site);
+        Ok(hellos.flat_map(|hello| [hello.push, hello.pull]).collect())
+    }
+
+    fn now_ms(&self) -> u64 {
+        now_ms()
+    }
+
+    fn upkeep_input(&self) -> Result<UpkeepInput> {
+        let forget_after_ms = self.stored_number(meta_keys::FORGET_AFTER)?.unwrap_or(FORGET_AFTER_MS);
+        Ok(UpkeepInput { now_ms: now_ms(), forget_after_ms, ..UpkeepInput::default() })
+    }
+
+    fn current_run(&self) -> Result<Option<Run>> {
+        Ok(self.state.run)
+    }
+
+    /// A copy of a store begins a run of its own, and cannot be told from the original.
+    fn is_unconfirmed_copy(&self) -> Result<bool> {
+        Ok(false)
+    }
+
+    fn has_lost_key(&self) -> Result<bool> {
+        keys::has_lost_key(self)
+    }
+
+    /// Each commit of the upkeep waits for the disk.
+    fn can_acknowledge(&self) -> Result<bool> {
+        Ok(true)
+    }
+
+    fn define(&mut self, event: NewEvent) -> Result<()> {
+        self.append(system_stream(), vec![NewEvent { id: uuid_v7(now_ms())?, ..event }])
+    }
+
+    fn acknowledge(&mut self, statement: &Statement) -> Result<()> {
+        self.define(statement.event(self.state.site, Uuid::nil()))
+    }
+
+    fn change_keys(&mut self, changes: Vec<Change>) -> Result<()> {
+        keys::apply(self, changes)
+    }
+
+    fn end_run(&mut self) -> Result<()> {
+        self.state.run = None;
+        self.run().map(drop)
+    }
+
+    fn view_names(&self, stream: &str) -> Result<Vec<String>> {
+        Ok(self.state.views.of_stream(StreamId::of_name(stream)).map(|view| view.name.clone()).collect())
+    }
+
+    fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
+        let views = self.state.views.of_stream(StreamId::of_name(stream));
+        Ok(views.map(|view| ViewWindow { since: view.upcasts.since, cut: view.upcasts.cut.clone() }).collect())
+    }
+
+    fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<()> {
+        let key = meta_keys::since(StreamId::of_name(stream));
+        let cut = window.cut.as_ref().map(Cut::text).unwrap_or_default();
+        match window.since {
+            Some(since) => self.put_meta(&key, &[&since.to_bits().to_be_bytes(), cut.as_bytes()].concat())?,
+            None => self.remove_meta(&key)?,
+        }
+        self.learn()
+    }
+
+    fn rebuild_outdated_views(&mut self, _: &str) -> Result<()> {
+        rebuild_outdated(self)
+    }
+
+    fn rebuild_views(&mut self, stream: &str) -> Result<()> {
+        let views = Vec::from_iter(self.state.views.of_stream(StreamId::of_name(stream)).cloned());
+        views.iter().try_for_each(|view| fold_anew(self, view, &Progress::default()))
+    }
+
+    fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>> {
+        self.cut(stream)
+    }
+
+    /// An edge node has no rows of tracked tables.
+    fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>> {
+        Ok(BTreeSet::new())
+    }
+
+    fn delete_missing(&mut self, anchors: &[Dot]) -> Result<()> {
+        anchors.iter().try_for_each(|anchor| self.remove_meta(&meta_keys::hole(anchor)))
+    }
+
+    fn lock_for_deleting(&mut self, _: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn lock_authors(&mut self, _: &BTreeSet<SiteId>) -> Result<()> {
+        Ok(())
+    }
+
+    fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>> {
+        deleting::ids_of(self, removal)
+    }
+
+    fn delete(&mut self, removal: &Removal, writes: Writes) -> Result<()> {
+        deleting::delete(self, removal, writes)
+    }
+
+    fn release_epochs(&mut self, removal: &Removal) -> Result<()> {
+        deleting::release_epochs(self, removal)
+    }
+}

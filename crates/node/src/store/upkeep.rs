@@ -1,0 +1,178 @@
+//! The work that the writer thread does by itself: the duties that all sites share, and the chores of its views.
+//!
+//! A device without a daemon has no other time for it than when its store is opened and closed.
+//!
+//! Invariants: each commit of this work waits for the disk. Each failure is [noted](super::failures).
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use gundb_site::{Duty, Host, Outcome, Pace, Step, Timer, Upkeep};
+
+use crate::error::{Error, Result};
+use crate::store::transaction::{StoreTransaction, now_ms};
+use crate::store::writer::{Thread, Timers};
+use crate::view::{contested, follow_shared, self_check};
+
+const PACE: Pace = Pace {
+    // Appends wait meanwhile.
+    events_at_once: 2_000,
+    rest_after_deleting: 1,
+    // After a storage failure, each attempt opens the file again and ends the run.
+    pause_after_failure: Timer::PAUSE_MAX,
+};
+
+impl Thread {
+    /// Does all that is due when the store is opened, except deleting, which may take long.
+    pub fn first_upkeep(&mut self) -> Timers {
+        let mut timers =
+            Timers { started: Instant::now(), duties: Upkeep::new(PACE), chores: Timer::first_at(Duration::ZERO) };
+        let duties = Vec::from_iter(Duty::ALL.iter().copied().filter(|duty| *duty != Duty::Deletion));
+        self.pass(&mut timers, true, |upkeep, pass| upkeep.finish(&duties, pass));
+        self.state.needs_upkeep = false;
+        timers
+    }
+
+    /// Does the work that is due. Returns the time until there is more.
+    pub fn upkeep(&mut self, timers: &mut Timers) -> Duration {
+        let mut now = timers.started.elapsed();
+        if self.next_upkeep(timers) <= now {
+            self.pass(timers, timers.chores.next() <= now, |upkeep, pass| upkeep.run_due(pass));
+            now = timers.started.elapsed();
+        }
+        self.next_upkeep(timers).saturating_sub(now)
+    }
+
+    /// Takes the news of the last commits, and returns the time of the next work.
+    fn next_upkeep(&mut self, timers: &mut Timers) -> Duration {
+        if std::mem::take(&mut self.state.needs_upkeep) {
+            timers.chores.wake();
+        }
+        timers.chores.next().min(timers.duties.next())
+    }
+
+    /// Does all that is left before the store is closed.
+    pub fn last_upkeep(&mut self, mut timers: Timers) {
+        let has_news = self.state.needs_upkeep || timers.chores.is_waiting();
+        if !self.has_failed {
+            self.pass(&mut timers, has_news, |upkeep, pass| upkeep.finish(Duty::ALL, pass));
+        }
+    }
+
+    /// Runs duties. With `has_news`, wakes them all before, and does the chores afterwards.
+    fn pass(
+        &mut self,
+        timers: &mut Timers,
+        has_news: bool,
+        run: impl FnOnce(&mut Upkeep, &mut Pass<'_>) -> Result<(), Infallible>,
+    ) {
+        let begun = Instant::now();
+        let mut pass = Pass { thread: self, started: timers.started, results: BTreeMap::new() };
+        if has_news {
+            timers.duties.wake_all();
+        }
+        let pause = if has_news { pass.revoke_and_forget() } else { Duration::MAX };
+        let Ok(()) = run(&mut timers.duties, &mut pass);
+        if has_news {
+            pass.do_chores();
+            let pause = pause.min(pass.thread.walks.pause());
+            timers.chores.set(
+                timers.started.elapsed(),
+                Timer::rest_after(begun.elapsed()),
+                pause.max(Timer::PAUSE_MIN),
+            );
+        }
+        for (duty, failed) in pass.results {
+            self.failures.note(&duty, failed, now_ms());
+        }
+    }
+}
+
+/// The writer thread while it does its upkeep.
+struct Pass<'a> {
+    thread: &'a mut Thread,
+    started: Instant,
+    /// The last failure of each duty that has run, with its task.
+    results: BTreeMap<String, Option<(String, Error)>>,
+}
+
+impl Pass<'_> {
+    /// Runs a task of a duty in a transaction of its own. Returns None if it fails.
+    fn call<T: Send + 'static>(
+        &mut self,
+        duty: String,
+        task: String,
+        call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Option<T> {
+        let had_news = self.thread.state.needs_upkeep;
+        let failed = self.results.entry(duty).or_default();
+        match self.thread.call(call) {
+            Ok(value) => Some(value),
+            Err(error) => {
+                // The state was loaded again, which is no news.
+                self.thread.state.needs_upkeep = had_news;
+                *failed = Some((task, error));
+                None
+            }
+        }
+    }
+
+    fn chore<T: Send + 'static>(
+        &mut self,
+        task: &str,
+        call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Option<T> {
+        self.call(task.to_owned(), task.to_owned(), call)
+    }
+
+    fn revoke(&mut self) {
+        while self.thread.state.definitions.has_revocations
+            && self.chore("follow revocations", crate::store::keys::run_due) == Some(true)
+        {}
+    }
+
+    fn revoke_and_forget(&mut self) -> Duration {
+        self.revoke();
+        loop {
+            match self.chore("carry out orders to forget", crate::store::forget::upkeep::run_due) {
+                Some(Some(next_ms)) if next_ms <= now_ms() => {}
+                Some(Some(next_ms)) => return Duration::from_millis(next_ms.saturating_sub(now_ms())),
+                _ => return Duration::MAX,
+            }
+        }
+    }
+
+    fn do_chores(&mut self) {
+        // An earlier release may have stored their definitions, or their author may have become trusted since.
+        self.chore("follow shared views", follow_shared);
+        self.chore("review conflicts", contested::review);
+        self.chore("schedule the self-check", self_check::mark_new);
+        let Thread { walks, shared, state, .. } = &mut *self.thread;
+        if walks.pause().is_zero()
+            && let Some(finish) = walks.step(shared.snapshot(), &state.views)
+        {
+            self.chore("store the result of the self-check", finish);
+        }
+    }
+}
+
+impl Host for Pass<'_> {
+    type Error = Infallible;
+
+    fn uptime(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Infallible> {
+        // A round of deleting is about one stream, so its success says nothing of the others.
+        let duty = if step.duty() == Duty::Deletion { step.to_string() } else { format!("{:?}", step.duty()) };
+        let owned = step.clone();
+        Ok(self.call(duty, step.to_string(), move |writing| owned.run(writing)))
+    }
+
+    /// An edge node has no rows of tracked tables. Its views follow cuts with their windows.
+    fn cut(&mut self, _: &[String]) -> Result<Duration, Infallible> {
+        Ok(Duration::MAX)
+    }
+}

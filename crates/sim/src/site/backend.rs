@@ -1,0 +1,177 @@
+//! A site as the [`Backend`] of the procedures that ship. It has no views, no locks and no configuration.
+
+use std::collections::BTreeSet;
+use std::ops::Deref;
+
+use gundb_core::forget::{FORGET_AFTER_MS, NewEvent, Request, UpkeepInput};
+use gundb_core::members::{Members, Readers, Statement};
+use gundb_core::retention::Removal;
+use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::tracked::Cut;
+use gundb_core::{Dot, Run, SiteId, StreamId};
+use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_replication::{ConfiguredLink, Snapshot};
+use gundb_site::{Backend, ViewWindow};
+use gundb_trust::Change;
+use gundb_trust::signatures::has_lost_secret;
+use uuid::Uuid;
+
+use super::Site;
+use crate::Failure;
+use crate::forget::Mutation;
+use crate::random::Random;
+
+impl Backend for Site {
+    type Error = Failure;
+    type Log = Site;
+
+    fn in_snapshot<T>(&self, read: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+        read()
+    }
+
+    fn log(&self) -> Result<impl Deref<Target = Site>, Failure> {
+        Ok(self)
+    }
+
+    fn keys(&self) -> Result<impl Deref<Target = impl SignedLog<Error = Failure>>, Failure> {
+        Ok(self)
+    }
+
+    fn members(log: &Site) -> Result<Members, Failure> {
+        Members::read(log, log.known.clone())
+    }
+
+    fn requests(log: &Site, members: &Members) -> Result<Vec<Request>, Failure> {
+        members.requests(log, &Readers::default())
+    }
+
+    fn stored_stream(&self, stream: StreamId) -> Result<Option<String>, Failure> {
+        Ok(self.stream_name(stream).expect("memory"))
+    }
+
+    fn links(&self) -> Result<Vec<ConfiguredLink>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn filters_of(&self, _: SiteId) -> Result<Vec<Filter>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.now_ms + self.ahead_ms
+    }
+
+    fn upkeep_input(&self) -> Result<UpkeepInput, Failure> {
+        let open = self.forgetting.open.as_ref().filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
+        Ok(UpkeepInput {
+            now_ms: Backend::now_ms(self),
+            forget_after_ms: FORGET_AFTER_MS,
+            open_since_ms: open.map(|(since_ms, _)| *since_ms),
+            ..UpkeepInput::default()
+        })
+    }
+
+    fn current_run(&self) -> Result<Option<Run>, Failure> {
+        Ok(Some(self.store.contents().identity.run))
+    }
+
+    /// A restored site does not know of its restore, as after a snapshot of its disk.
+    fn is_unconfirmed_copy(&self) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    fn has_lost_key(&self) -> Result<bool, Failure> {
+        has_lost_secret(self)
+    }
+
+    fn can_acknowledge(&self) -> Result<bool, Failure> {
+        Ok(true)
+    }
+
+    fn define(&mut self, event: NewEvent) -> Result<(), Failure> {
+        self.commit(self.stamp(system_stream(), 0, vec![event]));
+        Ok(())
+    }
+
+    fn acknowledge(&mut self, statement: &Statement) -> Result<(), Failure> {
+        self.define(statement.event(self.id, Uuid::nil()))
+    }
+
+    fn change_keys(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
+        self.make(Writes { changes, ..Writes::default() });
+        Ok(())
+    }
+
+    /// The next run follows from this one. The site's own random numbers would repeat after a restore.
+    fn end_run(&mut self) -> Result<(), Failure> {
+        let run = &mut self.store.contents().identity.run;
+        *run = Run::new(Random::new(run.number()).between(1, 1 << 40)).expect("a run");
+        Ok(())
+    }
+
+    fn view_names(&self, _: &str) -> Result<Vec<String>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn view_windows(&self, _: &str) -> Result<Vec<ViewWindow>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn set_window(&mut self, _: &str, window: &ViewWindow) -> Result<(), Failure> {
+        self.retention.since = window.since;
+        self.retention.window_cut.clone_from(&window.cut);
+        Ok(())
+    }
+
+    fn rebuild_outdated_views(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn rebuild_views(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn cut_of_rows(&self, _: &str) -> Result<Option<Cut>, Failure> {
+        Ok(self.retention.rows_cut.clone())
+    }
+
+    fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>, Failure> {
+        Ok(self.retention.rows_cut.iter().map(|cut| cut.stream).collect())
+    }
+
+    fn delete_missing(&mut self, anchors: &[Dot]) -> Result<(), Failure> {
+        self.store.contents().holes.retain(|anchor, _| !anchors.contains(anchor));
+        Ok(())
+    }
+
+    fn lock_for_deleting(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn lock_authors(&mut self, _: &BTreeSet<SiteId>) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>, Failure> {
+        let contents = self.store.contents();
+        Ok(contents.events.range(removal.first.dot..removal.anchor.dot).map(|(_, event)| event.id).collect())
+    }
+
+    fn delete(&mut self, removal: &Removal, writes: Writes) -> Result<(), Failure> {
+        for anchor in &removal.replaced {
+            let noted = self.store.contents().holes.remove(anchor);
+            self.retention.has_split_hole |=
+                noted.is_some_and(|noted| noted.is_taken() && noted.first < removal.hole.first);
+        }
+        self.make(writes);
+        let mut contents = self.store.contents();
+        let events = contents.events.extract_if(removal.first.dot..removal.anchor.dot, |_, _| true);
+        self.retention.deleted.extend(events.map(|(_, event)| event));
+        Ok(())
+    }
+
+    /// The checks read the contexts of dropped events.
+    fn release_epochs(&mut self, _: &Removal) -> Result<(), Failure> {
+        Ok(())
+    }
+}

@@ -1,0 +1,111 @@
+//! The interface of a site's storage: PostgreSQL, a key-value file, or memory.
+//!
+//! Invariant: no method has a default, since "nothing" or "yes" is safe for none of them.
+
+use std::collections::BTreeSet;
+use std::ops::Deref;
+
+use gundb_core::forget::{LogMut, NewEvent, Request, UpkeepInput};
+use gundb_core::members::{Members, Statement};
+use gundb_core::retention::{Removal, RetainedLog, RetentionError};
+use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::Cut;
+use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
+use gundb_replication::ConfiguredLink;
+use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_trust::{Change, Denial};
+use uuid::Uuid;
+
+/// The events of a stream that a view shows.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ViewWindow {
+    /// The stamp from which it shows events; None if it shows all.
+    pub since: Option<Hlc>,
+    /// The cut at that stamp, if the stream is a table's history.
+    pub cut: Option<Cut>,
+}
+
+/// A site within one transaction. An error undoes the transaction.
+pub trait Backend {
+    /// Error of the store.
+    type Error: From<Denial> + From<RetentionError>;
+    /// The site's events, as core reads and changes them.
+    type Log: RetainedLog<Error = Self::Error> + LogMut;
+
+    // Reading.
+
+    /// Runs `read`, in which everything is read as of one moment after all earlier calls.
+    fn in_snapshot<T>(&self, read: impl FnOnce() -> Result<T, Self::Error>) -> Result<T, Self::Error>;
+    /// Returns the events of all streams. Use them within [`Backend::in_snapshot`].
+    fn log(&self) -> Result<impl Deref<Target = Self::Log>, Self::Error>;
+    /// Returns the keys and proofs. Use them within [`Backend::in_snapshot`].
+    fn keys(&self) -> Result<impl Deref<Target = impl SignedLog<Error = Self::Error>>, Self::Error>;
+    /// Returns the members, with their last acknowledgements.
+    fn members(log: &Self::Log) -> Result<Members, Self::Error>;
+    /// Returns the requests to forget as they stand now, with all that may still have their content.
+    fn requests(log: &Self::Log, members: &Members) -> Result<Vec<Request>, Self::Error>;
+    /// Returns the name of a stream, if its events are stored here.
+    fn stored_stream(&self, stream: StreamId) -> Result<Option<String>, Self::Error>;
+    /// Returns the configured peers. It may return the grants too.
+    fn links(&self) -> Result<Vec<ConfiguredLink>, Self::Error>;
+    /// Returns the filters in a site's last hellos, for both directions, as far as they are kept.
+    fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>, Self::Error>;
+
+    // The state of the site.
+
+    /// Returns the wall clock, in milliseconds since 1970.
+    fn now_ms(&self) -> u64;
+    /// Returns the time, the waiting time of orders, and the start of the oldest other transaction that writes.
+    fn upkeep_input(&self) -> Result<UpkeepInput, Self::Error>;
+    /// Returns the present run, if one has begun.
+    fn current_run(&self) -> Result<Option<Run>, Self::Error>;
+    /// Returns true while this is a restored or copied store that may not speak for the site.
+    fn is_unconfirmed_copy(&self) -> Result<bool, Self::Error>;
+    /// Returns true if the site has had a secret key, and lacks it now.
+    fn has_lost_key(&self) -> Result<bool, Self::Error>;
+    /// Returns false while an acknowledgement could not become durable, as when a synchronous standby is missing.
+    fn can_acknowledge(&self) -> Result<bool, Self::Error>;
+
+    // Appending.
+
+    /// Appends an event to the system stream, under a new id.
+    fn define(&mut self, event: NewEvent) -> Result<(), Self::Error>;
+    /// Appends an acknowledgement. Other sites drop events on its word, so it must be durable before it is sent.
+    fn acknowledge(&mut self, statement: &Statement) -> Result<(), Self::Error>;
+    /// Makes changes that `gundb-trust` has asked for.
+    fn change_keys(&mut self, changes: Vec<Change>) -> Result<(), Self::Error>;
+    /// Ends the run, once no transaction appends.
+    fn end_run(&mut self) -> Result<(), Self::Error>;
+
+    // Views.
+
+    /// Returns the names of a stream's views.
+    fn view_names(&self, stream: &str) -> Result<Vec<String>, Self::Error>;
+    /// Returns the windows with which a stream's views were built.
+    fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>, Self::Error>;
+    /// Stores the window that a stream's views are to show.
+    fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<(), Self::Error>;
+    /// Rebuilds those of a stream's views that were built with another window or other upcasts.
+    fn rebuild_outdated_views(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Rebuilds all views of a stream.
+    fn rebuild_views(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Returns the cut that the rows of a tracked table follow. A site without such rows returns that of its window.
+    fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>, Self::Error>;
+    /// Returns the streams for whose rows a cut is stored.
+    fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>, Self::Error>;
+
+    // Deleting.
+
+    /// Deletes the notes of missing events with these anchors, except those of holes that were taken meanwhile.
+    fn delete_missing(&mut self, anchors: &[Dot]) -> Result<(), Self::Error>;
+    /// Keeps away whoever changes a stream's settings or events, or builds a view of it, until the transaction ends.
+    fn lock_for_deleting(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Keeps away whoever applies events of these sites, until the transaction ends.
+    fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<(), Self::Error>;
+    /// Returns the ids of the events of a removal.
+    fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>, Self::Error>;
+    /// Deletes the holes that a removal replaces, makes the writes, and deletes its events with all that is theirs.
+    fn delete(&mut self, removal: &Removal, writes: Writes) -> Result<(), Self::Error>;
+    /// Deletes the epochs to which only the events of a removal have referred.
+    fn release_epochs(&mut self, removal: &Removal) -> Result<(), Self::Error>;
+}

@@ -1,0 +1,29 @@
+//! The procedures of a site, and their timers. PostgreSQL sites, edge nodes and the simulator all run these.
+//!
+//! Core decides; a procedure reads what a decision needs, asks core, and makes the changes in the right order. It does
+//! so over a [`Backend`], within one transaction that the host has begun. [`Upkeep`] says which procedure is due.
+//! Locks, snapshots, privileges and the codes of errors stay with the host. Nothing here does I/O or reads a clock.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `backend` | the interface of a site's storage |
+//! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
+//! | [`dropping`] | moving the window of views, and deleting the events before it |
+//! | `step` | the procedures that a site runs by itself, one transaction each |
+//! | `upkeep` | the duties, which order these steps |
+//! | `timer` | the time of a duty |
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+#![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing))]
+
+mod backend;
+pub mod dropping;
+pub mod retention;
+mod step;
+mod timer;
+mod upkeep;
+
+pub use backend::{Backend, ViewWindow};
+pub use step::{Duty, Outcome, Step};
+pub use timer::Timer;
+pub use upkeep::{Host, Pace, Upkeep};

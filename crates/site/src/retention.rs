@@ -1,0 +1,203 @@
+//! Setting a retention, accepting a gap, and acknowledging for the retention of other sites.
+//!
+//! Invariant: the host changes a setting under the lock that [dropping](crate::dropping) takes, so nothing is dropped
+//! by an earlier setting afterwards.
+
+use std::collections::BTreeSet;
+
+use gundb_core::forget::{Log, NewEvent, UpkeepInput};
+use gundb_core::members::{Members, Statement};
+use gundb_core::retention::{self, ClosedHistory, Keeper, RetainedLog, RetentionError, Setting, Settings};
+use gundb_core::{Dot, Hlc, SiteId, StreamId};
+use gundb_replication::ConfiguredLink;
+use gundb_trust::signatures::new_hellos;
+use gundb_trust::{Keyring, site_of_peer};
+use uuid::Uuid;
+
+use crate::Backend;
+
+/// Pause before another try at an acknowledgement that could not become durable.
+const NOT_DURABLE_MS: u64 = 2_000;
+
+/// The retention that the owner wants for a stream.
+#[derive(Debug, Clone)]
+pub struct NewSetting<'a> {
+    /// Name of the stream, which need not have arrived yet.
+    pub stream: &'a str,
+    /// Age from which on events are dropped. None keeps all.
+    pub keep_ms: Option<u64>,
+    /// The result of [`find_keeper`]. Without one, all members must have acknowledged an event.
+    pub keeper: Option<Keeper>,
+    /// True if the stream's views may show less than they do now.
+    pub shrinks_views: bool,
+}
+
+/// Finds the keeper of a stream among the peers and the known sites, and checks the filters of the links to it as far
+/// as they are known. With `is_new_peer`, the name is that of a peer which is about to be configured.
+pub fn find_keeper<B: Backend>(site: &B, stream: &str, name: &str, is_new_peer: bool) -> Result<Keeper, B::Error> {
+    let lacks_stream = || Err(RetentionError::KeeperLacksStream(name.to_owned()).into());
+    site.in_snapshot(|| {
+        let link = site.links()?.into_iter().find(|link| link.name == name);
+        if link.as_ref().is_some_and(|link| !link.push.matches(stream) && !link.pull.matches(stream)) {
+            return lacks_stream();
+        }
+        let keeper = gundb_trust::keeper(&*site.keys()?, name, is_new_peer || link.is_some_and(|link| link.is_peer))?;
+        let theirs = keeper.site.map(|keeper| site.filters_of(keeper)).transpose()?.unwrap_or_default();
+        if theirs.is_empty() || theirs.iter().any(|filter| filter.matches(stream)) {
+            Ok(keeper)
+        } else {
+            lacks_stream()
+        }
+    })
+}
+
+/// Fails if [`set`] would. Returns the setting to state, unless the site has it already.
+pub fn check<B: Backend>(site: &B, wanted: NewSetting<'_>) -> Result<Option<Setting>, B::Error> {
+    let NewSetting { stream, keep_ms, keeper, shrinks_views } = wanted;
+    site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let settings = Settings::read(log)?;
+        let old = settings.of(stream);
+        let new = Setting { keep_ms, keeper, ..old.clone() };
+        let name_of = |other: SiteId| Ok(site.keys()?.name_of(other)?.unwrap_or_else(|| other.to_string()));
+        settings.check(log, &B::members(log)?, &new, name_of)?;
+        if new.keeps_less_than(&old) && !shrinks_views {
+            let views = site.view_names(stream)?;
+            if !views.is_empty() {
+                return Err(RetentionError::Views(views).into());
+            }
+        }
+        Ok((new != old).then_some(new))
+    })
+}
+
+/// Sets or ends the retention of a stream.
+pub fn set<B: Backend>(site: &mut B, wanted: NewSetting<'_>) -> Result<(), B::Error> {
+    check(site, wanted)?.map_or(Ok(()), |setting| state(site, &setting))
+}
+
+/// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which events
+/// may be missing; None if no peer has reported any.
+pub fn accept_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>, B::Error> {
+    let (old, gap) = site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let settings = Settings::read(log)?;
+        Ok((settings.of(stream), retention::gaps(log, &settings)?.remove(&StreamId::of_name(stream))))
+    })?;
+    let Some(before) = gap else { return Ok(None) };
+    let gaps_before = Some(before.min(Hlc::new(site.now_ms(), 0).unwrap_or(before)));
+    state(site, &Setting { gaps_before, ..old }).map(|()| gaps_before)
+}
+
+/// Appends a setting, and lets sessions begin anew with it.
+fn state<B: Backend>(site: &mut B, setting: &Setting) -> Result<(), B::Error> {
+    site.define(setting.event(Uuid::nil()))?;
+    site.change_keys(new_hellos(site.now_ms()))
+}
+
+/// Returns the names of the peers that are to get a stream, and have never answered.
+pub fn unanswered_peers<K: Keyring>(
+    keys: &K,
+    links: Vec<ConfiguredLink>,
+    stream: &str,
+) -> Result<Vec<String>, K::Error> {
+    let mut names = Vec::new();
+    for link in links.into_iter().filter(|link| link.is_peer && link.push.matches(stream)) {
+        if site_of_peer(keys, &link.name)?.is_none() {
+            names.push(link.name);
+        }
+    }
+    Ok(names)
+}
+
+/// The work that a [`review`] has found.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Review {
+    /// The streams that have a setting.
+    pub retained: Vec<String>,
+    /// The histories of tables that are closed, or were.
+    pub histories: Vec<String>,
+    /// Time until the next review is due.
+    pub pause_ms: Option<u64>,
+}
+
+/// The changes that a review makes.
+#[derive(Default)]
+struct Due {
+    obsolete: Vec<Dot>,
+    definitions: Vec<NewEvent>,
+    acknowledgement: Option<Statement>,
+}
+
+/// Deletes obsolete notes, completes settings, and acknowledges if another site waits for that. Returns None while the
+/// site may neither speak nor drop.
+pub fn review<B: Backend>(site: &mut B) -> Result<Option<Review>, B::Error> {
+    let input = site.upkeep_input()?;
+    let mut due = Due::default();
+    let review = site.in_snapshot(|| find_work(site, &input, &mut due))?;
+    site.delete_missing(&due.obsolete)?;
+    // Open sessions go on, so that a completed setting does not interrupt the first exchange.
+    due.definitions.into_iter().try_for_each(|event| site.define(event))?;
+    due.acknowledgement.iter().try_for_each(|statement| site.acknowledge(statement))?;
+    Ok(review)
+}
+
+/// Returns false for a copy or a restored dump. It must not speak for the site, and may have been made to look at old
+/// events.
+pub(crate) fn may_drop<B: Backend>(site: &B) -> Result<bool, B::Error> {
+    Ok(!site.is_unconfirmed_copy()? && !site.has_lost_key()?)
+}
+
+fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result<Option<Review>, B::Error> {
+    let log = &*site.log()?;
+    let holes = log.holes(None)?;
+    if holes.iter().any(|hole| !hole.is_taken()) {
+        due.obsolete = retention::obsolete(&holes, &log.clock()?);
+    }
+    let settings = Settings::read(log)?;
+    // A table must also leave the cut of a closing that has stopped counting.
+    let mut closed = site.streams_with_cuts()?;
+    closed.extend(settings.closed_streams().map(StreamId::of_name));
+    if settings.is_empty() && closed.is_empty() {
+        return Ok(Some(Review::default()));
+    }
+    if !may_drop(site)? {
+        return Ok(None);
+    }
+    let members = B::members(log)?;
+    for setting in settings.own() {
+        let completed = setting.completed(&members, |peer| site_of_peer(&*site.keys()?, peer))?;
+        due.definitions.extend(completed.map(|setting| setting.event(Uuid::nil())));
+    }
+    let closings = settings.closed_here().filter_map(|name| ClosedHistory::of(&settings, &members, name)?.completed());
+    due.definitions.extend(closings.map(|closing| closing.event(Uuid::nil())));
+    let due_ms = retention::acknowledgement_due(log, &members, &settings, input)?;
+    let mut due_in_ms = due_ms.map(|due_ms| due_ms.saturating_sub(input.now_ms));
+    if due_in_ms == Some(0) {
+        if site.can_acknowledge()? {
+            due.acknowledgement = Some(statement::<B>(log, &members, &settings, input.now_ms)?);
+        } else {
+            due_in_ms = Some(NOT_DURABLE_MS);
+        }
+    }
+    Ok(Some(Review {
+        retained: stored(site, settings.own().map(Setting::stream_id).collect())?,
+        histories: stored(site, closed)?,
+        pause_ms: settings.own().filter_map(Setting::pause_ms).chain(due_in_ms).min(),
+    }))
+}
+
+fn statement<B: Backend>(
+    log: &B::Log,
+    members: &Members,
+    settings: &Settings,
+    now_ms: u64,
+) -> Result<Statement, B::Error> {
+    let promises = retention::promises(log, members, settings, now_ms)?;
+    Ok(members.statement(&B::requests(log, members)?).with_promises(promises))
+}
+
+/// Returns the names of those of these streams that have arrived.
+fn stored<B: Backend>(site: &B, streams: BTreeSet<StreamId>) -> Result<Vec<String>, B::Error> {
+    streams.into_iter().filter_map(|stream| site.stored_stream(stream).transpose()).collect()
+}

@@ -1,0 +1,85 @@
+//! The procedures that a site runs by itself. Each is one transaction, and its failure stops no other.
+
+use std::fmt;
+
+use crate::Backend;
+use crate::dropping::{self, Deleted};
+use crate::retention::{self, Review};
+
+/// Pause while a stream's views wait for a cut. The last events that it needs may come without a definition.
+const AWAITED_CUT_MS: u64 = 1_000;
+
+/// A kind of work with a timer of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Duty {
+    /// Acknowledgements for the retention of other sites, cuts, and the windows of views.
+    Retention,
+    /// Deleting old events.
+    Deletion,
+}
+
+impl Duty {
+    /// All duties, in the order in which they run.
+    pub const ALL: &[Duty] = &[Duty::Retention, Duty::Deletion];
+}
+
+/// The work of one transaction. Its text says what it does, in words that can follow "cannot".
+#[derive(Clone)]
+#[allow(missing_docs, reason = "each field is the procedure's argument of that name")]
+pub enum Step {
+    /// [`retention::review`]
+    ReviewRetention,
+    /// [`dropping::move_window`]
+    MoveWindow { stream: String },
+    /// [`dropping::delete_some`]
+    Delete { stream: String, events_max: u64 },
+    /// [`Backend::end_run`], so that events of a stream can be deleted.
+    EndRun { stream: String },
+}
+
+/// The result of a [`Step`], which counts once its transaction has committed.
+#[allow(missing_docs, reason = "each has the result of its step's procedure")]
+pub enum Outcome {
+    /// The step is due again after so many milliseconds; 0 if work is left, and None if only news makes it due.
+    Pause(Option<u64>),
+    Retention(Option<Review>),
+    Deleted(Deleted),
+}
+
+impl Step {
+    /// Does the work, within the caller's transaction.
+    pub fn run<B: Backend>(&self, site: &mut B) -> Result<Outcome, B::Error> {
+        let done = |()| Outcome::Pause(None);
+        let goes_on = |()| Outcome::Pause(Some(0));
+        match self {
+            Step::ReviewRetention => retention::review(site).map(Outcome::Retention),
+            Step::MoveWindow { stream } => {
+                let awaits_cut = dropping::move_window(site, stream)?;
+                Ok(if awaits_cut { Outcome::Pause(Some(AWAITED_CUT_MS)) } else { done(()) })
+            }
+            Step::Delete { stream, events_max } => {
+                dropping::delete_some(site, stream, *events_max).map(Outcome::Deleted)
+            }
+            Step::EndRun { .. } => site.end_run().map(goes_on),
+        }
+    }
+
+    /// Returns the duty that the step belongs to.
+    pub fn duty(&self) -> Duty {
+        match self {
+            Step::ReviewRetention | Step::MoveWindow { .. } => Duty::Retention,
+            Step::Delete { .. } | Step::EndRun { .. } => Duty::Deletion,
+        }
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Step::ReviewRetention => f.write_str("look for old events"),
+            Step::MoveWindow { stream } | Step::Delete { stream, .. } | Step::EndRun { stream } => {
+                write!(f, "drop old events of stream \"{stream}\"")
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! The duties of a site: when each is due, and in which order it takes its steps.
+//!
+//! Invariants: each stream has its own transactions, and its failure stops nothing else. Looking for work takes at
+//! most a twentieth of the host's time for each duty. A duty that has work left rests too, so peers are served between.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use gundb_core::sync::filter::SYSTEM_STREAM;
+
+use crate::dropping::Deleted;
+use crate::{Duty, Outcome, Step, Timer};
+
+/// Pause of a duty that only news makes due.
+const IDLE: Duration = Duration::MAX;
+/// Pause of retention after a failure, and while the site may not drop.
+const RETENTION_RETRY: Duration = Duration::from_secs(10);
+
+/// The process that runs a site's steps.
+pub trait Host {
+    /// Error that ends the upkeep, such as a request to stop.
+    type Error;
+
+    /// Returns the time since the host has started.
+    fn uptime(&self) -> Duration;
+    /// Runs a step in a transaction of its own. Returns None if it has failed, or cannot run yet.
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Self::Error>;
+    /// Takes some steps of the cuts of these tables, if it has their rows. Returns the pause until the next.
+    fn cut(&mut self, histories: &[String]) -> Result<Duration, Self::Error>;
+}
+
+/// The figures in which kinds of site differ.
+#[derive(Debug, Clone, Copy)]
+pub struct Pace {
+    /// Events that one transaction deletes.
+    pub events_at_once: u64,
+    /// Rest after such a transaction, as a multiple of its duration.
+    pub rest_after_deleting: u32,
+    /// Minimum pause before a step that has failed is tried again without news.
+    pub pause_after_failure: Duration,
+}
+
+/// The timers of a site's duties, and what these remember between their rounds.
+#[derive(Debug, Clone)]
+pub struct Upkeep {
+    pace: Pace,
+    timers: BTreeMap<Duty, Timer>,
+    /// Streams that may have events to delete, the next one first.
+    deleting: VecDeque<String>,
+    /// End of the rest after the last deletion, if others have work for the host.
+    rested_if_busy: Duration,
+}
+
+impl Upkeep {
+    /// Returns the upkeep of a host that has just started. All duties are waiting.
+    pub fn new(pace: Pace) -> Upkeep {
+        Upkeep {
+            pace,
+            timers: Duty::ALL.iter().map(|duty| (*duty, Timer::first_at(Timer::PAUSE_MIN))).collect(),
+            deleting: VecDeque::new(),
+            rested_if_busy: Duration::ZERO,
+        }
+    }
+
+    /// Notes that these streams have new events.
+    pub fn news(&mut self, streams: &[String]) {
+        if streams.iter().any(|name| name == SYSTEM_STREAM) {
+            self.wake_all();
+        }
+    }
+
+    /// Notes that anything may have changed. The other duties follow from these.
+    pub fn wake_all(&mut self) {
+        self.wake(Duty::Retention);
+    }
+
+    /// Makes a duty due once it has rested.
+    pub fn wake(&mut self, duty: Duty) {
+        self.timer(duty).wake();
+    }
+
+    /// Notes that others have work which waits while events are deleted. Deleting then takes a twentieth of the time.
+    pub fn note_busy(&mut self) {
+        let rested = self.rested_if_busy;
+        self.timer(Duty::Deletion).rest_until(rested);
+    }
+
+    /// Returns the uptime at which the next duty is due.
+    pub fn next(&self) -> Duration {
+        self.timers.values().map(Timer::next).min().unwrap_or(IDLE)
+    }
+
+    /// Runs one round of each duty that is due.
+    pub fn run_due<H: Host>(&mut self, host: &mut H) -> Result<(), H::Error> {
+        let now = host.uptime();
+        for &duty in Duty::ALL {
+            if self.timer(duty).next() <= now {
+                self.run(duty, host)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs these duties without rests, until none has news or work left. That is for a host that is open only briefly.
+    pub fn finish<H: Host>(&mut self, duties: &[Duty], host: &mut H) -> Result<(), H::Error> {
+        while let Some(&duty) = duties.iter().find(|duty| self.timer(**duty).is_waiting()) {
+            self.run(duty, host)?;
+        }
+        Ok(())
+    }
+
+    /// Runs one round of a duty, whether or not it is due. Returns the pause after which it has more to do: zero if
+    /// work is left, and None if it needs news.
+    pub fn run<H: Host>(&mut self, duty: Duty, host: &mut H) -> Result<Option<Duration>, H::Error> {
+        let begun = host.uptime();
+        let pause = match duty {
+            Duty::Retention => self.move_windows(host)?,
+            Duty::Deletion => self.delete(host)?,
+        };
+        let now = host.uptime();
+        let took = now.saturating_sub(begun);
+        let rest = match duty {
+            Duty::Retention if pause.is_zero() => took * 4,
+            Duty::Retention => Timer::rest_after(took),
+            Duty::Deletion => {
+                self.rested_if_busy = begun + took * 20;
+                took * self.pace.rest_after_deleting
+            }
+        };
+        self.timer(duty).set(now, rest, pause);
+        Ok((pause != IDLE).then_some(pause))
+    }
+
+    fn timer(&mut self, duty: Duty) -> &mut Timer {
+        self.timers.entry(duty).or_insert(Timer::first_at(Duration::ZERO))
+    }
+
+    fn after_failure(&self, usual: Duration) -> Duration {
+        usual.max(self.pace.pause_after_failure)
+    }
+
+    /// Returns the pause that a step asks for; `retry` if it has failed.
+    fn pause(&self, outcome: Option<Outcome>, retry: Duration) -> Duration {
+        match outcome {
+            Some(Outcome::Pause(pause_ms)) => pause_ms.map_or(IDLE, Duration::from_millis),
+            _ => self.after_failure(retry),
+        }
+    }
+
+    fn move_windows<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
+        let Some(Outcome::Retention(Some(review))) = host.run(&Step::ReviewRetention)? else {
+            self.deleting.clear();
+            return Ok(self.after_failure(RETENTION_RETRY));
+        };
+        let pause = review.pause_ms.map_or(IDLE, Duration::from_millis).max(Timer::PAUSE_MIN);
+        let mut pause = pause.min(host.cut(&review.histories)?);
+        for stream in review.retained {
+            pause = pause.min(self.pause(host.run(&Step::MoveWindow { stream: stream.clone() })?, RETENTION_RETRY));
+            // Streams that are waiting keep their turn.
+            if !self.deleting.contains(&stream) {
+                self.deleting.push_back(stream);
+            }
+        }
+        if !self.deleting.is_empty() {
+            self.wake(Duty::Deletion);
+        }
+        Ok(pause)
+    }
+
+    /// Deletes some events of the next stream. After a failure, the stream is left to the next review.
+    fn delete<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
+        let Some(stream) = self.deleting.pop_front() else { return Ok(IDLE) };
+        let step = Step::Delete { stream: stream.clone(), events_max: self.pace.events_at_once };
+        match host.run(&step)? {
+            Some(Outcome::Deleted(Deleted::Nothing)) => {}
+            Some(Outcome::Deleted(Deleted::Some)) => {
+                self.deleting.push_back(stream);
+                // The site's pledges to others may have changed with its holes.
+                let soon = host.uptime() + Timer::PAUSE_MIN;
+                self.timer(Duty::Retention).wake_at(soon);
+            }
+            Some(_) if host.run(&Step::EndRun { stream: stream.clone() })?.is_some() => {
+                self.deleting.push_front(stream)
+            }
+            _ => {
+                let retry = host.uptime() + self.after_failure(RETENTION_RETRY);
+                self.timer(Duty::Retention).wake_at(retry);
+            }
+        }
+        Ok(if self.deleting.is_empty() { IDLE } else { Duration::ZERO })
+    }
+}

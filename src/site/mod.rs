@@ -1,0 +1,198 @@
+//! This database as the [`Backend`] of the procedures that all sites share.
+//!
+//! Must hold: the caller has a transaction, and has checked its user's rights.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `deleting` | ending the run, and deleting the events of a removal |
+
+mod deleting;
+
+use crate::catalog::{self, CutFor, StreamTable};
+use crate::error::{Error, Failure, Result, state};
+use crate::forget::log::Database;
+use crate::forget::members;
+use crate::log::{epoch, run};
+use crate::pg::{advisory, spi};
+use crate::replication::durability;
+use crate::replication::keyring::{self, Keys};
+use crate::state::place::{Standing, standing};
+use crate::state::shared;
+use crate::view::upcast::rebuild_outdated;
+use core::ops::Deref;
+use gundb_core::forget::{NewEvent, Request, UpkeepInput};
+use gundb_core::members::{Members, Statement};
+use gundb_core::retention::{Removal, RetentionError};
+use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::Cut;
+use gundb_core::upcast::Upcasts;
+use gundb_core::{Dot, Run, SiteId, StreamId};
+use gundb_replication::ConfiguredLink;
+use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::{Backend, ViewWindow};
+use gundb_trust::Change;
+use gundb_trust::signatures::has_lost_secret;
+use pgrx::pg_sys;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// This database, within the caller's transaction.
+pub struct Site;
+
+impl From<RetentionError> for Failure {
+    fn from(error: RetentionError) -> Failure {
+        let (sqlstate, hint) = match error {
+            RetentionError::Definitions => (state::WRONG_OBJECT, None),
+            RetentionError::Keep | RetentionError::Itself => (state::INVALID_PARAMETER, error.hint()),
+            RetentionError::Views(_) => {
+                (state::WRONG_STATE, Some("If that is what you want, add shrink_views => true."))
+            }
+            _ => (state::WRONG_STATE, error.hint()),
+        };
+        hint.into_iter().fold(Error::new(sqlstate, format!("cannot set the retention: {error}")), Error::hint).into()
+    }
+}
+
+/// Returns the table of a stream, as of now.
+pub fn table_of(stream: StreamId) -> Result<StreamTable> {
+    let dropped = || Error::new(state::LOCK_NOT_AVAILABLE, "the stream was dropped meanwhile").into();
+    catalog::current_streams()?.by_id(stream).cloned().ok_or_else(dropped)
+}
+
+fn view_tables(stream: &str) -> Result<Vec<pg_sys::Oid>> {
+    Ok(catalog::views_of(stream)?.iter().map(|view| view.relation).collect())
+}
+
+impl Backend for Site {
+    type Error = Failure;
+    type Log = Database;
+
+    fn in_snapshot<T>(&self, read: impl FnOnce() -> Result<T>) -> Result<T> {
+        spi::as_owner(|| spi::with_latest_snapshot(read))
+    }
+
+    fn log(&self) -> Result<impl Deref<Target = Database>> {
+        Database::for_reading().map(Box::new)
+    }
+
+    fn keys(&self) -> Result<impl Deref<Target = impl SignedLog<Error = Failure>>> {
+        Keys::open().map(Box::new)
+    }
+
+    fn members(log: &Database) -> Result<Members> {
+        members::read(log)
+    }
+
+    fn requests(log: &Database, members: &Members) -> Result<Vec<Request>> {
+        members::requests(log, members)
+    }
+
+    fn stored_stream(&self, stream: StreamId) -> Result<Option<String>> {
+        Ok(catalog::current_streams()?.by_id(stream).map(|table| table.name.clone()))
+    }
+
+    fn links(&self) -> Result<Vec<ConfiguredLink>> {
+        catalog::configured_links()
+    }
+
+    fn filters_of(&self, site: SiteId) -> Result<Vec<Filter>> {
+        Ok(catalog::filters_of(site)?.iter().map(|patterns| Filter::parse(patterns).unwrap_or_default()).collect())
+    }
+
+    fn now_ms(&self) -> u64 {
+        run::now_ms()
+    }
+
+    fn upkeep_input(&self) -> Result<UpkeepInput> {
+        members::situation()
+    }
+
+    fn current_run(&self) -> Result<Option<Run>> {
+        Ok(Run::new(shared::database()?.running().run))
+    }
+
+    fn is_unconfirmed_copy(&self) -> Result<bool> {
+        Ok(catalog::is_being_restored()? || standing()? != Standing::Settled)
+    }
+
+    fn has_lost_key(&self) -> Result<bool> {
+        Ok(catalog::keeps_signatures()? && keyring::read(has_lost_secret)?)
+    }
+
+    fn can_acknowledge(&self) -> Result<bool> {
+        durability::standbys_answer()
+    }
+
+    fn define(&mut self, event: NewEvent) -> Result<()> {
+        catalog::append_definition(&event)
+    }
+
+    fn acknowledge(&mut self, statement: &Statement) -> Result<()> {
+        members::acknowledge(statement)
+    }
+
+    fn change_keys(&mut self, changes: Vec<Change>) -> Result<()> {
+        keyring::apply(changes)
+    }
+
+    fn end_run(&mut self) -> Result<()> {
+        deleting::end_run()
+    }
+
+    fn view_names(&self, stream: &str) -> Result<Vec<String>> {
+        view_tables(stream)?.into_iter().map(catalog::table_label).collect()
+    }
+
+    fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
+        let upcasts = catalog::views_of(stream)?.into_iter().map(|view| Upcasts::from_texts(&view.upcasts));
+        Ok(upcasts.map(|upcasts| ViewWindow { since: upcasts.since, cut: upcasts.cut }).collect())
+    }
+
+    fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<()> {
+        catalog::set_window(stream, window.since)?;
+        catalog::set_cut(StreamId::of_name(stream), CutFor::Window, window.cut.as_ref())
+    }
+
+    fn rebuild_outdated_views(&mut self, stream: &str) -> Result<()> {
+        rebuild_outdated(&view_tables(stream)?)
+    }
+
+    fn rebuild_views(&mut self, stream: &str) -> Result<()> {
+        view_tables(stream)?.into_iter().try_for_each(catalog::rebuild_view)
+    }
+
+    fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>> {
+        catalog::cut(StreamId::of_name(stream), CutFor::Rows)
+    }
+
+    fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>> {
+        catalog::streams_with_cuts()
+    }
+
+    fn delete_missing(&mut self, anchors: &[Dot]) -> Result<()> {
+        catalog::delete_holes(anchors, true)
+    }
+
+    fn lock_for_deleting(&mut self, stream: &str) -> Result<()> {
+        let table = table_of(StreamId::of_name(stream))?.table;
+        advisory::lock_contents(table, pg_sys::ExclusiveLock)?;
+        catalog::lock(table, pg_sys::RowExclusiveLock)
+    }
+
+    fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<()> {
+        advisory::lock_origins(authors.iter().copied())
+    }
+
+    fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>> {
+        let events = deleting::events_of(&table_of(removal.first.dot.stream)?, removal)?;
+        Ok(events.into_iter().map(|(_, id)| id).collect())
+    }
+
+    fn delete(&mut self, removal: &Removal, writes: Writes) -> Result<()> {
+        self.in_snapshot(|| deleting::delete(&table_of(removal.first.dot.stream)?, removal, writes))
+    }
+
+    fn release_epochs(&mut self, Removal { first, anchor, .. }: &Removal) -> Result<()> {
+        spi::with_latest_snapshot(|| epoch::release(first.epoch_id(), anchor.epoch))
+    }
+}

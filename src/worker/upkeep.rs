@@ -1,0 +1,71 @@
+//! The worker as the host of the duties that all sites share. [`gundb_site::Upkeep`] has their timers.
+//!
+//! Must hold: no step runs before the extension's version has its tables.
+
+use crate::catalog;
+use crate::error::{Failure, Result};
+use crate::site::Site;
+use crate::worker::chore::chore;
+use crate::worker::cuts::Cuts;
+use gundb_site::{Duty, Host, Outcome, Pace, Step};
+use std::time::{Duration, Instant};
+
+/// Deleting takes at most a fifth of the worker's time.
+const PACE: Pace = Pace { events_at_once: 10_000, rest_after_deleting: 4, pause_after_failure: Duration::ZERO };
+
+pub struct Upkeep {
+    duties: gundb_site::Upkeep,
+    worker: Worker,
+}
+
+struct Worker {
+    started: Instant,
+    cuts: Cuts,
+}
+
+impl Upkeep {
+    pub fn new(now: Instant) -> Upkeep {
+        Upkeep { duties: gundb_site::Upkeep::new(PACE), worker: Worker { started: now, cuts: Cuts::default() } }
+    }
+
+    pub fn news(&mut self, streams: &[String]) {
+        self.duties.news(streams);
+    }
+
+    /// Does the work that is due.
+    pub fn run_due(&mut self) -> Result<()> {
+        self.duties.run_due(&mut self.worker)
+    }
+
+    /// Returns the time until there is more.
+    pub fn wakes_in(&self, now: Instant) -> Duration {
+        self.duties.next().saturating_sub(now.saturating_duration_since(self.worker.started))
+    }
+}
+
+impl Host for Worker {
+    type Error = Failure;
+
+    fn uptime(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>> {
+        let run = || is_ready_for(step.duty())?.then(|| step.run(&mut Site)).transpose();
+        Ok(chore(&step.to_string(), run)?.flatten())
+    }
+
+    fn cut(&mut self, histories: &[String]) -> Result<Duration> {
+        self.cuts.step(histories)
+    }
+}
+
+/// Returns false while the database is being restored, or its extension is not updated yet.
+fn is_ready_for(duty: Duty) -> Result<bool> {
+    if catalog::find_extension()?.is_none() {
+        return Ok(false);
+    }
+    Ok(match duty {
+        Duty::Retention | Duty::Deletion => catalog::retains()? && !catalog::is_being_restored()?,
+    })
+}
