@@ -12,7 +12,9 @@ use crate::catalog::{self, CutFor, StreamTable};
 use crate::error::{Error, Failure, Result, state};
 use crate::forget::log::Database;
 use crate::forget::members;
+use crate::forget::{arrival, referring};
 use crate::log::{epoch, run};
+use crate::pg::attempt::LockTimeout;
 use crate::pg::{advisory, spi};
 use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
@@ -24,6 +26,8 @@ use gundb_core::forget::{NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{Removal, RetentionError};
 use gundb_core::sync::filter::Filter;
+use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::upcast::Upcasts;
 use gundb_core::{Dot, Run, SiteId, StreamId};
@@ -194,5 +198,66 @@ impl Backend for Site {
 
     fn release_epochs(&mut self, Removal { first, anchor, .. }: &Removal) -> Result<()> {
         spi::with_latest_snapshot(|| epoch::release(first.epoch_id(), anchor.epoch))
+    }
+
+    fn is_alone(&self) -> Result<bool> {
+        Ok(!catalog::knows_other_sites()?
+            && catalog::order_records(None)?.is_empty()
+            && catalog::streams_with_due_events()?.is_empty())
+    }
+
+    fn unsearched_streams(&self) -> Result<Vec<String>> {
+        let searched = catalog::searched_streams()?;
+        let is_new = |table: &&StreamTable| table.name != SYSTEM_STREAM && !searched.contains(&table.stream);
+        Ok(catalog::current_streams()?.iter().filter(is_new).map(|table| table.name.clone()).collect())
+    }
+
+    fn search_for_orders(&mut self, stream: &str) -> Result<()> {
+        arrival::search(&table_of(StreamId::of_name(stream))?)
+    }
+
+    fn streams_with_open_orders(&self) -> Result<Vec<String>> {
+        let records = catalog::order_records(None)?;
+        let mut open = BTreeSet::from_iter(records.iter().filter(|one| one.is_open()).map(|one| one.dot.stream));
+        open.extend(catalog::streams_with_due_events()?);
+        open.into_iter().filter_map(|stream| self.stored_stream(stream).transpose()).collect()
+    }
+
+    fn hide_pending(&mut self, stream: &str) -> Result<()> {
+        arrival::carry_out(&table_of(StreamId::of_name(stream))?, true)
+    }
+
+    fn change_stream<T>(
+        &mut self,
+        stream: StreamId,
+        change: impl FnOnce(&mut Database, u64) -> Result<T>,
+    ) -> Result<T> {
+        let mut log = Database::for_changing(table_of(stream)?, LockTimeout::Short)?;
+        change(&mut log, run::now_ms())
+    }
+
+    fn pending_orders(log: &Database, stream: StreamId) -> Result<BTreeSet<Uuid>> {
+        log.reading(|| catalog::pending_orders(stream)).map(BTreeSet::from_iter)
+    }
+
+    fn drop_order_notes(log: &Database, stream: StreamId) -> Result<()> {
+        log.table(stream).map_or(Ok(()), |table| referring::drop_notes(log, table))
+    }
+
+    /// The worker waits after each start instead.
+    fn catching_up_until_ms(&self) -> Result<u64> {
+        Ok(0)
+    }
+
+    fn delete_unlisted_parts(&mut self) -> Result<()> {
+        if catalog::keeps_transfers()? { catalog::delete_all_unlisted_parts() } else { Ok(()) }
+    }
+
+    fn unfinished_transfers(&self) -> Result<Vec<(String, Transfers)>> {
+        if catalog::keeps_transfers()? { catalog::all_transfers().map(Vec::from_iter) } else { Ok(Vec::new()) }
+    }
+
+    fn change_transfers(&mut self, peer: &str, change: transfer::Change) -> Result<()> {
+        catalog::change_transfers(peer, change, run::now_ms())
     }
 }

@@ -4,18 +4,27 @@
 
 use crate::catalog;
 use crate::error::{Failure, Result};
+use crate::settings;
 use crate::site::Site;
+use crate::state::deferred::DeferredWork;
+use crate::state::shared;
 use crate::worker::chore::chore;
 use crate::worker::cuts::Cuts;
 use gundb_site::{Duty, Host, Outcome, Pace, Step};
 use std::time::{Duration, Instant};
 
 /// Deleting takes at most a fifth of the worker's time.
-const PACE: Pace = Pace { events_at_once: 10_000, rest_after_deleting: 4, pause_after_failure: Duration::ZERO };
+const PACE: Pace = Pace {
+    events_at_once: 10_000,
+    rest_after_deleting: 4,
+    pause_after_failure: Duration::ZERO,
+    catching_up: Duration::from_secs(600),
+};
 
 pub struct Upkeep {
     duties: gundb_site::Upkeep,
     worker: Worker,
+    forget_after_ms: u64,
 }
 
 struct Worker {
@@ -25,7 +34,11 @@ struct Worker {
 
 impl Upkeep {
     pub fn new(now: Instant) -> Upkeep {
-        Upkeep { duties: gundb_site::Upkeep::new(PACE), worker: Worker { started: now, cuts: Cuts::default() } }
+        Upkeep {
+            duties: gundb_site::Upkeep::new(PACE),
+            worker: Worker { started: now, cuts: Cuts::default() },
+            forget_after_ms: settings::forget_after_ms(),
+        }
     }
 
     pub fn news(&mut self, streams: &[String]) {
@@ -33,7 +46,12 @@ impl Upkeep {
     }
 
     /// Does the work that is due.
-    pub fn run_due(&mut self) -> Result<()> {
+    pub fn run_due(&mut self, mine: &shared::Database) -> Result<()> {
+        let forget_after_ms = settings::forget_after_ms();
+        let is_changed = core::mem::replace(&mut self.forget_after_ms, forget_after_ms) != forget_after_ms;
+        if is_changed || mine.deferred(DeferredWork::Orders).may_exist() {
+            self.duties.wake(Duty::Orders);
+        }
         self.duties.run_due(&mut self.worker)
     }
 
@@ -51,6 +69,9 @@ impl Host for Worker {
     }
 
     fn run(&mut self, step: &Step) -> Result<Option<Outcome>> {
+        if matches!(step, Step::FindOrders) {
+            shared::database()?.deferred(DeferredWork::Orders).check(|| Ok(false))?;
+        }
         let run = || is_ready_for(step.duty())?.then(|| step.run(&mut Site)).transpose();
         Ok(chore(&step.to_string(), run)?.flatten())
     }
@@ -66,6 +87,7 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
         return Ok(false);
     }
     Ok(match duty {
+        Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
         Duty::Retention | Duty::Deletion => catalog::retains()? && !catalog::is_being_restored()?,
     })
 }

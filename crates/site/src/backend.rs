@@ -9,6 +9,7 @@ use gundb_core::forget::{LogMut, NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{Removal, RetainedLog, RetentionError};
 use gundb_core::sync::filter::Filter;
+use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
@@ -108,4 +109,38 @@ pub trait Backend {
     fn delete(&mut self, removal: &Removal, writes: Writes) -> Result<(), Self::Error>;
     /// Deletes the epochs to which only the events of a removal have referred.
     fn release_epochs(&mut self, removal: &Removal) -> Result<(), Self::Error>;
+
+    // Forgetting.
+
+    /// Returns true if the site has no order and knows no other site. False is always safe.
+    fn is_alone(&self) -> Result<bool, Self::Error>;
+    /// Returns the streams that may have orders which an earlier release has stored like other events.
+    fn unsearched_streams(&self) -> Result<Vec<String>, Self::Error>;
+    /// Takes up those orders.
+    fn search_for_orders(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Returns at least the streams that have an open order, or events that are still to be hidden.
+    fn streams_with_open_orders(&self) -> Result<Vec<String>, Self::Error>;
+    /// Hides the events that could not be hidden when they or their order arrived.
+    fn hide_pending(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Locks a stream, and then calls `change` with a log that may change it, and with the time.
+    fn change_stream<T>(
+        &mut self,
+        stream: StreamId,
+        change: impl FnOnce(&mut Self::Log, u64) -> Result<T, Self::Error>,
+    ) -> Result<T, Self::Error>;
+    /// Returns the ids of the orders whose shortened events a table or view has not taken yet.
+    fn pending_orders(log: &Self::Log, stream: StreamId) -> Result<BTreeSet<Uuid>, Self::Error>;
+    /// Deletes the store's own notes about those orders of a locked stream that need none any more.
+    fn drop_order_notes(log: &Self::Log, stream: StreamId) -> Result<(), Self::Error>;
+    /// Returns the time before which a new store is still catching up, and acknowledges only orders.
+    fn catching_up_until_ms(&self) -> Result<u64, Self::Error>;
+
+    // Transfers.
+
+    /// Deletes the stored parts of transactions that no transfer lists.
+    fn delete_unlisted_parts(&mut self) -> Result<(), Self::Error>;
+    /// Returns the unfinished transfers, with the names of their peers.
+    fn unfinished_transfers(&self) -> Result<Vec<(String, Transfers)>, Self::Error>;
+    /// Changes the record of a peer's transfers.
+    fn change_transfers(&mut self, peer: &str, change: transfer::Change) -> Result<(), Self::Error>;
 }

@@ -9,6 +9,7 @@
 //! | `backend` | the interface of a site's storage |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
+//! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
 //! | `step` | the procedures that a site runs by itself, one transaction each |
 //! | `upkeep` | the duties, which order these steps |
 //! | `timer` | the time of a duty |
@@ -18,6 +19,7 @@
 
 mod backend;
 pub mod dropping;
+pub mod orders;
 pub mod retention;
 mod step;
 mod timer;

@@ -2,8 +2,11 @@
 
 use std::fmt;
 
+use gundb_core::forget::{Unanswered, UpkeepInput};
+
 use crate::Backend;
 use crate::dropping::{self, Deleted};
+use crate::orders::{self, Acknowledged, Terms, Work};
 use crate::retention::{self, Review};
 
 /// Pause while a stream's views wait for a cut. The last events that it needs may come without a definition.
@@ -12,6 +15,8 @@ const AWAITED_CUT_MS: u64 = 1_000;
 /// A kind of work with a timer of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Duty {
+    /// Orders to forget, recalls, and acknowledgements.
+    Orders,
     /// Acknowledgements for the retention of other sites, cuts, and the windows of views.
     Retention,
     /// Deleting old events.
@@ -20,13 +25,27 @@ pub enum Duty {
 
 impl Duty {
     /// All duties, in the order in which they run.
-    pub const ALL: &[Duty] = &[Duty::Retention, Duty::Deletion];
+    pub const ALL: &[Duty] = &[Duty::Orders, Duty::Retention, Duty::Deletion];
 }
 
 /// The work of one transaction. Its text says what it does, in words that can follow "cannot".
 #[derive(Clone)]
 #[allow(missing_docs, reason = "each field is the procedure's argument of that name")]
 pub enum Step {
+    /// [`orders::find_work`]
+    FindOrders,
+    /// [`orders::end_leftover_transfers`]
+    EndLeftoverTransfers,
+    /// [`Backend::search_for_orders`]
+    SearchForOrders { stream: String },
+    /// [`Backend::hide_pending`]
+    HidePending { stream: String },
+    /// [`orders::carry_out`]
+    CarryOutOrders { stream: String, input: UpkeepInput },
+    /// [`orders::answer`]
+    AnswerRecall { recall: Unanswered },
+    /// [`orders::acknowledge`]
+    Acknowledge { terms: Terms },
     /// [`retention::review`]
     ReviewRetention,
     /// [`dropping::move_window`]
@@ -42,6 +61,8 @@ pub enum Step {
 pub enum Outcome {
     /// The step is due again after so many milliseconds; 0 if work is left, and None if only news makes it due.
     Pause(Option<u64>),
+    Orders(Option<Work>),
+    Recalls(Vec<Unanswered>),
     Retention(Option<Review>),
     Deleted(Deleted),
 }
@@ -52,6 +73,16 @@ impl Step {
         let done = |()| Outcome::Pause(None);
         let goes_on = |()| Outcome::Pause(Some(0));
         match self {
+            Step::FindOrders => orders::find_work(site).map(Outcome::Orders),
+            Step::EndLeftoverTransfers => orders::end_leftover_transfers(site).map(done),
+            Step::SearchForOrders { stream } => site.search_for_orders(stream).map(goes_on),
+            Step::HidePending { stream } => site.hide_pending(stream).map(done),
+            Step::CarryOutOrders { stream, input } => orders::carry_out(site, stream, input).map(Outcome::Pause),
+            Step::AnswerRecall { recall } => orders::answer(site, recall).map(goes_on),
+            Step::Acknowledge { terms } => Ok(match orders::acknowledge(site, terms)? {
+                Acknowledged::AfterRecalls(recalls) => Outcome::Recalls(recalls),
+                Acknowledged::Until(pause_ms) => Outcome::Pause(pause_ms),
+            }),
             Step::ReviewRetention => retention::review(site).map(Outcome::Retention),
             Step::MoveWindow { stream } => {
                 let awaits_cut = dropping::move_window(site, stream)?;
@@ -67,6 +98,13 @@ impl Step {
     /// Returns the duty that the step belongs to.
     pub fn duty(&self) -> Duty {
         match self {
+            Step::FindOrders
+            | Step::EndLeftoverTransfers
+            | Step::SearchForOrders { .. }
+            | Step::HidePending { .. }
+            | Step::CarryOutOrders { .. }
+            | Step::AnswerRecall { .. }
+            | Step::Acknowledge { .. } => Duty::Orders,
             Step::ReviewRetention | Step::MoveWindow { .. } => Duty::Retention,
             Step::Delete { .. } | Step::EndRun { .. } => Duty::Deletion,
         }
@@ -76,6 +114,14 @@ impl Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Step::FindOrders => f.write_str("look for orders to forget"),
+            Step::EndLeftoverTransfers => f.write_str("end leftover transfers"),
+            Step::SearchForOrders { stream } => write!(f, "search stream \"{stream}\""),
+            Step::HidePending { stream } | Step::CarryOutOrders { stream, .. } => {
+                write!(f, "carry out orders to forget in stream \"{stream}\"")
+            }
+            Step::AnswerRecall { .. } => f.write_str("answer a recall"),
+            Step::Acknowledge { .. } => f.write_str("acknowledge"),
             Step::ReviewRetention => f.write_str("look for old events"),
             Step::MoveWindow { stream } | Step::Delete { stream, .. } | Step::EndRun { stream } => {
                 write!(f, "drop old events of stream \"{stream}\"")

@@ -9,10 +9,13 @@ use std::time::Duration;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 
 use crate::dropping::Deleted;
+use crate::orders::{NOT_YET_MS, Terms, Work};
 use crate::{Duty, Outcome, Step, Timer};
 
 /// Pause of a duty that only news makes due.
 const IDLE: Duration = Duration::MAX;
+/// Streams that are searched for old orders in one round.
+const SEARCHES_AT_ONCE: usize = 50;
 /// Pause of retention after a failure, and while the site may not drop.
 const RETENTION_RETRY: Duration = Duration::from_secs(10);
 
@@ -38,6 +41,8 @@ pub struct Pace {
     pub rest_after_deleting: u32,
     /// Minimum pause before a step that has failed is tried again without news.
     pub pause_after_failure: Duration,
+    /// Uptime in which peers can bring the site's own acknowledgements back, before events are a reason for one.
+    pub catching_up: Duration,
 }
 
 /// The timers of a site's duties, and what these remember between their rounds.
@@ -45,6 +50,8 @@ pub struct Pace {
 pub struct Upkeep {
     pace: Pace,
     timers: BTreeMap<Duty, Timer>,
+    /// Streams whose new events an order may cover.
+    with_open_orders: Vec<String>,
     /// Streams that may have events to delete, the next one first.
     deleting: VecDeque<String>,
     /// End of the rest after the last deletion, if others have work for the host.
@@ -57,6 +64,7 @@ impl Upkeep {
         Upkeep {
             pace,
             timers: Duty::ALL.iter().map(|duty| (*duty, Timer::first_at(Timer::PAUSE_MIN))).collect(),
+            with_open_orders: Vec::new(),
             deleting: VecDeque::new(),
             rested_if_busy: Duration::ZERO,
         }
@@ -67,10 +75,14 @@ impl Upkeep {
         if streams.iter().any(|name| name == SYSTEM_STREAM) {
             self.wake_all();
         }
+        if streams.iter().any(|name| self.with_open_orders.binary_search(name).is_ok()) {
+            self.wake(Duty::Orders);
+        }
     }
 
     /// Notes that anything may have changed. The other duties follow from these.
     pub fn wake_all(&mut self) {
+        self.wake(Duty::Orders);
         self.wake(Duty::Retention);
     }
 
@@ -114,14 +126,16 @@ impl Upkeep {
     pub fn run<H: Host>(&mut self, duty: Duty, host: &mut H) -> Result<Option<Duration>, H::Error> {
         let begun = host.uptime();
         let pause = match duty {
+            Duty::Orders => self.carry_out_orders(host)?,
             Duty::Retention => self.move_windows(host)?,
             Duty::Deletion => self.delete(host)?,
         };
         let now = host.uptime();
         let took = now.saturating_sub(begun);
         let rest = match duty {
+            Duty::Orders if pause.is_zero() => took,
             Duty::Retention if pause.is_zero() => took * 4,
-            Duty::Retention => Timer::rest_after(took),
+            Duty::Orders | Duty::Retention => Timer::rest_after(took),
             Duty::Deletion => {
                 self.rested_if_busy = begun + took * 20;
                 took * self.pace.rest_after_deleting
@@ -145,6 +159,47 @@ impl Upkeep {
             Some(Outcome::Pause(pause_ms)) => pause_ms.map_or(IDLE, Duration::from_millis),
             _ => self.after_failure(retry),
         }
+    }
+
+    fn carry_out_orders<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
+        let Work { unsearched, mut open, input } = match host.run(&Step::FindOrders)? {
+            Some(Outcome::Orders(Some(work))) => work,
+            Some(_) => return Ok(IDLE),
+            None => return Ok(self.after_failure(Duration::from_millis(NOT_YET_MS))),
+        };
+        let mut pause = self.pause(host.run(&Step::EndLeftoverTransfers)?, Timer::PAUSE_MIN);
+        for stream in unsearched.into_iter().take(SEARCHES_AT_ONCE) {
+            pause = pause.min(self.pause(host.run(&Step::SearchForOrders { stream })?, Timer::PAUSE_MIN));
+        }
+        for stream in &open {
+            // The next step finds out what is still pending.
+            host.run(&Step::HidePending { stream: stream.clone() })?;
+            let step = Step::CarryOutOrders { stream: stream.clone(), input: input.clone() };
+            pause = pause.min(self.pause(host.run(&step)?, Timer::PAUSE_MIN));
+        }
+        open.sort();
+        self.with_open_orders = open;
+        if pause.is_zero() {
+            return Ok(pause);
+        }
+        let terms = Terms { input, with_events: host.uptime() >= self.pace.catching_up, skips_recalls: false };
+        Ok(pause.min(self.acknowledge(host, terms)?))
+    }
+
+    fn acknowledge<H: Host>(&self, host: &mut H, terms: Terms) -> Result<Duration, H::Error> {
+        let recalls = match host.run(&Step::Acknowledge { terms: terms.clone() })? {
+            Some(Outcome::Recalls(recalls)) => recalls,
+            outcome => return Ok(self.pause(outcome, Timer::PAUSE_MIN)),
+        };
+        let mut pause = IDLE;
+        for recall in recalls {
+            pause = pause.min(self.pause(host.run(&Step::AnswerRecall { recall })?, Timer::PAUSE_MIN));
+        }
+        if pause.is_zero() {
+            return Ok(pause);
+        }
+        let step = Step::Acknowledge { terms: Terms { skips_recalls: true, ..terms } };
+        Ok(pause.min(self.pause(host.run(&step)?, Timer::PAUSE_MIN)))
     }
 
     fn move_windows<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {

@@ -26,7 +26,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Result};
 use crate::store::append::json_limits;
-use crate::store::forget::upkeep::come_again;
+use crate::store::forget::arrival::come_again;
 use crate::store::frames::{DATA_BYTES_MAX, framed, unframed};
 use crate::store::keys::Keys;
 use crate::store::reader::{Reader, WriteTables};

@@ -5,10 +5,12 @@
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
+use gundb_core::forget::DAY_MS;
 use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{Removal, RetainedLog};
 use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
@@ -23,6 +25,7 @@ use crate::store::keys::{self, Keys};
 use crate::store::reader::Reader;
 use crate::store::retention::deleting;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
+use crate::store::transfers;
 use crate::store::writer_state::number_of;
 use crate::store::{forget, links, meta_keys};
 use crate::view::{fold_anew, rebuild_outdated};
@@ -173,5 +176,61 @@ impl Backend for StoreTransaction<'_, '_> {
 
     fn release_epochs(&mut self, removal: &Removal) -> Result<()> {
         deleting::release_epochs(self, removal)
+    }
+
+    /// Finding out would cost as much as looking for work.
+    fn is_alone(&self) -> Result<bool> {
+        Ok(false)
+    }
+
+    fn unsearched_streams(&self) -> Result<Vec<String>> {
+        let is_searched = self.stored_number(meta_keys::FORGETS_SINCE)?.is_some();
+        Ok(self.state.definitions.streams.keys().filter(|_| !is_searched).cloned().collect())
+    }
+
+    /// The first call searches all streams.
+    fn search_for_orders(&mut self, _: &str) -> Result<()> {
+        if self.stored_number(meta_keys::FORGETS_SINCE)?.is_some() { Ok(()) } else { forget::arrival::search(self) }
+    }
+
+    fn streams_with_open_orders(&self) -> Result<Vec<String>> {
+        self.state.forgetting.iter().filter_map(|stream| self.stored_stream(*stream).transpose()).collect()
+    }
+
+    /// An event is hidden in the commit that stores it or its order.
+    fn hide_pending(&mut self, _: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn change_stream<T>(&mut self, _: StreamId, change: impl FnOnce(&mut Self, u64) -> Result<T>) -> Result<T> {
+        change(self, now_ms())
+    }
+
+    /// No view refuses a shortened event.
+    fn pending_orders(_: &Self, _: StreamId) -> Result<BTreeSet<Uuid>> {
+        Ok(BTreeSet::new())
+    }
+
+    /// Only the rows of tracked tables need such notes.
+    fn drop_order_notes(_: &Self, _: StreamId) -> Result<()> {
+        Ok(())
+    }
+
+    fn catching_up_until_ms(&self) -> Result<u64> {
+        Ok(self.stored_number(meta_keys::FORGETS_SINCE)?.unwrap_or_else(now_ms) + DAY_MS)
+    }
+
+    /// Parts are deleted in the commit that changes their record.
+    fn delete_unlisted_parts(&mut self) -> Result<()> {
+        Ok(())
+    }
+
+    fn unfinished_transfers(&self) -> Result<Vec<(String, Transfers)>> {
+        transfers::all(self.tables)
+    }
+
+    fn change_transfers(&mut self, peer: &str, change: transfer::Change) -> Result<()> {
+        self.change();
+        transfers::change(self.tables, peer, change, now_ms())
     }
 }

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::store::definitions::Definitions;
 use crate::store::epochs;
-use crate::store::forget::upkeep;
+use crate::store::forget::arrival;
 use crate::store::meta_keys;
 use crate::store::reader::{Reader, WriteTables, head_bytes};
 use crate::store::tables::*;
@@ -238,7 +238,7 @@ impl<'w, 't> StoreTransaction<'w, 't> {
         for (stream, events) in by_stream {
             view::maintain(self, stream, &events, whose)?;
             if !whose.are_fresh() {
-                upkeep::stored(self, stream, &events.iter().map(|(_, event)| *event).collect::<Vec<_>>())?;
+                arrival::stored(self, stream, &events.iter().map(|(_, event)| *event).collect::<Vec<_>>())?;
             }
         }
         view::rebuild_outdated(self)?;

@@ -21,6 +21,8 @@ const PACE: Pace = Pace {
     rest_after_deleting: 1,
     // After a storage failure, each attempt opens the file again and ends the run.
     pause_after_failure: Timer::PAUSE_MAX,
+    // Most processes end sooner than any wait would. The store counts from its creation instead.
+    catching_up: Duration::ZERO,
 };
 
 impl Thread {
@@ -72,11 +74,13 @@ impl Thread {
         if has_news {
             timers.duties.wake_all();
         }
-        let pause = if has_news { pass.revoke_and_forget() } else { Duration::MAX };
+        if has_news {
+            pass.revoke();
+        }
         let Ok(()) = run(&mut timers.duties, &mut pass);
         if has_news {
             pass.do_chores();
-            let pause = pause.min(pass.thread.walks.pause());
+            let pause = pass.thread.walks.pause();
             timers.chores.set(
                 timers.started.elapsed(),
                 Timer::rest_after(begun.elapsed()),
@@ -130,17 +134,6 @@ impl Pass<'_> {
         while self.thread.state.definitions.has_revocations
             && self.chore("follow revocations", crate::store::keys::run_due) == Some(true)
         {}
-    }
-
-    fn revoke_and_forget(&mut self) -> Duration {
-        self.revoke();
-        loop {
-            match self.chore("carry out orders to forget", crate::store::forget::upkeep::run_due) {
-                Some(Some(next_ms)) if next_ms <= now_ms() => {}
-                Some(Some(next_ms)) => return Duration::from_millis(next_ms.saturating_sub(now_ms())),
-                _ => return Duration::MAX,
-            }
-        }
     }
 
     fn do_chores(&mut self) {

@@ -25,7 +25,7 @@ use crate::random::Random;
 use crate::site::Site;
 use crate::{Counts, Failure};
 use oracle::Oracle;
-pub(crate) use site::{Forgetting, STREAM};
+pub(crate) use site::{Forgetting, STREAM, STREAM_NAME};
 
 /// Lengths of runs. Most are short, since the cost of a step grows with the number of orders.
 const STEPS: [usize; 6] = [16, 20, 24, 28, 32, 50];

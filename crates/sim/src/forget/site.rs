@@ -1,20 +1,19 @@
-//! A site, which calls core as a database does: after it has stored events, and for upkeep.
+//! A site, which hides events as a database does when it stores them, and runs the upkeep that ships.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use gundb_core::apply::{Verdict, Wait};
-use gundb_core::forget::{
-    self, DAY_MS, FORGET_AFTER_MS, LogMut, Order, Progress, Record, Request, UpkeepInput, is_order,
-};
-use gundb_core::members::{KnownSites, Members, Readers};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::forget::{self, DAY_MS, LogMut, Order, Progress, Record, Request, is_order};
+use gundb_core::members::{ACKNOWLEDGED, KnownSites, Members};
 use gundb_core::sync::message::Accept;
 use gundb_core::{Dot, Event, Run, SiteId, StreamId};
 use gundb_replication::memory::MemoryStore;
 use gundb_replication::session::receiver::Delivery;
 use gundb_replication::{Identity, Origin, StoreError};
+use gundb_site::{Backend, Duty, Host, Outcome, Pace, Step, Upkeep};
 use uuid::Uuid;
 
 use super::{Mutation, RESTS};
@@ -22,11 +21,17 @@ use crate::Failure;
 use crate::random::Random;
 use crate::site::{Release, Site};
 
-const STREAM_NAME: &str = "patients";
+pub const STREAM_NAME: &str = "patients";
 pub static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(STREAM_NAME));
 const SKEW_MS_MAX: u64 = 20_000;
-/// Calls of `run_due` within which all that is due must be done.
-const CALLS_MAX: usize = 300;
+/// Rounds within which all that is due must be done.
+const ROUNDS_MAX: usize = 300;
+const PACE: Pace = Pace {
+    events_at_once: 1_000,
+    rest_after_deleting: 0,
+    pause_after_failure: Duration::ZERO,
+    catching_up: Duration::ZERO,
+};
 
 /// The state of a site that only forgetting reads.
 #[derive(Clone, Default)]
@@ -47,14 +52,13 @@ pub struct Forgetting {
     pub open: Option<(u64, Vec<Event>)>,
     /// Time of the next upkeep.
     pub wakes_ms: Option<u64>,
-    /// Time from which the orders need upkeep.
-    pub orders_due_ms: Option<u64>,
     /// True if the stream or its originals have changed since they were checked.
     pub has_changed: bool,
     /// True if the site speaks protocol 1, and passes over orders.
     pub is_old: bool,
     pub shortens_without_order: bool,
-    pub is_in_upkeep: bool,
+    /// True while the faults that are planted in the upkeep strike.
+    pub is_in_upkeep: Cell<bool>,
     pub mutation: Option<Mutation>,
     pub history: History,
 }
@@ -103,7 +107,7 @@ impl Site {
     fn note_news(&mut self, stream: StreamId) {
         self.forgetting.wakes_ms = Some(0);
         if stream == *STREAM {
-            (self.forgetting.orders_due_ms, self.forgetting.has_changed) = (Some(0), true);
+            self.forgetting.has_changed = true;
         }
     }
 
@@ -180,51 +184,61 @@ impl Site {
         self.hide(*STREAM, &ids).map(|()| filled)
     }
 
-    /// Does all that is due. `id` is for an acknowledgement.
-    pub fn upkeep(&mut self, roll: &KnownSites, id: Uuid) -> Result<(Members, Vec<Request>), Failure> {
-        let now_ms = self.now_ms;
-        let open_since_ms =
-            self.forgetting.open.as_ref().map(|open| open.0).filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
-        let situation =
-            UpkeepInput { now_ms, forget_after_ms: FORGET_AFTER_MS, open_since_ms, ..UpkeepInput::default() };
-        self.forgetting.is_in_upkeep = true;
-        let members = loop {
-            if self.forgetting.orders_due_ms.is_some_and(|at_ms| at_ms <= now_ms) {
-                self.forgetting.orders_due_ms = self.run_due(&situation)?;
+    /// Does all that is due. Returns the members and the requests as the site has seen them before it acknowledged.
+    pub fn upkeep(&mut self, roll: &KnownSites, id_namespace: Uuid) -> Result<(Members, Vec<Request>), Failure> {
+        self.known.clone_from(roll);
+        self.forgetting.id_namespace = id_namespace;
+        let written = self.forgetting.written.len();
+        let mut worker = Worker { site: self, seen: None };
+        for _ in 0..ROUNDS_MAX {
+            let pause = Upkeep::new(PACE).run(Duty::Orders, &mut worker)?;
+            if let Some(seen) = worker.seen.take().filter(|_| pause != Some(Duration::ZERO)) {
+                let has_acknowledged = self.forgetting.written[written..].iter().any(|one| one.kind == ACKNOWLEDGED);
+                let pause = if has_acknowledged { Some(Duration::ZERO) } else { pause };
+                self.forgetting.wakes_ms = pause.map(|pause| self.now_ms + pause.as_millis() as u64);
+                return Ok(seen);
             }
-            let members = Members::read(self, roll.clone())?;
-            match members.unanswered().first() {
-                Some(unanswered) => unanswered.answer(self, now_ms)?,
-                None => break members,
-            }
-        };
-        let requests = members.requests(self, &Readers::default())?;
-        self.forgetting.is_in_upkeep = false;
-        for (number, recall) in members.recalls_due(self, &requests)?.iter().enumerate() {
-            self.append(system_stream(), vec![recall.event(Uuid::new_v5(&id, &number.to_be_bytes()))])?;
         }
-        for request in requests.iter().filter(|request| members.are_done_with_key(request)) {
-            forget::drop_keys(self, request)?;
-        }
-        let statement = members.statement(&requests);
-        let run = self.store.contents().identity.run;
-        let due = members.due(self, &statement, Some(run), &situation)?;
-        let due_ms = due.orders_ms.into_iter().chain(due.events_ms).min();
-        self.forgetting.wakes_ms = self.forgetting.orders_due_ms.into_iter().chain(due_ms).min();
-        if due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
-            self.append(system_stream(), vec![statement.event(self.id, id)])?;
-        }
-        Ok((members, requests))
+        Err(Failure::new(RESTS, format!("{} is not done after {ROUNDS_MAX} rounds", self.id)))
     }
 
-    fn run_due(&mut self, situation: &UpkeepInput) -> Result<Option<u64>, Failure> {
-        for _ in 0..CALLS_MAX {
-            let next_ms = forget::run_due(self, *STREAM, situation)?;
-            if next_ms.is_none_or(|next_ms| next_ms > situation.now_ms) {
-                return Ok(next_ms);
-            }
+    /// Reads with the faults that are planted in the upkeep.
+    pub(crate) fn as_upkeep<T>(&self, read: impl FnOnce() -> T) -> T {
+        let before = self.forgetting.is_in_upkeep.replace(true);
+        let value = read();
+        self.forgetting.is_in_upkeep.set(before);
+        value
+    }
+}
+
+/// A site as the host of its duties. Steps take no time, and a failure ends the run.
+struct Worker<'a> {
+    site: &'a mut Site,
+    seen: Option<(Members, Vec<Request>)>,
+}
+
+impl Host for Worker<'_> {
+    type Error = Failure;
+
+    fn uptime(&self) -> Duration {
+        Duration::from_millis(self.site.now_ms)
+    }
+
+    fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Failure> {
+        let is_acknowledging = matches!(step, Step::Acknowledge { .. });
+        if is_acknowledging {
+            let members = <Site as Backend>::members(self.site)?;
+            let requests = <Site as Backend>::requests(self.site, &members)?;
+            self.seen = Some((members, requests));
         }
-        Err(Failure::new(RESTS, format!("{} is not done after {CALLS_MAX} calls", self.id)))
+        self.site.forgetting.is_in_upkeep.set(!is_acknowledging);
+        let outcome = step.run(self.site);
+        self.site.forgetting.is_in_upkeep.set(false);
+        outcome.map(Some)
+    }
+
+    fn cut(&mut self, _: &[String]) -> Result<Duration, Failure> {
+        Ok(Duration::MAX)
     }
 }
 

@@ -7,6 +7,7 @@ use gundb_core::forget::{FORGET_AFTER_MS, NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Readers, Statement};
 use gundb_core::retention::Removal;
 use gundb_core::sync::filter::{Filter, system_stream};
+use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::signatures::{SignedLog, Writes};
@@ -19,6 +20,7 @@ use uuid::Uuid;
 use super::Site;
 use crate::Failure;
 use crate::forget::Mutation;
+use crate::forget::STREAM_NAME;
 use crate::random::Random;
 
 impl Backend for Site {
@@ -38,11 +40,11 @@ impl Backend for Site {
     }
 
     fn members(log: &Site) -> Result<Members, Failure> {
-        Members::read(log, log.known.clone())
+        log.as_upkeep(|| Members::read(log, log.known.clone()))
     }
 
     fn requests(log: &Site, members: &Members) -> Result<Vec<Request>, Failure> {
-        members.requests(log, &Readers::default())
+        log.as_upkeep(|| members.requests(log, &Readers::default()))
     }
 
     fn stored_stream(&self, stream: StreamId) -> Result<Option<String>, Failure> {
@@ -172,6 +174,63 @@ impl Backend for Site {
 
     /// The checks read the contexts of dropped events.
     fn release_epochs(&mut self, _: &Removal) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn is_alone(&self) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// A site learns of the orders that it has stored when it is updated.
+    fn unsearched_streams(&self) -> Result<Vec<String>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn search_for_orders(&mut self, _: &str) -> Result<(), Failure> {
+        self.absorb().map(drop)
+    }
+
+    fn streams_with_open_orders(&self) -> Result<Vec<String>, Failure> {
+        let is_open = self.forgetting.records.values().any(|record| record.is_open());
+        Ok(Vec::from_iter(is_open.then(|| STREAM_NAME.to_owned())))
+    }
+
+    fn hide_pending(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn change_stream<T>(
+        &mut self,
+        _: StreamId,
+        change: impl FnOnce(&mut Site, u64) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let now_ms = Backend::now_ms(self);
+        change(self, now_ms)
+    }
+
+    fn pending_orders(_: &Site, _: StreamId) -> Result<BTreeSet<Uuid>, Failure> {
+        Ok(BTreeSet::new())
+    }
+
+    fn drop_order_notes(_: &Site, _: StreamId) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn catching_up_until_ms(&self) -> Result<u64, Failure> {
+        Ok(0)
+    }
+
+    fn delete_unlisted_parts(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// The sites that carry out orders resume no transfers.
+    fn unfinished_transfers(&self) -> Result<Vec<(String, Transfers)>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn change_transfers(&mut self, peer: &str, change: transfer::Change) -> Result<(), Failure> {
+        gundb_replication::Store::note_transfer(self, peer, change).expect("memory");
         Ok(())
     }
 }

@@ -54,7 +54,7 @@ impl Log for Site {
     }
 
     fn event(&self, dot: &Dot) -> Result<Option<Event>, Failure> {
-        let is_blind = self.forgetting.is_in_upkeep && self.has(Mutation::RestoreUnnoticed);
+        let is_blind = self.forgetting.is_in_upkeep.get() && self.has(Mutation::RestoreUnnoticed);
         Ok(self.store.contents().events.get(dot).filter(|_| !is_blind).cloned())
     }
 
@@ -63,7 +63,8 @@ impl Log for Site {
     }
 
     fn events_of_key(&self, stream: StreamId, key: &str, count_max: usize) -> Result<Vec<Event>, Failure> {
-        let is_blind = self.forgetting.is_in_upkeep && stream == *STREAM && self.has(Mutation::LateEventsNotNamed);
+        let is_blind =
+            self.forgetting.is_in_upkeep.get() && stream == *STREAM && self.has(Mutation::LateEventsNotNamed);
         let contents = self.store.contents();
         let has_key = |event: &&Event| event.dot.stream == stream && event.key.as_deref() == Some(key) && !is_blind;
         let mut events: Vec<&Event> = contents.events.values().filter(has_key).collect();
@@ -80,7 +81,8 @@ impl Log for Site {
     }
 
     fn names(&self, _: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Failure> {
-        let count = if self.has(Mutation::LastOrderCounts) && !self.forgetting.is_in_upkeep { 1 } else { usize::MAX };
+        let count =
+            if self.has(Mutation::LastOrderCounts) && !self.forgetting.is_in_upkeep.get() { 1 } else { usize::MAX };
         let named = ids.iter().filter_map(|id| self.forgetting.names.get_key_value(id));
         Ok(named.flat_map(|(id, orders)| orders.iter().rev().take(count).map(|order| (*id, *order))).collect())
     }

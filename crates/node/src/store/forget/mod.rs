@@ -5,10 +5,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `log` | the store, as core reads and changes it |
-//! | `upkeep` | work that follows from stored events, and from time |
+//! | `arrival` | hiding of events as they and their orders are stored |
 
+pub(super) mod arrival;
 mod log;
-pub(super) mod upkeep;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -134,7 +134,7 @@ impl ReadLog {
 fn acknowledge(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
     let members = log::members(writing)?;
     let statement = members.statement(&log::requests(writing, &members)?);
-    writing.append(system_stream(), vec![statement.event(writing.state.site, uuid_v7(now_ms())?)])
+    gundb_site::Backend::acknowledge(writing, &statement)
 }
 
 /// Returns the requests to which the owner's word about an id applies.
