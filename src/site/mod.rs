@@ -139,6 +139,10 @@ impl Backend for Site {
         keyring::apply(changes)
     }
 
+    fn review_sessions(&mut self) -> Result<()> {
+        shared::database().map(|mine| mine.peers_changed())
+    }
+
     fn end_run(&mut self) -> Result<()> {
         deleting::end_run()
     }

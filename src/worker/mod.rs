@@ -16,7 +16,6 @@
 //! | `views` | shared views, and rebuilds for upcasts of other sites |
 //! | `upkeep` | the duties that all sites share: revocations, orders to forget, acknowledgements, retention |
 //! | `cuts` | cuts of the histories of tracked tables |
-//! | `revocations` | revocations, and the reverts that follow from them |
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
@@ -47,7 +46,6 @@ mod notices;
 mod peers;
 mod probes;
 mod reviews;
-mod revocations;
 mod self_check;
 mod store;
 mod tables;
@@ -172,7 +170,6 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut peers, mut notices, mut deferred) = (Peers::default(), Notices::default(), Deferred::new(Instant::now()));
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut upkeep = upkeep::Upkeep::new(Instant::now());
-    let mut revocations = revocations::Revocations::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
     let mut probes = probes::Probes::default();
     let mut callers = callers::Callers::new(Instant::now());
@@ -212,7 +209,6 @@ fn work(mine: &Database) -> Result<bool> {
             key_blocks.news(now, &streams);
             waiting_tables.news(now, &streams);
             upkeep.news(&streams);
-            revocations.news(now, &streams);
             deferred.news(mine, now, streams.iter().any(|name| name == SYSTEM_STREAM));
         }
         deferred.run_due(mine)?;
@@ -220,7 +216,6 @@ fn work(mine: &Database) -> Result<bool> {
         let keys_in = key_blocks.run_due(mine.peers_generation())?;
         upkeep.run_due(mine)?;
         let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?);
-        let revocations_in = revocations.run_due(mine)?;
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let callers_in = callers.run_due(mine, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;
@@ -229,7 +224,7 @@ fn work(mine: &Database) -> Result<bool> {
         let tell = mine.is_called().then(|| tell_at.saturating_duration_since(now));
         has_waited = tell.is_some();
         let figures = event_loop::report_figures()?;
-        let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in(), revocations_in];
+        let own = [more.then_some(Duration::ZERO), tell, deferred.wakes_in(now), notices.wakes_in()];
         let wakes =
             own.into_iter().chain([peers.wakes_in(now), figures, keys_in, Some(upkeep.wakes_in(now)), Some(tidy_in)]);
         if !event_loop::wait(wakes.chain([tables_in, callers_in, Some(probes_in)]).flatten().min(), peers.descriptor())?

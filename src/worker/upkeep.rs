@@ -4,6 +4,7 @@
 
 use crate::catalog;
 use crate::error::{Failure, Result};
+use crate::replication::keyring;
 use crate::settings;
 use crate::site::Site;
 use crate::state::deferred::DeferredWork;
@@ -47,6 +48,9 @@ impl Upkeep {
 
     /// Does the work that is due.
     pub fn run_due(&mut self, mine: &shared::Database) -> Result<()> {
+        for (site, key) in mine.take_refused_keys().into_iter() {
+            chore("note a refused key", || keyring::decide(|keys| gundb_trust::refused_key(keys, site, key)))?;
+        }
         let forget_after_ms = settings::forget_after_ms();
         let is_changed = core::mem::replace(&mut self.forget_after_ms, forget_after_ms) != forget_after_ms;
         if is_changed || mine.deferred(DeferredWork::Orders).may_exist() {
@@ -87,6 +91,7 @@ fn is_ready_for(duty: Duty) -> Result<bool> {
         return Ok(false);
     }
     Ok(match duty {
+        Duty::Revocations | Duty::LateEvents => catalog::keeps_keys()?,
         Duty::Orders => catalog::forgets()? && !catalog::is_being_restored()?,
         Duty::Retention | Duty::Deletion => catalog::retains()? && !catalog::is_being_restored()?,
     })

@@ -75,6 +75,8 @@ pub trait Backend {
     fn acknowledge(&mut self, statement: &Statement) -> Result<(), Self::Error>;
     /// Makes changes that `gundb-trust` has asked for.
     fn change_keys(&mut self, changes: Vec<Change>) -> Result<(), Self::Error>;
+    /// Makes open sessions ask again whether they may go on, at once and whether or not the transaction commits.
+    fn review_sessions(&mut self) -> Result<(), Self::Error>;
     /// Ends the run, once no transaction appends.
     fn end_run(&mut self) -> Result<(), Self::Error>;
 

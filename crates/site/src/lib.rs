@@ -10,6 +10,7 @@
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
+//! | [`revocations`] | telling of revocations, and reverting late events |
 //! | `step` | the procedures that a site runs by itself, one transaction each |
 //! | `upkeep` | the duties, which order these steps |
 //! | `timer` | the time of a duty |
@@ -21,6 +22,7 @@ mod backend;
 pub mod dropping;
 pub mod orders;
 pub mod retention;
+pub mod revocations;
 mod step;
 mod timer;
 mod upkeep;

@@ -3,11 +3,13 @@
 use std::fmt;
 
 use gundb_core::forget::{Unanswered, UpkeepInput};
+use gundb_trust::Change;
 
 use crate::Backend;
 use crate::dropping::{self, Deleted};
 use crate::orders::{self, Acknowledged, Terms, Work};
 use crate::retention::{self, Review};
+use crate::revocations::{self, Revocations};
 
 /// Pause while a stream's views wait for a cut. The last events that it needs may come without a definition.
 const AWAITED_CUT_MS: u64 = 1_000;
@@ -15,6 +17,10 @@ const AWAITED_CUT_MS: u64 = 1_000;
 /// A kind of work with a timer of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Duty {
+    /// Telling sessions and other sites of revocations.
+    Revocations,
+    /// Reverting the late events of the sites that this one has revoked.
+    LateEvents,
     /// Orders to forget, recalls, and acknowledgements.
     Orders,
     /// Acknowledgements for the retention of other sites, cuts, and the windows of views.
@@ -25,13 +31,19 @@ pub enum Duty {
 
 impl Duty {
     /// All duties, in the order in which they run.
-    pub const ALL: &[Duty] = &[Duty::Orders, Duty::Retention, Duty::Deletion];
+    pub const ALL: &[Duty] = &[Duty::Revocations, Duty::LateEvents, Duty::Orders, Duty::Retention, Duty::Deletion];
 }
 
 /// The work of one transaction. Its text says what it does, in words that can follow "cannot".
 #[derive(Clone)]
 #[allow(missing_docs, reason = "each field is the procedure's argument of that name")]
 pub enum Step {
+    /// [`revocations::read`]
+    ReadRevocations { known: usize },
+    /// [`revocations::review`]
+    ReviewLateEvents,
+    /// One group of the changes that this review has returned.
+    RevertLateEvents { changes: Vec<Change> },
     /// [`orders::find_work`]
     FindOrders,
     /// [`orders::end_leftover_transfers`]
@@ -61,6 +73,8 @@ pub enum Step {
 pub enum Outcome {
     /// The step is due again after so many milliseconds; 0 if work is left, and None if only news makes it due.
     Pause(Option<u64>),
+    Revocations(Revocations),
+    LateEvents(Vec<Vec<Change>>),
     Orders(Option<Work>),
     Recalls(Vec<Unanswered>),
     Retention(Option<Review>),
@@ -73,6 +87,9 @@ impl Step {
         let done = |()| Outcome::Pause(None);
         let goes_on = |()| Outcome::Pause(Some(0));
         match self {
+            Step::ReadRevocations { known } => revocations::read(site, *known).map(Outcome::Revocations),
+            Step::ReviewLateEvents => revocations::review(site).map(Outcome::LateEvents),
+            Step::RevertLateEvents { changes } => site.change_keys(changes.clone()).map(goes_on),
             Step::FindOrders => orders::find_work(site).map(Outcome::Orders),
             Step::EndLeftoverTransfers => orders::end_leftover_transfers(site).map(done),
             Step::SearchForOrders { stream } => site.search_for_orders(stream).map(goes_on),
@@ -98,6 +115,8 @@ impl Step {
     /// Returns the duty that the step belongs to.
     pub fn duty(&self) -> Duty {
         match self {
+            Step::ReadRevocations { .. } => Duty::Revocations,
+            Step::ReviewLateEvents | Step::RevertLateEvents { .. } => Duty::LateEvents,
             Step::FindOrders
             | Step::EndLeftoverTransfers
             | Step::SearchForOrders { .. }
@@ -114,6 +133,9 @@ impl Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Step::ReadRevocations { .. } => f.write_str("read revocations"),
+            Step::ReviewLateEvents => f.write_str("review the events of revoked sites"),
+            Step::RevertLateEvents { .. } => f.write_str("revert the events of a revoked site"),
             Step::FindOrders => f.write_str("look for orders to forget"),
             Step::EndLeftoverTransfers => f.write_str("end leftover transfers"),
             Step::SearchForOrders { stream } => write!(f, "search stream \"{stream}\""),

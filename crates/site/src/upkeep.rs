@@ -10,10 +10,15 @@ use gundb_core::sync::filter::SYSTEM_STREAM;
 
 use crate::dropping::Deleted;
 use crate::orders::{NOT_YET_MS, Terms, Work};
+use crate::revocations::Revocations;
 use crate::{Duty, Outcome, Step, Timer};
 
 /// Pause of a duty that only news makes due.
 const IDLE: Duration = Duration::MAX;
+/// Pause of revocations after a failure, and while the site cannot append. Also their longest rest.
+const REVOCATIONS_RETRY: Duration = Duration::from_secs(3);
+/// Minimum pause between two reviews of late events because of news.
+const LATE_EVENTS_REST_MIN: Duration = Duration::from_millis(200);
 /// Streams that are searched for old orders in one round.
 const SEARCHES_AT_ONCE: usize = 50;
 /// Pause of retention after a failure, and while the site may not drop.
@@ -50,6 +55,7 @@ pub struct Pace {
 pub struct Upkeep {
     pace: Pace,
     timers: BTreeMap<Duty, Timer>,
+    revocations: Revocations,
     /// Streams whose new events an order may cover.
     with_open_orders: Vec<String>,
     /// Streams that may have events to delete, the next one first.
@@ -61,9 +67,11 @@ pub struct Upkeep {
 impl Upkeep {
     /// Returns the upkeep of a host that has just started. All duties are waiting.
     pub fn new(pace: Pace) -> Upkeep {
+        let first = |duty| if duty == Duty::Revocations { Duration::ZERO } else { Timer::PAUSE_MIN };
         Upkeep {
             pace,
-            timers: Duty::ALL.iter().map(|duty| (*duty, Timer::first_at(Timer::PAUSE_MIN))).collect(),
+            timers: Duty::ALL.iter().map(|duty| (*duty, Timer::first_at(first(*duty)))).collect(),
+            revocations: Revocations::default(),
             with_open_orders: Vec::new(),
             deleting: VecDeque::new(),
             rested_if_busy: Duration::ZERO,
@@ -78,10 +86,14 @@ impl Upkeep {
         if streams.iter().any(|name| self.with_open_orders.binary_search(name).is_ok()) {
             self.wake(Duty::Orders);
         }
+        if self.revocations.has_revoked && !streams.is_empty() {
+            self.wake(Duty::LateEvents);
+        }
     }
 
     /// Notes that anything may have changed. The other duties follow from these.
     pub fn wake_all(&mut self) {
+        self.wake(Duty::Revocations);
         self.wake(Duty::Orders);
         self.wake(Duty::Retention);
     }
@@ -126,6 +138,8 @@ impl Upkeep {
     pub fn run<H: Host>(&mut self, duty: Duty, host: &mut H) -> Result<Option<Duration>, H::Error> {
         let begun = host.uptime();
         let pause = match duty {
+            Duty::Revocations => self.read_revocations(host)?,
+            Duty::LateEvents => self.revert_late_events(host)?,
             Duty::Orders => self.carry_out_orders(host)?,
             Duty::Retention => self.move_windows(host)?,
             Duty::Deletion => self.delete(host)?,
@@ -133,6 +147,10 @@ impl Upkeep {
         let now = host.uptime();
         let took = now.saturating_sub(begun);
         let rest = match duty {
+            // Sessions must learn of a revocation at once.
+            Duty::Revocations => Duration::ZERO,
+            Duty::LateEvents if pause.is_zero() => Duration::ZERO,
+            Duty::LateEvents => (took * 20).clamp(LATE_EVENTS_REST_MIN, REVOCATIONS_RETRY),
             Duty::Orders if pause.is_zero() => took,
             Duty::Retention if pause.is_zero() => took * 4,
             Duty::Orders | Duty::Retention => Timer::rest_after(took),
@@ -159,6 +177,32 @@ impl Upkeep {
             Some(Outcome::Pause(pause_ms)) => pause_ms.map_or(IDLE, Duration::from_millis),
             _ => self.after_failure(retry),
         }
+    }
+
+    fn read_revocations<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
+        let step = Step::ReadRevocations { known: self.revocations.definitions };
+        let Some(Outcome::Revocations(found)) = host.run(&step)? else {
+            return Ok(self.after_failure(REVOCATIONS_RETRY));
+        };
+        self.revocations = found;
+        if found.has_revoked {
+            *self.timer(Duty::LateEvents) = Timer::first_at(Duration::ZERO);
+        }
+        Ok(if found.is_unfinished { REVOCATIONS_RETRY } else { IDLE })
+    }
+
+    fn revert_late_events<H: Host>(&self, host: &mut H) -> Result<Duration, H::Error> {
+        if !self.revocations.has_revoked {
+            return Ok(IDLE);
+        }
+        let Some(Outcome::LateEvents(groups)) = host.run(&Step::ReviewLateEvents)? else {
+            return Ok(self.after_failure(REVOCATIONS_RETRY));
+        };
+        let mut pause = IDLE;
+        for changes in groups {
+            pause = pause.min(self.pause(host.run(&Step::RevertLateEvents { changes })?, REVOCATIONS_RETRY));
+        }
+        Ok(pause)
     }
 
     fn carry_out_orders<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {

@@ -112,6 +112,11 @@ impl Backend for StoreTransaction<'_, '_> {
         keys::apply(self, changes)
     }
 
+    /// Sessions count the definitions themselves, with each commit.
+    fn review_sessions(&mut self) -> Result<()> {
+        Ok(())
+    }
+
     fn end_run(&mut self) -> Result<()> {
         self.state.run = None;
         self.run().map(drop)

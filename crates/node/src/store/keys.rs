@@ -17,7 +17,7 @@ use gundb_core::retention::refuse_final;
 use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{
-    Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, late, lost, revocation,
+    Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, lost, revocation,
 };
 use uuid::Uuid;
 
@@ -285,15 +285,4 @@ pub(super) fn distrust<L: Log<Error = Error> + Parts>(log: &L, mut records: Vec<
         revocation::distrust(&Keys { log, directory: None }, &mut records)?;
     }
     Ok(records)
-}
-
-/// Tells other sites which revocations count here, and reverts late events. Returns true if more may be due at once.
-pub(super) fn run_due(writing: &mut StoreTransaction<'_, '_>) -> Result<bool> {
-    if !writing.state.definitions.has_revocations {
-        return Ok(false);
-    }
-    let keys = Keys { log: &*writing, directory: None };
-    let changes = [revocation::acknowledge(&keys)?.1, late::review(&keys)?.concat()].concat();
-    let has_changes = !changes.is_empty();
-    apply(writing, changes).map(|()| has_changes)
 }

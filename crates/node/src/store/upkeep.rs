@@ -74,9 +74,6 @@ impl Thread {
         if has_news {
             timers.duties.wake_all();
         }
-        if has_news {
-            pass.revoke();
-        }
         let Ok(()) = run(&mut timers.duties, &mut pass);
         if has_news {
             pass.do_chores();
@@ -128,12 +125,6 @@ impl Pass<'_> {
         call: impl FnMut(&mut StoreTransaction<'_, '_>) -> Result<T> + Send + 'static,
     ) -> Option<T> {
         self.call(task.to_owned(), task.to_owned(), call)
-    }
-
-    fn revoke(&mut self) {
-        while self.thread.state.definitions.has_revocations
-            && self.chore("follow revocations", crate::store::keys::run_due) == Some(true)
-        {}
     }
 
     fn do_chores(&mut self) {

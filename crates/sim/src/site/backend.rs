@@ -104,6 +104,11 @@ impl Backend for Site {
         Ok(())
     }
 
+    /// No session is open during the upkeep.
+    fn review_sessions(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
+
     /// The next run follows from this one. The site's own random numbers would repeat after a restore.
     fn end_run(&mut self) -> Result<(), Failure> {
         let run = &mut self.store.contents().identity.run;
