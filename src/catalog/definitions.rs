@@ -9,6 +9,7 @@ use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::{SiteId, StreamId};
+use gundb_site::definitions::{EventType, EventTypes};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashMap};
 use uuid::Uuid;
@@ -141,12 +142,10 @@ pub struct Definition {
     pub schema: Option<String>,
 }
 
-/// Returns whether a stream is closed, and the newest definition of each type: the highest version, and the last in
-/// total order among equals.
+/// Returns whether a stream is closed, and the definition of each type that is in force.
 fn newest(stream: &str) -> Result<(bool, HashMap<String, Definition>)> {
-    let (mut closed, mut types) = (false, HashMap::<String, Definition>::new());
     if stream == SYSTEM_STREAM || system_table()?.is_none() {
-        return Ok((closed, types));
+        return Ok((false, HashMap::new()));
     }
     // Only definitions of trusted sites count. This site's id comes from shared memory, because reading gundb.own_run
     // while others write to it fails at SERIALIZABLE.
@@ -157,35 +156,24 @@ fn newest(stream: &str) -> Result<(bool, HashMap<String, Definition>)> {
         "AND $2 IS NOT NULL"
     };
     let statement = format!(
-        "SELECT type, data->'closed' = 'true', data->>'type',
-                CASE WHEN data->>'version' ~ '^[0-9]{{1,9}}$' THEN (data->>'version')::integer END,
-                nullif(data->'schema', 'null')::text
+        "SELECT type, data::text
            FROM gundb.definition WHERE key = $1 AND type IN ('StreamDeclared', 'EventDefined') {counts}
           ORDER BY hlc, site, lane, seq"
     );
+    let mut types = EventTypes::default();
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(&statement, &[arg::text(stream), arg::uuid(own.0.as_bytes())], Mode::Read, 0)?;
-                for row in rows.iter() {
-                    match row.text(1).as_deref() {
-                        // Declaring a closed stream again, for example after dropping it, does not open it.
-                        Some("StreamDeclared") => closed |= row.bool(2) == Some(true),
-                        _ => {
-                            let (Some(kind), Some(version)) = (row.text(3), row.int4(4)) else {
-                                continue;
-                            };
-                            if types.get(&kind).is_none_or(|known| known.version <= version) {
-                                types.insert(kind, Definition { version, schema: row.text(5) });
-                            }
-                        }
-                    }
-                }
+                rows.iter()
+                    .filter_map(|row| row.text(1).zip(row.text(2)))
+                    .for_each(|(kind, data)| types.take(&kind, &data));
                 Ok(())
             })
         })
     })?;
-    Ok((closed, types))
+    let definition = |EventType { version, schema, .. }| Definition { version: version.cast_signed(), schema };
+    Ok((types.is_closed, types.defined.into_iter().map(|(name, defined)| (name, definition(defined))).collect()))
 }
 
 /// Returns the event types of a stream if it accepts no others.

@@ -7,6 +7,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `backend` | the interface of a site's storage |
+//! | [`definitions`] | the event types of a stream that are in force |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
@@ -19,6 +20,7 @@
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing))]
 
 mod backend;
+pub mod definitions;
 pub mod dropping;
 pub mod orders;
 pub mod retention;

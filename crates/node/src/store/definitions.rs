@@ -1,9 +1,7 @@
 //! Streams, event types with their schemas, and names of sites, as defined by the events of the system stream.
 //!
-//! Invariant: the rules are those of PostgreSQL sites (`src/catalog/definitions.rs`). The highest version of a type
-//! counts, then the last one in total order. A stream stays closed once it was declared closed. Only definitions by
-//! this site and by trusted peers count. One difference: a stream is kept here whoever declared it, since it is not a
-//! table whose name could clash.
+//! Invariant: only definitions by this site and by trusted peers count, by the rules of [`gundb_site::definitions`].
+//! But a stream is kept here whoever declared it, since it is not a table whose name could clash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
@@ -17,13 +15,15 @@ use gundb_core::tracked::{Layout, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
 use gundb_core::view::shared::{SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
+use gundb_site::definitions::{EventType, EventTypes};
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::reader::Reader;
 
-pub const EVENT_DEFINED: &str = "EventDefined";
+pub use gundb_site::definitions::EVENT_DEFINED;
+
 pub const SITE_NAMED: &str = "SiteNamed";
 
 #[derive(Debug, Default)]
@@ -110,6 +110,17 @@ impl Definitions {
             definitions.has_retention |= [RETENTION_SET, HISTORY_CLOSED].contains(&event.kind.as_str());
             definitions.trust_events += u64::from(event.kind == RETENTION_SET && event.dot.site == own);
         }
+        let mut types = BTreeMap::<&str, EventTypes>::new();
+        for (_, event) in
+            events.iter().filter(|(counts, one)| *counts && [STREAM_DECLARED, EVENT_DEFINED].contains(&&*one.kind))
+        {
+            types.entry(event.key.as_deref().unwrap_or_default()).or_default().take(&event.kind, &event.data);
+        }
+        for (name, stream) in &mut definitions.streams {
+            let EventTypes { is_closed, defined } = types.remove(name.as_str()).unwrap_or_default();
+            stream.closed = is_closed;
+            stream.types = defined.into_iter().map(|(name, defined)| (name, Type::of(defined))).collect();
+        }
         let views = |of_anybody: bool| {
             let views = events.iter().filter(|(counts, event)| (*counts || of_anybody) && event.kind == VIEW_DEFINED);
             SharedViews::of(views.filter_map(|(_, event)| Some((event.key.as_deref()?, &*event.data))))
@@ -133,33 +144,10 @@ impl Definitions {
         let Ok(data) = serde_json::from_str::<Value>(&event.data) else { return };
         let text = |name: &str| data.get(name).and_then(Value::as_str);
         match event.kind.as_str() {
-            STREAM_DECLARED => match self.streams.get_mut(key) {
-                Some(stream) if counts => {
-                    stream.closed |= data.get("closed").and_then(Value::as_bool).unwrap_or(false);
-                }
-                Some(_) => {}
-                None => {
-                    let Some(name) = StreamName::declared_by(event) else { return };
-                    self.known.insert(name.id(), name.as_str().to_owned());
-                    self.missing.insert(name.as_str().to_owned());
-                }
-            },
-            EVENT_DEFINED if counts => {
-                let version =
-                    data.get("version").and_then(Value::as_u64).and_then(|version| u32::try_from(version).ok());
-                let (Some(kind), Some(version)) = (text("type"), version) else { return };
-                let Some(stream) = self.streams.get_mut(key) else { return };
-                let schema = data.get("schema").filter(|schema| !schema.is_null()).map(Value::to_string);
-                if let Some(known) = stream.types.get_mut(kind).filter(|known| known.version > version) {
-                    known.earlier.push(schema);
-                    return;
-                }
-                let mut earlier = Vec::new();
-                if let Some(known) = stream.types.remove(kind) {
-                    earlier = known.earlier;
-                    earlier.push(known.schema);
-                }
-                stream.types.insert(kind.to_owned(), Type { version, schema, earlier, compiled: OnceLock::new() });
+            STREAM_DECLARED if !self.streams.contains_key(key) => {
+                let Some(name) = StreamName::declared_by(event) else { return };
+                self.known.insert(name.id(), name.as_str().to_owned());
+                self.missing.insert(name.as_str().to_owned());
             }
             TABLE_TRACKED => {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {
@@ -258,6 +246,10 @@ impl Stream {
 }
 
 impl Type {
+    fn of(EventType { version, schema, earlier }: EventType) -> Type {
+        Type { version, schema, earlier, compiled: OnceLock::new() }
+    }
+
     fn compiled(&self, kind: &str) -> Result<Option<&Mutex<Schema>>> {
         let Some(text) = &self.schema else { return Ok(None) };
         let compile = || {
