@@ -4,7 +4,7 @@
 //! The rows are read and inserted as the caller, so privileges, row security and the user's triggers are those of a
 //! plain SELECT and INSERT.
 
-use crate::error::{Error, Result, internal, state};
+use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::{causality, run};
 use crate::pg::call::ret;
 use crate::pg::datum;
@@ -16,10 +16,12 @@ use crate::state::transaction;
 use crate::tracking::undo;
 use crate::view::reverts::Reverts;
 use crate::{catalog, sql_function};
-use gundb_core::fold::{REVERTED, revert_id};
+use gundb_core::fold::REVERTED;
+use gundb_core::forget::FORGOTTEN;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::view::Revert;
 use gundb_core::{Dot, SiteId};
+use gundb_site::revert::{Refusal, Revert as New, Target, plan};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::HashMap;
 use uuid::Uuid;
@@ -93,13 +95,6 @@ fn reverted_by_statement(table: Oid, id: &Uuid) -> Result<Option<Dot>> {
     Ok((is_own && reverts_held(&stream, id, Visibility::Snapshot)?.len() < held.len()).then_some(dot))
 }
 
-/// A revert to append.
-struct New {
-    id: Uuid,
-    reverts: Uuid,
-    key: Option<String>,
-}
-
 /// Reverts events, all of them or none.
 fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     if name == SYSTEM_STREAM {
@@ -110,28 +105,14 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     let Some(stream) = stream::of_table(table)? else { return Err(catalog::undefined_stream(name)?) };
     ids.sort_unstable();
     ids.dedup();
-    let keys = keys_of(&stream, &ids)?;
-    let mut new = Vec::with_capacity(ids.len());
-    for &id in &ids {
-        let Some(key) = keys.get(&id).cloned() else {
-            let why = format!("stream \"{name}\" has no event with id {id}");
-            return Err(Error::new(state::UNDEFINED_OBJECT, why)
-                .hint("Use the column \"id\" of the stream's table. You can only revert events that you may read.")
-                .into());
-        };
-        let held = reverts_held(&stream, &id, Visibility::Latest)?;
-        let last = held.last().map_or(id, |revert| revert.id);
-        if held.len() % 2 == 1 {
-            return Err(Error::new(state::WRONG_STATE, format!("the event with id {id} is already reverted"))
-                .hint(format!("To bring it back, revert the revert: SELECT gundb.revert('{name}', '{{{last}}}');"))
-                .into());
-        }
-        new.push(New { id: revert_id(&last), reverts: last, key });
-    }
+    let targets = targets_of(&stream, &ids)?;
+    let find = |id: &Uuid| {
+        let Some(target) = targets.get(id) else { return Ok(None) };
+        let reverts = reverts_held(&stream, id, Visibility::Latest)?.iter().map(|revert| revert.id).collect();
+        Ok(Some(Target { reverts, ..target.clone() }))
+    };
+    let new = plan(name, &ids, find, |why| refusal(name, why))?;
     undo::refuse_final(name, &ids)?;
-    // An event and its last revert, if both are given, lead to the same new revert.
-    new.sort_by_key(|new| new.id);
-    new.dedup_by_key(|new| new.id);
     let appended = undo::reverting(&stream, || insert(&stream, &new))?;
     if appended.len() < new.len() {
         return Err(Error::new(b"40001", "a concurrent transaction has reverted some of the events")
@@ -142,22 +123,40 @@ fn revert(name: &str, table: Oid, mut ids: Vec<Uuid>) -> Result<Vec<Appended>> {
     Ok(appended)
 }
 
-/// Returns the keys of the events with these ids that the caller may read. If several have one id, the first counts.
-fn keys_of(stream: &Stream, ids: &[Uuid]) -> Result<HashMap<Uuid, Option<String>>> {
+fn refusal(stream: &str, why: Refusal) -> Failure {
+    let (sqlstate, hint) = match &why {
+        Refusal::NoEvent { .. } => (
+            state::UNDEFINED_OBJECT,
+            "Use the column \"id\" of the stream's table. You can only revert events that you may read.".to_owned(),
+        ),
+        Refusal::Order => (
+            state::WRONG_STATE,
+            "Until the content is destroyed, gundb.restore_forgotten() appends it anew.".to_owned(),
+        ),
+        Refusal::Reverted { last, .. } => (
+            state::WRONG_STATE,
+            format!("To bring it back, revert the revert: SELECT gundb.revert('{stream}', '{{{last}}}');"),
+        ),
+    };
+    Error::new(sqlstate, why.to_string()).hint(hint).into()
+}
+
+/// Returns the events with these ids that the caller may read, without their reverts.
+fn targets_of(stream: &Stream, ids: &[Uuid]) -> Result<HashMap<Uuid, Target>> {
     let statement = format!(
         "SELECT id, key, type FROM ONLY {} WHERE id OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[]::pg_catalog.uuid[])
-          ORDER BY hlc DESC, site DESC, lane DESC, seq DESC",
+          ORDER BY hlc, site, lane, seq",
         stream.label
     );
     let ids = ids.iter().map(Uuid::to_string).collect::<Vec<_>>();
     spi::connect_as_caller(|spi| {
         let rows = spi.run(&statement, &[catalog::text_array_arg(Some(&ids))], Mode::Read, 0)?;
-        if rows.iter().any(|row| row.text(3).as_deref() == Some(gundb_core::forget::FORGOTTEN)) {
-            return Err(Error::new(state::WRONG_STATE, "cannot revert an order to forget")
-                .hint("Until the content is destroyed, gundb.restore_forgotten() appends it anew.")
-                .into());
+        let mut targets = HashMap::new();
+        for (id, row) in rows.iter().filter_map(|row| Some((Uuid::from_bytes(row.uuid(1)?), row))) {
+            let first = || Target { key: row.text(2), is_order: false, reverts: Vec::new() };
+            targets.entry(id).or_insert_with(first).is_order |= row.text(3).as_deref() == Some(FORGOTTEN);
         }
-        Ok(rows.iter().filter_map(|row| Some((Uuid::from_bytes(row.uuid(1)?), row.text(2)))).collect())
+        Ok(targets)
     })
 }
 

@@ -10,7 +10,7 @@
 //!
 //! Unsafe: trigger data and tuples.
 
-use crate::error::{Error, Result, internal, state};
+use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::version::{self, Expectation};
 use crate::log::{duplicate, lane, restore, run};
 use crate::pg::boundary::{self, try_pg};
@@ -31,9 +31,9 @@ use gundb_core::chain::{Header, content_hash};
 use gundb_core::fold::EventPosition;
 use gundb_core::forget::FORGOTTEN;
 use gundb_core::json::Printer;
-use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::schema::{CheckError, STEPS_MAX, Stop};
 use gundb_core::{Chain, Hlc, Lane, Run, SiteId};
+use gundb_site::append::{self, Invalid};
 use pgrx::pg_sys::{self, Datum};
 use serde::Deserialize;
 use std::cell::Cell;
@@ -190,23 +190,13 @@ pub unsafe fn stamp_row(
         refuse_coordinates(nulls)?;
         let kind = required(values, nulls, column::TYPE, stream)?;
         let kind = text_of(kind);
-        if kind.is_empty() || kind.len() > TYPE_BYTES_MAX {
-            return Err(Error::new(
-                state::INVALID_PARAMETER,
-                format!("an event's type must have 1 to {TYPE_BYTES_MAX} bytes, not {}", kind.len()),
-            )
-            .hint("The type is a short name for what happened, such as Shipped. Put everything else into data.")
-            .into());
+        if let Err(why) = append::check_type(kind) {
+            return Err(refusal(state::INVALID_PARAMETER, why));
         }
         let data = bytes_of(required(values, nulls, column::DATA, stream)?);
         let key = (!nulls[column::KEY]).then(|| text_of(values[column::KEY]));
-        if let Some(key) = key.filter(|key| key.len() > KEY_BYTES_MAX) {
-            return Err(Error::new(
-                state::TOO_LARGE,
-                format!("an event's key can have at most {KEY_BYTES_MAX} bytes, not {}", key.len()),
-            )
-            .hint("The key identifies an entity. Use a name, a number or a hash, and put the rest into data.")
-            .into());
+        if let Err(why) = append::check_key(key) {
+            return Err(refusal(state::TOO_LARGE, why));
         }
 
         let writer = Writer::open()?;
@@ -400,6 +390,11 @@ pub fn empty_object() -> Datum {
 
 static EMPTY_OBJECT: EmptyObject = EmptyObject([if cfg!(target_endian = "little") { 8 << 2 } else { 8 }, 0x2000_0000]);
 
+#[cold]
+fn refusal(sqlstate: &[u8; 5], why: Invalid) -> Failure {
+    Error::new(sqlstate, why.to_string()).hint(why.hint()).into()
+}
+
 fn refuse_coordinates(nulls: &[bool]) -> Result<()> {
     const GIVEN_BY_GUNDB: [usize; 8] = [
         column::SITE,
@@ -482,8 +477,7 @@ fn check_type(stream: &Stream, kind: &str, data: &str) -> Result<()> {
         return if is_appending(stream.table) { Ok(()) } else { Err(error().hint("Use gundb.forget().").into()) };
     }
     let Some(definition) = stream.types.get(kind) else {
-        // Reverts and carried rows are allowed wherever events are.
-        if !stream.closed || [gundb_core::fold::REVERTED, gundb_core::tracked::CARRIED].contains(&kind) {
+        if append::accepts_undefined(stream.closed, kind) {
             return Ok(());
         }
         let known = stream.types.keys().map(String::as_str);

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `backend` | the interface of a site's storage |
 //! | [`definitions`] | the event types of a stream that are in force |
+//! | [`append`], [`revert`] | the checks of a new event; the plan of a revert |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
@@ -19,11 +20,13 @@
 #![warn(missing_docs)]
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing))]
 
+pub mod append;
 mod backend;
 pub mod definitions;
 pub mod dropping;
 pub mod orders;
 pub mod retention;
+pub mod revert;
 pub mod revocations;
 mod step;
 mod timer;

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
-use gundb_core::limits::{KEY_BYTES_MAX, TYPE_BYTES_MAX};
 use gundb_core::retention::Hole;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
+use gundb_site::append::{Invalid, check_key, check_type};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -119,9 +119,8 @@ impl Edge {
 impl Ready {
     fn of(new: New) -> Result<Ready> {
         let invalid = |message: String| Err(Error::new(Kind::Invalid, message));
-        if new.kind.is_empty() || new.kind.len() > TYPE_BYTES_MAX {
-            return invalid(format!("an event's type must have 1 to {TYPE_BYTES_MAX} bytes, not {}", new.kind.len()));
-        }
+        let refusal = |why: Invalid| Error::new(Kind::Invalid, why.to_string()).hint(why.hint());
+        check_type(&new.kind).map_err(refusal)?;
         if new.kind == FORGOTTEN {
             let message = format!("cannot append an event of type \"{FORGOTTEN}\"");
             return Err(Error::new(Kind::Invalid, message).hint("Use gundb forget."));
@@ -129,9 +128,7 @@ impl Ready {
         if new.kind == CARRIED {
             return invalid(format!("cannot append an event of type \"{CARRIED}\""));
         }
-        if let Some(key) = new.key.as_ref().filter(|key| key.len() > KEY_BYTES_MAX) {
-            return invalid(format!("an event's key can have at most {KEY_BYTES_MAX} bytes, not {}", key.len()));
-        }
+        check_key(new.key.as_deref()).map_err(refusal)?;
         if [Some(&new.kind), new.key.as_ref()].into_iter().flatten().any(|text| text.contains('\0')) {
             return invalid("an event's type and key cannot contain a zero byte".to_owned());
         }

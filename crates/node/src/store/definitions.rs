@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock};
 
-use gundb_core::fold::REVERTED;
 use gundb_core::retention::{HISTORY_CLOSED, RETENTION_SET};
 use gundb_core::schema::Schema;
 use gundb_core::suggest::similar;
@@ -15,6 +14,7 @@ use gundb_core::tracked::{Layout, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
 use gundb_core::view::shared::{SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
+use gundb_site::append::accepts_undefined;
 use gundb_site::definitions::{EventType, EventTypes};
 use serde::Deserialize;
 use serde_json::Value;
@@ -222,7 +222,7 @@ impl Stream {
     /// Validates data against the schema of its event type.
     pub fn check(&self, stream: &str, kind: &str, data: &Value) -> Result<()> {
         let Some(defined) = self.types.get(kind) else {
-            if !self.closed || kind == REVERTED {
+            if accepts_undefined(self.closed, kind) {
                 return Ok(());
             }
             let error = Error::new(Kind::Invalid, format!("stream \"{stream}\" has no event type \"{kind}\""));
