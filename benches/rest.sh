@@ -16,7 +16,7 @@ at() { (cluster_use "$1" && psql -X -q -A -t -v ON_ERROR_STOP=1 -c "$2"); }
 port() { cat "$cluster_home/$1/port"; }
 
 for server in "${servers[@]}"; do
-    cluster_start "$server" 15 fsync=off wal_level=logical shared_buffers=16MB
+    cluster_start "$server" 15 wal_level=logical shared_buffers=16MB
     at "$server" 'CREATE TABLE item (id serial PRIMARY KEY, name text)'
 done
 {

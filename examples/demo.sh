@@ -142,6 +142,12 @@ the_table_apart() {
     show lga "INSERT INTO spare (name, tag, on_hand) VALUES ('Wiper', 'S-2', 8);"
 }
 
+# An airport that was critical, as right after its restore, is warned of until its next report arrives.
+await_reports() {
+    local airport
+    for airport in "${airports[@]}"; do until_true "$airport" "SELECT status = 'OK' FROM gundb.check_health('reports')"; done
+}
+
 the_table_merged() {
     act "The table of spare parts, merged"
     tell "The tyre has both its new name and its new price, and the stock counts all four that were taken. The tag stays with the part that had it first."
@@ -151,6 +157,7 @@ the_table_merged() {
         "$(everywhere "SELECT gundb.view_digest('spare')") $(value jfk "SELECT string_agg(concat_ws(' ', name, tag, price, on_hand), ', ' ORDER BY id) FROM spare")" \
         '1 Main tyre S-1 950 6, Brake S-2 4, Wiper 8'
     tell "gundb.health warns of the duplicate tag until somebody closes the conflict. We accept the wiper without a tag."
+    await_reports
     proven "gundb.health warns at Kennedy." "$(value jfk "SELECT string_agg(status, ' ') FROM gundb.health WHERE status <> 'OK'")" WARNING
     show jfk "SELECT gundb.close_conflicts('spare');"
     agree
@@ -292,6 +299,7 @@ the_rest() {
     note "the end"
     proven "Kennedy has all departures of the month, and the three reports on the aircraft." "$(value jfk 'SELECT count(*) FROM flights')" 27007
     proven "The station has all readings of the month." "$(gundb --json read weather | wc -l)" 2226
+    await_reports
     proven "gundb.health is OK at all airports." "$(for airport in "${airports[@]}"; do value "$airport" "SELECT count(*) FROM gundb.health WHERE status <> 'OK'"; done | tr -d '\n')" 000
 }
 

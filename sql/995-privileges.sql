@@ -21,15 +21,15 @@ DECLARE
         set_peer_secret, set_retention, set_site_name, sign_of_life, site_key, stamp, sync_now, take_back_events, take_over,
         track_schema, track_table, track_table_with, uninstall, untrack_table, write_events}';
     monitor_functions CONSTANT name[] := '{
-        adoptions, check_health, clock_figures, disk_free, health_checks, ignored_events, judge_health, judge_keys,
-        judge_members, judge_retention, judge_self_check, judge_sites, known_peers, lag_figures, name_if_known,
-        peer_lag, peer_states, revocations, site_states, standing, status, suspect_views, table_problems}';
+        adoptions, check_health, clock_figures, disk_free, health_checks, health_finding, ignored_events, judge_health,
+        judge_keys, judge_members, judge_retention, judge_self_check, judge_sites, known_peers, lag_figures,
+        name_if_known, peer_lag, peer_states, revocations, site_states, standing, status, suspect_views, table_problems}';
     -- pg_dump reads the sequences.
     public_relations CONSTANT name[] := '{
         conflict, consumer, definition, difference, event_type, forgotten, hlc_mark, key_block, parked, pending,
         packed_span, retention, site, span, stream, stream_table, tracked_table, transaction_span, view, view_number}';
     monitor_relations CONSTANT name[] := '{
-        expected_contact, health, lag, peer_status, revocation, site_status}';
+        expected_contact, health, lag, peer_status, problem, revocation, site_status}';
     everybody CONSTANT oid := 0;
     monitor CONSTANT oid := 'pg_monitor'::regrole;
     made_later oid[] := '{}';

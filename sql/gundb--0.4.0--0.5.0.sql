@@ -38,6 +38,14 @@ COMMENT ON TABLE gundb.contact IS
 
 -- replace 920-site-checks.sql
 
--- replace 930-health.sql
+-- replace 930-health.sql health_checks
+
+-- replace 930-health.sql check_health
+
+-- include 930-health.sql health_finding
+
+-- include 930-health.sql server_problems
+
+-- include 945-problems.sql
 
 -- include 995-privileges.sql

@@ -39,6 +39,22 @@ impl Failure {
         }
     }
 
+    /// The DETAIL.
+    pub fn detail(&self) -> Option<String> {
+        match self {
+            Failure::Own(error) => error.detail.clone(),
+            Failure::Postgres(error) => error.detail(),
+        }
+    }
+
+    /// The HINT.
+    pub fn hint(&self) -> Option<String> {
+        match self {
+            Failure::Own(error) => error.hint.clone(),
+            Failure::Postgres(error) => error.hint(),
+        }
+    }
+
     /// Frees the memory of an error that is not passed on. Otherwise it would last as long as the transaction.
     pub fn free(self) {
         if let Failure::Postgres(error) = self {

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 CONTENTS = Path("docs/README.md")
+CODES = Path("crates/core/src/health/code.rs")
+TROUBLESHOOTING = Path("docs/troubleshooting.md")
 GENERATED_REFERENCES = {"reference.md", "reference-internal.md"}
 
 # Released versions cite these titles and paths in their messages, comments and files. Never remove one.
@@ -106,6 +108,15 @@ def missing_terms() -> Iterator[str]:
         yield from (f'docs/{page} lacks the usual term "{term}"' for term in terms if term not in text)
 
 
+def unexplained_codes() -> Iterator[str]:
+    """Yields the codes of problems that have no entry in the troubleshooting page, and the entries without a code."""
+    codes = set(re.findall(r'^    \w+ = "(\w+)", "', CODES.read_text(), flags=re.M))
+    tables = re.findall(r"^\| code \|.*?\n\n", TROUBLESHOOTING.read_text(), flags=re.M | re.S)
+    entries = set(re.findall(r"^\| `(\w+)` \| \S.* \| \S.* \|$", "".join(tables), flags=re.M))
+    yield from (f"{TROUBLESHOOTING} has no entry for the code {code}" for code in sorted(codes - entries))
+    yield from (f"{TROUBLESHOOTING} explains {code}, which {CODES} lacks" for code in sorted(entries - codes))
+
+
 def main(arguments: list[str]) -> int:
     if "--accept" in arguments:
         CONTENTS.write_text(contents())
@@ -113,7 +124,7 @@ def main(arguments: list[str]) -> int:
     files = [file for folder in FOLDERS for file in files_in(Path(folder))]
     pages = [page for page in Path("docs").rglob("*.md") if page.name not in GENERATED_REFERENCES]
     problems = [problem for document in documents for problem in missing_paths(document, files)]
-    problems += [*dead_citations(pages, files), *missing_terms()]
+    problems += [*dead_citations(pages, files), *missing_terms(), *unexplained_codes()]
     if CONTENTS.read_text() != contents():
         problems.append(f"{CONTENTS} does not match docs/SUMMARY.md: make accept-docs TESTS={CONTENTS}")
     words = sum(len(page.read_text().split()) for page in pages)

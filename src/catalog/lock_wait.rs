@@ -14,7 +14,7 @@ use crate::pg::relation;
 use crate::pg::spi::{self, Mode, Row, arg};
 use crate::pg::subtransaction::attempt;
 use pgrx::pg_sys::{self, Datum, Oid};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ffi::CString;
 
@@ -172,6 +172,13 @@ struct Seen {
 
 thread_local! {
     static SEEN: RefCell<Seen> = RefCell::new(Seen::default());
+    static NAMED_HOLDER: Cell<Option<i32>> = const { Cell::new(None) };
+}
+
+/// Returns the pid that a message about a lock has last named, and forgets it. Such messages reach a health check
+/// through SQL, as text.
+pub fn take_named_holder() -> Option<i32> {
+    NAMED_HOLDER.take()
 }
 
 impl Blocked {
@@ -204,6 +211,10 @@ impl Blocked {
     }
 
     fn holder(self) -> Result<Holder> {
+        self.find_holder().inspect(|holder| NAMED_HOLDER.set(holder.pid.or(NAMED_HOLDER.get())))
+    }
+
+    fn find_holder(self) -> Result<Holder> {
         // SAFETY: read variables of this process.
         let (statement, role) = unsafe { (pg_sys::GetCurrentStatementStartTimestamp(), pg_sys::GetUserId()) };
         let relation = self.0.to_u32();

@@ -7,7 +7,7 @@ use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
 use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
 use gundb_core::SiteId;
-use gundb_core::report::{Alert, HeldReport, KEPT_MS, Link, Report};
+use gundb_core::report::{HeldReport, KEPT_MS, Link, Report};
 use pgrx::pg_sys;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -124,15 +124,6 @@ pub fn links() -> Result<Vec<Link>> {
     }
     Link::share_contacts(&mut links);
     Ok(links)
-}
-
-/// Returns the warnings of those health checks that are quick, and that say why a site may be stuck.
-pub fn alerts() -> Result<Vec<Alert>> {
-    rows_as(
-        "SELECT c AS check, h.status, h.message
-           FROM unnest('{worker, version, clock, lanes, restore, pending, standing}'::text[]) c, gundb.check_health(c) h
-          WHERE h.status <> 'OK'",
-    )
 }
 
 fn rows_as<T: DeserializeOwned>(query: &str) -> Result<Vec<T>> {

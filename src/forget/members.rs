@@ -4,7 +4,7 @@ use crate::error::{Error, Result, state};
 use crate::forget::log::Database;
 use crate::forget::referring;
 use crate::log::run;
-use crate::monitoring::{ensure_readable, sees_all};
+use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
 use crate::pg::datum;
@@ -14,7 +14,7 @@ use crate::replication::peer::Options;
 use crate::{catalog, settings, sql_function, tracking};
 use gundb_core::SiteId;
 use gundb_core::forget::{DAY_MS, ForgetError, Log, Request, UpkeepInput};
-use gundb_core::health::{Commands, Finding, Status};
+use gundb_core::health::{Check, Code, Finding, Problem, Tool};
 use gundb_core::members::{self, KnownSites, Members, Readers, Stability, Statement, restored_ms, state_and_reason};
 use gundb_core::sync::filter::Filter;
 use gundb_core::upcast::Upcasts;
@@ -202,39 +202,46 @@ sql_function! {
 sql_function! {
     /// `judge_members(name)`
     fn gundb_judge_members(call) {
-        ensure_readable(&["forget_order", "own_run"])?;
-        let log = Database::for_reading()?;
-        let finding = if call.text(0) == Some("history") { history(&log)? } else { forgotten(&log)? };
-        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
-        call.row(&texts.map(|text| text.map(ret::text)))
+        finding_row(call, &if call.text(0) == Some("history") { check_history()? } else { check_forgotten()? })
     }
 }
 
-fn history(log: &Database) -> Result<Finding> {
+fn open_for_check() -> Result<Database> {
+    ensure_readable(&["forget_order", "own_run"])?;
+    Database::for_reading()
+}
+
+/// Runs the health check `history`.
+pub fn check_history() -> Result<Finding> {
+    let log = &open_for_check()?;
     let stability = read(log)?.stability(log)?;
     let writer = catalog::oldest_writer()?.filter(|(since_ms, _)| since_ms + DAY_MS < run::now_ms());
     if let Some((_, pid)) = writer.filter(|_| stability.is_some()) {
         let message = format!("This site cannot acknowledge: process {pid} has had a transaction open for over a day.");
-        let advice = format!("End the transaction, or run SELECT pg_terminate_backend({pid});");
-        return Ok(Finding::new("history", Status::Warning, message, &advice));
+        let problem = Problem::warning(Code::TransactionTooLong, message)
+            .figure("pid", pid.unsigned_abs().into())
+            .command("End the transaction, or run", format!("SELECT pg_terminate_backend({pid});"));
+        return Ok(Finding::of_one(Check::History, problem));
     }
     let name =
         stability.and_then(|stability| stability.held_up_by).map(|site| catalog::name_of_site(&site)).transpose()?;
     Ok(Stability::finding(stability, |_| name.clone().unwrap_or_default()))
 }
 
-fn forgotten(log: &Database) -> Result<Finding> {
+/// Runs the health check `forgotten`.
+pub fn check_forgotten() -> Result<Finding> {
+    let log = &open_for_check()?;
     if log.records()?.is_empty() {
-        return Ok(Finding::new("forgotten", Status::Ok, "No order to forget is open.".to_owned(), ""));
+        return Ok(Finding::of(Check::Forgotten, None, "No order to forget is open."));
     }
     let members = read(log)?;
     let requests = requests(log, &members)?;
     let names =
         members.sites().map(|site| Ok((site, catalog::name_of_site(&site)?))).collect::<Result<BTreeMap<_, _>>>()?;
     let name = |site| names.get(&site).cloned().unwrap_or_default();
-    let finding = members.finding(&requests, run::now_ms(), &Commands::SQL, name);
+    let finding = members.finding(&requests, run::now_ms(), Tool::Sql, name);
     let upcasts =
         |stream| log.table(stream).map_or_else(|| Ok(Upcasts::default()), |table| catalog::upcasts(&table.name));
     let _limited = short_lock_timeout();
-    members::with_moved_values(finding, log, &requests, &Commands::SQL, upcasts)
+    members::with_moved_values(finding, log, &requests, Tool::Sql, upcasts)
 }

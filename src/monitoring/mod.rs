@@ -10,4 +10,5 @@ mod streams;
 mod tables;
 mod views;
 
+pub use health::finding_row;
 pub use tables::{ensure_exchangeable, ensure_readable, sees_all, why_unreadable};

@@ -68,15 +68,25 @@ pub struct PgError(*mut pg_sys::ErrorData);
 impl PgError {
     /// The primary message.
     pub fn message(&self) -> String {
-        // SAFETY: CopyErrorData returned this pointer, and it is never freed before it is rethrown; `message` is null
+        self.text(|error| error.message).unwrap_or_default()
+    }
+
+    /// The DETAIL.
+    pub fn detail(&self) -> Option<String> {
+        self.text(|error| error.detail)
+    }
+
+    /// The HINT.
+    pub fn hint(&self) -> Option<String> {
+        self.text(|error| error.hint)
+    }
+
+    fn text(&self, field: fn(&pg_sys::ErrorData) -> *mut c_char) -> Option<String> {
+        // SAFETY: CopyErrorData returned this pointer, and it is never freed before it is rethrown; each text is null
         // or a NUL-terminated string.
         unsafe {
-            let message = (*self.0).message;
-            if message.is_null() {
-                String::new()
-            } else {
-                core::ffi::CStr::from_ptr(message).to_string_lossy().into_owned()
-            }
+            let text = field(&*self.0);
+            (!text.is_null()).then(|| core::ffi::CStr::from_ptr(text).to_string_lossy().into_owned())
         }
     }
 
@@ -91,7 +101,7 @@ impl PgError {
 impl PgError {
     /// The SQLSTATE, as PostgreSQL packs it.
     pub fn sqlerrcode(&self) -> i32 {
-        // SAFETY: as for `message`.
+        // SAFETY: as for `text`.
         unsafe { (*self.0).sqlerrcode }
     }
 

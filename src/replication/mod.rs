@@ -33,6 +33,7 @@
 //! | `identity` | turns a copy into a site of its own |
 //! | `restamp` | recovery from a wrong clock |
 
+mod alerts;
 mod buffer;
 pub mod compare;
 pub mod copy_detection;
@@ -47,7 +48,7 @@ pub mod lanes;
 pub mod link_configuration;
 pub mod listening;
 pub mod peer;
-mod reports;
+pub mod reports;
 mod restamp;
 pub mod session;
 pub mod settings;

@@ -10,15 +10,15 @@ use crate::log::run;
 use crate::pg::attempt;
 use crate::pg::call::ret;
 use crate::pg::spi;
-use crate::replication::keyring;
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
+use crate::replication::{alerts, keyring};
 use crate::state::{shared, transaction};
 use crate::trust::status;
 use crate::{catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
 use gundb_core::SiteId;
-use gundb_core::health::{Commands, Finding, Status};
+use gundb_core::health::{Code, Finding, Problem, Tool};
 use gundb_core::report::{Disk, HeldReport, Report, SiteStatus, peers_finding, reports_finding, survey};
 use gundb_core::sync::transfer;
 use gundb_replication::reports::Reporter;
@@ -37,8 +37,7 @@ impl Reporter<Failure> for Database {
 
     fn own_report(&self) -> Result<Option<Report>> {
         let with_findings = |own: Report| {
-            let (alert, checks) = if_possible(self_check::results::for_report)?;
-            Ok(Report { alerts: catalog::alerts()?.into_iter().chain(alert).collect(), checks, ..own })
+            Ok(Report { alerts: alerts::own()?, checks: if_possible(self_check::results::digests)?, ..own })
         };
         let report = if_possible(|| site_and_name()?.map(|site| with_findings(own(site)?)).transpose())?;
         let database = shared::database()?;
@@ -149,38 +148,45 @@ sql_function! {
     /// `judge_sites(check)`
     fn gundb_judge_sites(call) {
         let finding = match call.required(call.text(0), "check")? {
-            "peers" => with_stopped_streams(surveyed(|own, held, known, gone| {
-                peers_finding(own, held, known, gone, &Commands::SQL)
-            })?)?,
-            "reports" => reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, &Commands::SQL),
-            "transfers" => {
-                monitoring::ensure_readable(&["transfer"])?;
-                transfer::finding(&Vec::from_iter(catalog::all_transfers()?.into_values()), run::now_ms())
-            }
+            "peers" => check_peers()?,
+            "reports" => check_reports()?,
+            "transfers" => check_transfers()?,
             _ => return Err(Error::new(state::INVALID_PARAMETER, "the check must be peers, reports or transfers").into()),
         };
-        // Other sites have written parts of the message.
-        let message = finding.message.replace('\0', "");
-        let texts = [Some(finding.status.name()), Some(message.as_str()), finding.what_to_do.as_deref()];
-        call.row(&texts.map(|text| text.map(ret::text)))
+        monitoring::finding_row(call, &finding)
     }
 }
 
-/// Adds a warning of streams that row security keeps from peers, also from those that have not connected.
-fn with_stopped_streams(finding: Finding) -> Result<Finding> {
+/// Runs the health check `peers`.
+pub fn check_peers() -> Result<Finding> {
+    surveyed(|own, held, known, gone| {
+        Ok(peers_finding(own, held, known, gone, Vec::from_iter(stopped_streams()?), Tool::Sql))
+    })?
+}
+
+/// Runs the health check `reports`.
+pub fn check_reports() -> Result<Finding> {
+    Ok(reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, Tool::Sql))
+}
+
+/// Runs the health check `transfers`.
+pub fn check_transfers() -> Result<Finding> {
+    monitoring::ensure_readable(&["transfer"])?;
+    Ok(transfer::finding(&Vec::from_iter(catalog::all_transfers()?.into_values()), run::now_ms()))
+}
+
+/// Returns a warning of streams that row security keeps from peers, also from those that have not connected.
+fn stopped_streams() -> Result<Option<Problem>> {
     let stopped = spi::as_owner(link_configuration::stopped_streams)?;
-    let Some((stream, role)) = stopped.first() else { return Ok(finding) };
+    let Some((stream, role)) = stopped.first() else { return Ok(None) };
     let more =
         if stopped.len() > 1 { format!(", and in {} more such cases", stopped.len() - 1) } else { String::new() };
     let message = format!("Row-level security stops the exchange of stream \"{stream}\" with role \"{role}\"{more}.");
-    let advice = "Give the role BYPASSRLS, or leave the stream out of push and pull by gundb.grant_peer.";
-    Ok(match &finding.what_to_do {
-        None => Finding::new("peers", Status::Warning, message, advice),
-        Some(other) => {
-            let (message, advice) = (format!("{} {message}", finding.message), format!("{other} {advice}"));
-            Finding::new("peers", finding.status.max(Status::Warning), message, &advice)
-        }
-    })
+    let problem = Problem::warning(Code::RowSecurity, message)
+        .about(stream)
+        .figure("count", stopped.len() as u64)
+        .advise("Give the role BYPASSRLS, or leave the stream out of push and pull by gundb.grant_peer.");
+    Ok(Some(problem))
 }
 
 fn row(site: &SiteStatus) -> [Option<Datum>; 13] {

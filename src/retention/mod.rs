@@ -8,6 +8,6 @@
 
 pub mod cutting;
 mod setting;
-mod status;
+pub mod status;
 
 pub use setting::refuse_if_relied_on;

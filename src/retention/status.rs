@@ -5,12 +5,12 @@ use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
 use crate::log::run;
-use crate::monitoring::{ensure_readable, sees_all};
+use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
 use crate::retention::cutting;
 use crate::{catalog, sql_function};
-use gundb_core::health::Commands;
+use gundb_core::health::{Finding, Tool};
 use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
 use gundb_core::{SiteId, StreamId};
 use std::collections::BTreeMap;
@@ -44,18 +44,19 @@ sql_function! {
 
 sql_function! {
     /// `judge_retention()`
-    fn gundb_judge_retention(call) {
-        let (log, settings) = open()?;
-        let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
-        let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
-        let blockers = blockers(&log, &settings)?;
-        let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
-        let names = names.collect::<Result<BTreeMap<_, _>>>()?;
-        let name_of = |site| names.get(&site).cloned().unwrap_or_default();
-        let finding = retention::finding(&gaps, &settings, &blockers, name_of, &Commands::SQL);
-        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
-        call.row(&texts.map(|text| text.map(ret::text)))
-    }
+    fn gundb_judge_retention(call) { finding_row(call, &check()?) }
+}
+
+/// Runs the health check `retention`.
+pub fn check() -> Result<Finding> {
+    let (log, settings) = open()?;
+    let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
+    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
+    let blockers = blockers(&log, &settings)?;
+    let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
+    let names = names.collect::<Result<BTreeMap<_, _>>>()?;
+    let name_of = |site| names.get(&site).cloned().unwrap_or_default();
+    Ok(retention::finding(&gaps, &settings, &blockers, name_of, Tool::Sql))
 }
 
 fn open() -> Result<(Database, Settings)> {

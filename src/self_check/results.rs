@@ -2,12 +2,10 @@
 
 use crate::error::Result;
 use crate::log::{restore, run};
-use crate::monitoring::ensure_readable;
-use crate::pg::call::ret;
+use crate::monitoring::{ensure_readable, finding_row};
 use crate::view::batch::BETWEEN;
 use crate::{catalog, settings, sql_function};
-use gundb_core::health::Commands;
-use gundb_core::report::Alert;
+use gundb_core::health::{Finding, Tool};
 use gundb_core::self_check::{self, Check, Checked, Record, in_rotation};
 use pgrx::pg_sys::Oid;
 
@@ -59,32 +57,27 @@ pub fn is_restoring() -> Result<bool> {
     Ok(restore::is_open() || catalog::is_being_restored()?)
 }
 
-/// Returns the alert and the digests for this site's report.
-pub fn for_report() -> Result<(Option<Alert>, Vec<Check>)> {
+/// Returns the digests for this site's report.
+pub fn digests() -> Result<Vec<Check>> {
     if !catalog::checks_itself()? {
-        return Ok((None, Vec::new()));
+        return Ok(Vec::new());
     }
-    let (mut all, now_ms) = (all()?, run::now_ms());
-    let checks = in_rotation(all.iter_mut().filter_map(|one| one.record.check.take()), now_ms);
-    let checked = all.into_iter().map(|one| checked(one, Vec::new())).collect::<Result<_>>()?;
-    Ok((self_check::alert(checked, now_ms, settings::self_check_interval_ms()), checks))
-}
-
-fn checked(Listed { relation, number, record }: Listed, keys: Vec<String>) -> Result<Checked> {
-    Ok(Checked { name: catalog::quoted_table(relation)?, is_view: number != 0, record, keys })
+    Ok(in_rotation(all()?.into_iter().filter_map(|one| one.record.check), run::now_ms()))
 }
 
 sql_function! {
     /// `judge_self_check()`
-    fn gundb_judge_self_check(call) {
-        ensure_readable(&["walk", "differing_key", "view_definition", "view_begin", "view_upcast"])?;
-        let with_keys = |one: Listed| {
-            let keys = if one.record.differing > 0 { catalog::differing_keys(one.relation)? } else { Vec::new() };
-            checked(one, keys.iter().take(EXAMPLES).map(|key| key.join(BETWEEN)).collect())
-        };
-        let all = all()?.into_iter().map(with_keys).collect::<Result<Vec<_>>>()?;
-        let finding = self_check::finding(&all, run::now_ms(), settings::self_check_interval_ms(), &Commands::SQL);
-        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
-        call.row(&texts.map(|text| text.map(ret::text)))
-    }
+    fn gundb_judge_self_check(call) { finding_row(call, &check()?) }
+}
+
+/// Runs the health check `self_check`.
+pub fn check() -> Result<Finding> {
+    ensure_readable(&["walk", "differing_key", "view_definition", "view_begin", "view_upcast"])?;
+    let checked = |Listed { relation, number, record }| {
+        let keys = if record.differing > 0 { catalog::differing_keys(relation)? } else { Vec::new() };
+        let keys = keys.iter().take(EXAMPLES).map(|key| key.join(BETWEEN)).collect();
+        Ok(Checked { name: catalog::quoted_table(relation)?, is_view: number != 0, record, keys })
+    };
+    let all = all()?.into_iter().map(checked).collect::<Result<Vec<_>>>()?;
+    Ok(self_check::finding(&all, run::now_ms(), settings::self_check_interval_ms(), Tool::Sql))
 }

@@ -1,8 +1,8 @@
 //! News of peers that is not worth a commit: signs of life, and reports in which only figures have moved. A commit
 //! every few seconds would keep the server from ever being idle, and make it archive its log without end.
 //!
-//! Must hold: a value here only refreshes a row of a table. If it is lost or finds no room, readers get that row, which
-//! is older and says so.
+//! Must hold: a value here only refreshes a row of a table, or spares a computation. If it is lost or finds no room,
+//! readers get that row, which is older and says so, or compute the value again.
 //!
 //! Unsafe: shared memory.
 
@@ -19,11 +19,22 @@ const WAYS: usize = 8;
 const KEPT_US: u64 = 1_800_000_000;
 /// Maximum bytes of a report with its signature.
 pub const REPORT_BYTES_MAX: usize = 8_192;
+/// Maximum bytes of the alerts of one database.
+pub const ALERT_BYTES_MAX: usize = 4_096;
 
 /// The last signs of life, by the peer's name and role and the session's process.
 pub static CONTACTS: Table<TimestampTz, 2_048> = Table::new(c"gundb contacts");
 /// The last reports, by their author and the time of the stored report that they refresh.
 pub static REPORTS: Table<Report, 64> = Table::new(c"gundb reports");
+/// The last results of each database's costly health checks.
+pub static ALERTS: Table<Alerts, 32> = Table::new(c"gundb alerts");
+
+#[derive(Clone, Copy)]
+pub struct Alerts {
+    /// JSON up to `end`.
+    pub bytes: [u8; ALERT_BYTES_MAX],
+    pub end: usize,
+}
 
 #[derive(Clone, Copy)]
 pub struct Report {
@@ -97,7 +108,7 @@ fn hash(key: impl Hash) -> u64 {
 
 /// Returns the size of the shared memory.
 pub fn bytes() -> usize {
-    CONTACTS.bytes() + REPORTS.bytes()
+    CONTACTS.bytes() + REPORTS.bytes() + ALERTS.bytes()
 }
 
 /// # Safety
@@ -107,5 +118,6 @@ pub unsafe fn attach() {
     unsafe {
         CONTACTS.attach();
         REPORTS.attach();
+        ALERTS.attach();
     }
 }

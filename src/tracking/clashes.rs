@@ -10,6 +10,7 @@ use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
 use crate::{catalog, sql_function};
+use gundb_core::health::{Code, Problem};
 use gundb_core::tracked::ConflictKind;
 use gundb_core::{Json, quantity};
 use pgrx::pg_sys::Oid;
@@ -20,14 +21,20 @@ const COUNTED_MAX: u64 = 100;
 /// Maximum size of a history that health reads whole, while its contested keys are not known.
 const SCANNED_BYTES_MAX: i64 = 16 << 20;
 
-/// Reports the status, message and remedy of a table's open clashes.
-pub fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+/// Adds the problems of a table's open clashes.
+pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
     let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
     let Some(keys) = catalog::clashed_keys(tracked.table, histories.stream.table, SCANNED_BYTES_MAX)? else {
         if tracked.declarations.is_shared()? {
-            let remedy = "The worker does that by itself. To do it at once: SELECT gundb.review_conflicts();";
-            report("UNKNOWN", format!("Table {label} has not been searched for clashes yet."), remedy.to_owned());
+            let problem = Problem::unknown(
+                Code::ClashesUnsearched,
+                format!("Table {label} has not been searched for clashes yet."),
+            );
+            found.push(
+                problem
+                    .command("The worker does that by itself. To do it at once:", "SELECT gundb.review_conflicts();"),
+            );
         }
         return Ok(());
     };
@@ -45,22 +52,26 @@ pub fn problems(histories: &Histories, report: &mut impl FnMut(&str, String, Str
         format!("{}{}", if deleted + changed == COUNTED_MAX { "at least " } else { "" }, quantity(count, "row"))
     };
     let literal = catalog::quote_literal(&label);
-    let remedy = format!(
-        "Look at the clashes in SELECT * FROM gundb.table_conflicts({literal}); Write those rows as they should be, or \
-         accept them as they are by SELECT gundb.close_conflicts({literal});"
-    );
+    let with_remedy = |problem: Problem| {
+        problem.command("Look at the clashes in", format!("SELECT * FROM gundb.table_conflicts({literal});")).command(
+            "Write those rows as they should be, or accept them as they are by",
+            format!("SELECT gundb.close_conflicts({literal});"),
+        )
+    };
     if deleted > 0 {
         let message = format!("Table {label} has lost {} in clashes of unique values.", rows(deleted));
-        report("CRITICAL", message, remedy.clone());
+        found.push(with_remedy(Problem::critical(Code::ClashDeletedRows, message).figure("rows", deleted)));
     }
     if changed > 0 {
-        report("WARNING", format!("Clashes of unique values have changed {} of {label}.", rows(changed)), remedy);
+        let message = format!("Clashes of unique values have changed {} of {label}.", rows(changed));
+        found.push(with_remedy(Problem::warning(Code::ClashChangedRows, message).figure("rows", changed)));
     }
     let places = tracked.value_columns().filter(|column| properties.contains(&column.property));
     for child in catalog::tables_referring_to(tracked.table, &places.map(|column| column.place).collect::<Vec<_>>())? {
         let message = format!("Rows of {child} that refer to a value that clashed may have the wrong row of {label}.");
         let list = format!("SELECT * FROM gundb.orphans({});", catalog::quote_literal(&child));
-        report("WARNING", message, format!("Before you close the clashes, correct the rows that this lists: {list}"));
+        let lead = "Before you close the clashes, correct the rows that this lists:";
+        found.push(Problem::warning(Code::ClashChildren, message).command(lead, list));
     }
     Ok(())
 }

@@ -188,7 +188,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
 /// tracked here becomes a blank copy, which the worker joins as soon as it can.
 fn wait(table: Oid, name: &str, stream_table: Oid, is_new_here: bool, doubt: String) -> Result<Tracked> {
     let label = catalog::quoted_table(table)?;
-    let error = |message| Error::new(state::WRONG_STATE, message).detail(doubt).hint(stage::remedy(&label));
+    let error = |message| Error::new(state::WRONG_STATE, message).detail(doubt).hint(stage::remedy(&label).to_string());
     if !is_new_here || !catalog::is_empty(table)? {
         return Err(error(format!("cannot match the columns of table {label} with those of the other sites")).into());
     }

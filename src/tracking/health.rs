@@ -1,4 +1,4 @@
-//! The problems of tracked tables that `gundb.health` shows.
+//! The health check `tables`: the problems of tracked tables.
 
 use crate::error::Result;
 use crate::pg::call::ret;
@@ -11,6 +11,7 @@ use crate::tracking::{blank, clashes, first, reach, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
+use gundb_core::health::{Check, Code, Finding, Problem, Status};
 use gundb_core::quantity;
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
@@ -19,47 +20,61 @@ sql_function! {
     /// `table_problems()`
     fn gundb_table_problems(call) {
         let rows = call.rows();
-        let mut report = |status: &str, message: String, remedy: String| {
-            rows.push(&[Some(ret::text(status)), Some(ret::text(&message)), Some(ret::text(&remedy))]);
-        };
-        let own = own_sites()?;
-        for (table, _) in catalog::tracked_tables()? {
-            // SAFETY: conditional, so it never waits.
-            if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
-                let message = format!("Table {} is locked and cannot be checked now.", catalog::quoted_table(table)?);
-                report("UNKNOWN", message, "Try again.".to_owned());
-            } else if let Some(tracked) = table::find(table)? {
-                spi::as_table_owner(table, || {
-                    with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &own, &mut report))
-                })?;
-            }
+        for problem in all_problems()? {
+            rows.push(&[problem.status.name(), &problem.message, &problem.advice()].map(|text| Some(ret::text(text))));
         }
-        crate::tracking::schema::drift::problems(&mut report)?;
         Ok(rows.done())
     }
 }
 
-/// Reports the status, message and remedy of each problem of a table.
-fn problems(
-    histories: &Histories,
-    own: &BTreeSet<SiteId>,
-    report: &mut impl FnMut(&str, String, String),
-) -> Result<()> {
+/// Runs the check.
+pub fn check() -> Result<Finding> {
+    let mut problems = all_problems()?;
+    problems.sort_by(|a, b| a.message.cmp(&b.message));
+    Ok(Finding::of(Check::Tables, problems, "No tracked table has a problem."))
+}
+
+fn all_problems() -> Result<Vec<Problem>> {
+    let own = own_sites()?;
+    let mut all = Vec::new();
+    for (table, _) in catalog::tracked_tables()? {
+        let mut found = Vec::new();
+        // SAFETY: conditional, so it never waits.
+        if !unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) } {
+            let label = catalog::quoted_table(table)?;
+            found.push(Problem::locked(format!("Table {label} is locked and cannot be checked now.")));
+        } else if let Some(tracked) = table::find(table)? {
+            spi::as_table_owner(table, || {
+                with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &own, &mut found))
+            })?;
+        }
+        for problem in found {
+            all.push(problem.about(catalog::quoted_table(table)?));
+        }
+    }
+    crate::tracking::schema::drift::problems(&mut all)?;
+    Ok(all)
+}
+
+/// Adds the problems of a table.
+fn problems(histories: &Histories, own: &BTreeSet<SiteId>, found: &mut Vec<Problem>) -> Result<()> {
     let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
-    let literal = catalog::quote_literal(&label);
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;
     if let Some(failure) = catalog::table_failure(tracked.table)? {
-        let remedy = "Remove the cause of that error. The worker tries again every second.";
-        report("CRITICAL", format!("The worker cannot maintain table {label}: {failure}."), remedy.to_owned());
+        let problem =
+            Problem::critical(Code::TableFailing, format!("The worker cannot maintain table {label}: {failure}."));
+        found.push(problem.advise("Remove the cause of that error. The worker tries again every second."));
     }
     if let Some(site) = catalog::tracked_at(&tracked.stream)?.filter(|_| tracked.is_blank()) {
-        return blank_problem(tracked, &catalog::name_of_site(&site)?, report);
+        found.push(blank_problem(tracked, &label, &catalog::name_of_site(&site)?)?);
+        return Ok(());
     }
-    column_problems(tracked, report)?;
+    first_value_problems(tracked, &label, found)?;
     if tracked.declarations.last_choices(tracked.declarations.origin, true) != tracked.declarations.choices() {
         let message = format!("A site whose definitions do not count here sums or excludes other columns of {label}.");
-        report("WARNING", message, "Call gundb.track_table_with() with the same choice at both sites.".to_owned());
+        let problem = Problem::warning(Code::TableChoicesDiffer, message);
+        found.push(problem.advise("Call gundb.track_table_with() with the same choice at both sites."));
     }
     if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
         let (other, origin) = (catalog::name_of_site(&head.site)?, tracked.declarations.origin);
@@ -67,103 +82,59 @@ fn problems(
         let place = if is_first { format!("At {other}") } else { "Here".to_owned() };
         let message =
             format!("Table {label} was begun separately here and at {other}, so neither shows the other's rows.");
-        report("CRITICAL", message, format!("{place}, and nowhere else, run SELECT gundb.track_table({literal});"));
+        let problem = Problem::critical(Code::TableBegunApart, message);
+        found.push(problem.command(format!("{place}, and nowhere else, run"), call("track_table", &label)));
     }
     if let Some((why, remedy)) = refusal::objection(tracked.table, &catalog::trackable(tracked.table)?, &label)? {
-        let remedy = remedy.unwrap_or_else(|| format!("SELECT gundb.untrack_table({literal});"));
-        report("CRITICAL", format!("Table {label} is no longer fit to be tracked: {why}."), remedy);
+        let problem =
+            Problem::critical(Code::TableUnfit, format!("Table {label} is no longer fit to be tracked: {why}."));
+        found.push(match remedy {
+            Some(statement) if statement.ends_with(';') => problem.command("Run", statement),
+            Some(advice) => problem.advise(advice),
+            None => problem.command("Run", call("untrack_table", &label)),
+        });
     }
-    clashes::problems(histories, report)?;
-    reach::problems(tracked, &clock, report)?;
-    let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
-    let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
-    for (name, own) in tracked.properties.values() {
-        let is_swapped = |other: &String| other != own && tracked.properties.values().any(|(_, here)| here == other);
-        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_swapped)) {
-            let message = format!(
-                "Column \"{name}\" of {label} is another column than the one of that name at {}.",
-                catalog::name_of_site(site)?
-            );
-            report("WARNING", message, "Run the migration that renames these columns where it is missing.".to_owned());
-        }
-        let is_newer = |property: &String| !had.contains(&property);
-        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
-            let message = format!(
-                "Column \"{name}\" of {label} was replaced at {}, so its values are not shared.",
-                catalog::name_of_site(site)?
-            );
-            let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
-                          the values that you want to keep.";
-            report("WARNING", message, remedy.to_owned());
-        }
-    }
-    for sequence in catalog::sequences_of(tracked.table)? {
-        if !catalog::may_own(sequence.oid)? {
-            let message =
-                format!("Sequence {} has another owner than {label}, so sites cannot divide its keys.", sequence.label);
-            let status = if others.is_empty() { "OK" } else { "CRITICAL" };
-            report(status, message, format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label));
-        } else if sequence.is_used_up()? {
-            let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
-            let remedy = format!(
-                "Exchange events in both directions with a site that tracks the table; it gives keys by itself. If no \
-                 site has any (gundb.key_block), make column and sequence bigint at all sites. If the sequence is new, \
-                 migrate the site that began the table; if that site is gone, run SELECT gundb.track_table({literal}); \
-                 at one other."
-            );
-            report("CRITICAL", message, remedy);
-        }
-    }
+    clashes::problems(histories, found)?;
+    found.extend(reach::problem(tracked, &clock)?);
+    column_problems(tracked, &label, found)?;
+    sequence_problems(tracked, &label, found)?;
     let others = tracked.declarations.layouts(tracked.declarations.origin).map(|(site, _)| *site);
     if catalog::has_peered()? || others.chain(clock.iter().map(|head| head.site)).any(|site| !own.contains(&site)) {
-        let list = format!("SELECT * FROM gundb.orphans({literal});");
-        match catalog::count_orphans(tracked.table)? {
-            Some(0) => {}
-            Some(count) => report(
-                "WARNING",
-                format!(
-                    "A foreign key of {label} is broken in {}, so a dump cannot restore it.",
-                    quantity(count, "row")
-                ),
-                format!("Revert the delete of the parent, or change or forget the rows that this lists: {list}"),
-            ),
-            None => report("OK", format!("Table {label} is too large to look for orphans here."), list),
-        }
+        found.extend(orphans(tracked, &label)?);
     }
     Ok(())
 }
 
-/// Reports a table that has not joined the table of another site.
-fn blank_problem(tracked: &Tracked, other: &str, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
-    let label = catalog::quoted_table(tracked.table)?;
-    let literal = catalog::quote_literal(&label);
+/// Returns the statement that calls a function of gundb for a table.
+fn call(function: &str, label: &str) -> String {
+    format!("SELECT gundb.{function}({});", catalog::quote_literal(label))
+}
+
+/// Returns the problem of a table that has not joined the table of another site.
+fn blank_problem(tracked: &Tracked, label: &str, other: &str) -> Result<Problem> {
     let waits = format!("Table {label} cannot be written, since it has not joined the table of {other} yet.");
-    if blank::has_own_events(tracked)? {
+    Ok(if blank::has_own_events(tracked)? {
         let message = format!(
             "Table {label} was written here without having joined the table of {other}. Its rows may have replaced rows \
              with the same keys at the other sites."
         );
-        let remedy = format!(
-            "Give new keys to the rows that you want to keep here. Then bring back the others' rows everywhere: SELECT \
-             gundb.track_table_with({literal}, theirs => true);"
-        );
-        report("CRITICAL", message, remedy);
+        let take_theirs = format!("SELECT gundb.track_table_with({}, theirs => true);", catalog::quote_literal(label));
+        Problem::critical(Code::TableWrittenUnjoined, message)
+            .advise("Give new keys to the rows that you want to keep here.")
+            .command("Then bring back the others' rows everywhere:", take_theirs)
     } else if let Some(doubt) = stage::doubt_of(tracked)? {
-        report("CRITICAL", format!("{waits} {doubt}"), stage::remedy(&label));
+        Problem {
+            steps: vec![stage::remedy(label)],
+            ..Problem::critical(Code::TableJoinInDoubt, format!("{waits} {doubt}"))
+        }
     } else {
-        report(
-            "WARNING",
-            waits,
-            format!("The worker joins an empty table. Else run SELECT gundb.track_table({literal});"),
-        );
-    }
-    Ok(())
+        Problem::warning(Code::TableNotJoined, waits)
+            .command("The worker joins an empty table. Else run", call("track_table", label))
+    })
 }
 
-/// Reports columns whose rows may differ between sites, although the sites have the same events.
-fn column_problems(tracked: &Tracked, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
-    let label = catalog::quoted_table(tracked.table)?;
-    let literal = catalog::quote_literal(&label);
+/// Adds the columns whose rows may differ between sites, although the sites have the same events.
+fn first_value_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> Result<()> {
     let layouts = tracked.declarations.shared_layouts();
     for column in tracked.columns.iter().filter(|column| column.first.is_some()) {
         for site in layouts.disputants(&column.property, &tracked.declarations.definers) {
@@ -174,24 +145,89 @@ fn column_problems(tracked: &Tracked, report: &mut impl FnMut(&str, String, Stri
             );
             let remedy = "Add the column at a site whose definitions count at both, or let one of the two take the other's \
                           by accept => 'any'.";
-            report("WARNING", message, remedy.to_owned());
+            found.push(Problem::warning(Code::FirstValueDisputed, message).advise(remedy));
         }
     }
     for column in first::stale(tracked) {
         let message =
             format!("Column \"{}\" of {label} is being written again, as the other sites have it.", column.name);
-        report("WARNING", message, format!("Wait for the worker, or run SELECT gundb.retry_pending({literal});"));
+        let problem = Problem::warning(Code::ColumnRewriting, message);
+        found.push(problem.command("Wait for the worker, or run", call("retry_pending", label)));
     }
     for (column, site) in first::undecided(tracked) {
         let message = format!(
             "Column \"{}\" of {label} has no agreed value for the rows that were written without it.",
             column.name
         );
-        report(
-            "WARNING",
-            message,
-            format!("At {}, run SELECT gundb.track_table({literal});", catalog::name_of_site(&site)?),
-        );
+        let lead = format!("At {}, run", catalog::name_of_site(&site)?);
+        found.push(Problem::warning(Code::FirstValueUndecided, message).command(lead, call("track_table", label)));
     }
     Ok(())
+}
+
+/// Adds the names that stand for other columns at other sites.
+fn column_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> Result<()> {
+    let had = tracked.dropped_properties().chain(tracked.properties.values().map(|(_, property)| property));
+    let (had, others) = (had.collect::<Vec<_>>(), tracked.declarations.layouts_of_others(tracked.declarations.origin)?);
+    for (name, own) in tracked.properties.values() {
+        let is_swapped = |other: &String| other != own && tracked.properties.values().any(|(_, here)| here == other);
+        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_swapped)) {
+            let message = format!(
+                "Column \"{name}\" of {label} is another column than the one of that name at {}.",
+                catalog::name_of_site(site)?
+            );
+            let remedy = "Run the migration that renames these columns where it is missing.";
+            found.push(Problem::warning(Code::ColumnSwapped, message).advise(remedy));
+        }
+        let is_newer = |property: &String| !had.contains(&property);
+        if let Some((site, _)) = others.iter().find(|(_, layout)| layout.columns.get(name).is_some_and(is_newer)) {
+            let message = format!(
+                "Column \"{name}\" of {label} was replaced at {}, so its values are not shared.",
+                catalog::name_of_site(site)?
+            );
+            let remedy = "Run the missing migration here. If there is none, rename the column, add it again, and copy \
+                          the values that you want to keep.";
+            found.push(Problem::warning(Code::ColumnReplaced, message).advise(remedy));
+        }
+    }
+    Ok(())
+}
+
+fn sequence_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> Result<()> {
+    for sequence in catalog::sequences_of(tracked.table)? {
+        if !catalog::may_own(sequence.oid)? {
+            let message =
+                format!("Sequence {} has another owner than {label}, so sites cannot divide its keys.", sequence.label);
+            let is_shared = !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty();
+            let problem = Problem::new(Code::SequenceOwner, Status::Critical.when(is_shared), message);
+            found.push(problem.advise(format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label)));
+        } else if sequence.is_used_up()? {
+            let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
+            let problem = Problem::critical(Code::SequenceEmpty, message)
+                .advise("Exchange events in both directions with a site that tracks the table; it gives keys by itself.")
+                .advise("If no site has any (gundb.key_block), make column and sequence bigint at all sites.")
+                .command(
+                    "If the sequence is new, migrate the site that began the table; if that site is gone, run at one other",
+                    call("track_table", label),
+                );
+            found.push(problem);
+        }
+    }
+    Ok(())
+}
+
+fn orphans(tracked: &Tracked, label: &str) -> Result<Option<Problem>> {
+    let list = format!("SELECT * FROM gundb.orphans({});", catalog::quote_literal(label));
+    Ok(match catalog::count_orphans(tracked.table)? {
+        Some(0) => None,
+        Some(count) => {
+            let rows = quantity(count, "row");
+            let message = format!("A foreign key of {label} is broken in {rows}, so a dump cannot restore it.");
+            let lead = "Revert the delete of the parent, or change or forget the rows that this lists:";
+            Some(Problem::warning(Code::Orphans, message).figure("rows", count).command(lead, list))
+        }
+        None => {
+            Some(Problem::note(format!("Table {label} is too large to look for orphans here.")).command("Run", list))
+        }
+    })
 }

@@ -59,7 +59,7 @@ mod defaults;
 mod events;
 mod first;
 pub mod forget;
-mod health;
+pub mod health;
 pub mod histories;
 pub mod inspect;
 mod join;

@@ -9,6 +9,7 @@ use crate::tracking::declarations::own_sites;
 use crate::tracking::first;
 use crate::tracking::table::Tracked;
 use crate::{catalog, monitoring};
+use gundb_core::health::{Code, Problem};
 use gundb_core::{Clock, quantity};
 use pgrx::PgLogLevel;
 use std::time::{Duration, Instant};
@@ -43,11 +44,11 @@ fn is_cut_off(tracked: &Tracked) -> Result<bool> {
         && catalog::is_sent_to_nobody(&tracked.stream)?)
 }
 
-/// Reports changes that no peer takes, and that are not reverted. `held` is the clock of the table's history.
-pub fn problems(tracked: &Tracked, held: &Clock, report: &mut impl FnMut(&str, String, String)) -> Result<()> {
+/// Returns the problem of changes that no peer takes, and that are not reverted. `held` is the history's clock.
+pub fn problem(tracked: &Tracked, held: &Clock) -> Result<Option<Problem>> {
     let own = own_sites()?;
     if !held.iter().any(|head| own.contains(&head.site)) || !is_cut_off(tracked)? {
-        return Ok(());
+        return Ok(None);
     }
     let taken = catalog::held_by_peers()?.iter().fold(Clock::new(), |taken, peer| taken.join(&peer.holds));
     let history = tracked.stream_table()?;
@@ -56,10 +57,7 @@ pub fn problems(tracked: &Tracked, held: &Clock, report: &mut impl FnMut(&str, S
         let after = gundb_core::Dot { seq: taken.get(head.site, head.stream, head.lane), ..head };
         count += spi::as_table_owner(history, || catalog::count_changes_after(history, &after))?;
     }
-    if count > 0 {
-        let label = catalog::quoted_table(tracked.table)?;
-        let message = format!("Table {label} has {} that no peer takes.", quantity(count.unsigned_abs(), "change"));
-        report("WARNING", message, REMEDY.to_owned());
-    }
-    Ok(())
+    let (label, count) = (catalog::quoted_table(tracked.table)?, count.unsigned_abs());
+    let message = format!("Table {label} has {} that no peer takes.", quantity(count, "change"));
+    Ok((count > 0).then(|| Problem::warning(Code::ChangesUnsent, message).figure("changes", count).advise(REMEDY)))
 }

@@ -1,13 +1,14 @@
 //! Keys and revocations as people see them: `gundb.site`, `gundb.revocation` and the health check `keys`.
 
 use crate::error::Result;
-use crate::monitoring::ensure_readable;
+use crate::monitoring::{ensure_readable, finding_row};
 use crate::pg::call::ret;
 use crate::pg::datum;
 use crate::replication::keyring::Keys;
 use crate::replication::peer::Options;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
+use gundb_core::health::Finding;
 use gundb_core::members::retired;
 use gundb_transport::url::PeerUrl;
 use gundb_trust::{Tool, revocation};
@@ -58,16 +59,17 @@ sql_function! {
 
 sql_function! {
     /// `judge_keys()`
-    fn gundb_judge_keys(call) {
-        ensure_readable(&["peer", "invitation", "left_stream"])?;
-        let (keys, mut couriers) = (open()?, Vec::new());
-        for peer in catalog::peers()? {
-            if !peer.is_paused && PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) {
-                couriers.push((peer.name, Options::parse(&peer.options)?.key));
-            }
+    fn gundb_judge_keys(call) { finding_row(call, &check()?) }
+}
+
+/// Runs the health check `keys`.
+pub fn check() -> Result<Finding> {
+    ensure_readable(&["peer", "invitation", "left_stream"])?;
+    let (keys, mut couriers) = (open()?, Vec::new());
+    for peer in catalog::peers()? {
+        if !peer.is_paused && PeerUrl::parse(&peer.url).is_ok_and(|url| !url.is_session()) {
+            couriers.push((peer.name, Options::parse(&peer.options)?.key));
         }
-        let finding = gundb_trust::finding(&keys, &couriers, &retired_sites(&keys)?, Tool::Sql)?;
-        let texts = [Some(finding.status.name()), Some(finding.message.as_str()), finding.what_to_do.as_deref()];
-        call.row(&texts.map(|text| text.map(ret::text)))
     }
+    gundb_trust::finding(&keys, &couriers, &retired_sites(&keys)?, Tool::Sql)
 }

@@ -336,9 +336,10 @@ def test_tables_show_what_is_shared_and_are_mended(sites: Sites, browser: Browse
 
     browser.shows("Shared", "Refused", "primary key", "It holds login sessions", 'bed lacks "since"')
     counts_its_warnings(browser, 3)
-    assert "ADD PRIMARY KEY" not in browser.text()
+    assert "ADD PRIMARY KEY" in browser.text()
+    assert "track_schema" not in browser.text()
     browser.unfold("Show fix")
-    assert browser.text().count("ADD PRIMARY KEY") == 1
+    assert browser.text().count("track_schema") == 1
     browser.unfold("1 sequence, with enough keys")
     assert "bed_id_seq" in browser.text()
     assert "close_conflicts" in browser.run("Accept row")

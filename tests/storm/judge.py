@@ -18,7 +18,8 @@ ROUNDS_MAX = 30
 ORDER_SECONDS = 1
 
 # These checks speak of the test's own settings and of connections that come and go. `tables` is read row by row.
-UNRELATED_CHECKS = "{durability, disk, peers, skew, history, tables}"
+# `reports` repeats the health of other sites, with their settings, and each site is asked itself.
+UNRELATED_CHECKS = "{durability, disk, peers, skew, history, tables, reports}"
 ALARMS = f"""
 SELECT concat(name, ': ', message) FROM gundb.health_checks() name, gundb.check_health(name)
  WHERE name <> ALL ('{UNRELATED_CHECKS}') AND status <> 'OK'

@@ -52,18 +52,21 @@ fn health_names_a_missing_daemon_a_paused_peer_and_events_that_a_view_lacks() {
     let checks = [
         "worker",
         "clock",
+        "disk",
         "peers",
         "skew",
         "pending",
+        "copies",
         "clocks",
+        "rebuild",
         "self_check",
         "forgotten",
         "history",
         "keys",
         "reports",
+        "consumers",
         "retention",
         "transfers",
-        "disk",
     ];
     assert_eq!(well.collect::<Vec<_>>(), checks, "{table}");
     boat.says(&["stream", "create", "moves"]);

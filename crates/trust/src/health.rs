@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::{Check, Code, Finding, Problem, Tool};
 use gundb_core::{SiteId, quantity};
 
 use crate::lost::Lost;
@@ -14,40 +14,12 @@ use crate::{Expected, Keyring, Recipient, recipient, revocation, signatures};
 /// Maximum names in a sentence.
 const NAMES_MAX: usize = 10;
 
-/// The kind of commands that advice names.
-#[derive(Debug, Clone, Copy)]
-pub enum Tool {
-    /// SQL.
-    Sql,
-    /// The program `gundb`.
-    Shell,
+fn invite(tool: Tool, name: &str) -> String {
+    tool.call("invite", "invite", name)
 }
 
-impl Tool {
-    /// Returns a command with one argument, and the punctuation that ends its sentence.
-    fn command(self, function: &str, command: &str, argument: &str) -> String {
-        let is_plain = argument.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-        match self {
-            Tool::Sql => format!("SELECT gundb.{function}('{}');", argument.replace('\'', "''")),
-            Tool::Shell if is_plain => format!("\"gundb {command} {argument}\"."),
-            Tool::Shell => format!("\"gundb {command} '{}'\".", argument.replace('\'', "'\\''")),
-        }
-    }
-
-    fn invite(self, name: &str) -> String {
-        self.command("invite", "invite", name)
-    }
-
-    fn revoke(self, name: &str) -> String {
-        self.command("revoke_site", "revoke", name)
-    }
-
-    fn give_up(self) -> &'static str {
-        match self {
-            Tool::Sql => "SELECT gundb.give_up_events();",
-            Tool::Shell => "\"gundb take-back --give-up\".",
-        }
-    }
+fn revoke(tool: Tool, name: &str) -> String {
+    tool.call("revoke_site", "revoke", name)
 }
 
 pub(crate) fn names(names: &[String]) -> String {
@@ -55,8 +27,8 @@ pub(crate) fn names(names: &[String]) -> String {
     names.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ") + &more.unwrap_or_default()
 }
 
-/// Returns the message and the advice if other sites hold events that this one has lost.
-fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Result<Option<(String, String)>, K::Error> {
+/// Returns a problem if other sites hold events that this one has lost.
+fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Result<Option<Problem>, K::Error> {
     let lost = Lost::read(keyring)?;
     let mut holders: Vec<_> = lost.holders().collect();
     if holders.is_empty() {
@@ -75,13 +47,17 @@ fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Resu
     if !sources.is_empty() && signatures::Author::read(keyring, register.own)?.refused_event(keyring)?.is_none() {
         message += &format!(" The next exchange takes them back from {}.", names(&sources));
     }
-    let advice = format!(
-        "Signed events come back by themselves. To take others back from a site that is in the right hands, run {} If \
-         there is none, revoke and forget again what was revoked and forgotten after the backup, then run {}",
-        tool.command("take_back_events", "take-back", "NAME"),
-        tool.give_up()
-    );
-    Ok(Some((message, advice)))
+    let problem = Problem::critical(Code::EventsLost, message)
+        .figure("events", lost.total())
+        .command(
+            "Signed events come back by themselves. To take others back from a site that is in the right hands, run",
+            tool.call("take_back_events", "take-back", "NAME"),
+        )
+        .command(
+            "If there is none, revoke and forget again what was revoked and forgotten after the backup, then run",
+            tool.either("SELECT gundb.give_up_events();", "gundb take-back --give-up"),
+        );
+    Ok(Some(problem))
 }
 
 /// Runs the check. `couriers` are the peers that are reached by courier, with their configured keys.
@@ -91,28 +67,34 @@ pub fn finding<K: Keyring>(
     retired: &BTreeSet<SiteId>,
     tool: Tool,
 ) -> Result<Finding, K::Error> {
-    let (register, mut found) = (Register::read(keyring)?, Vec::<(Status, String, String)>::new());
+    let register = Register::read(keyring)?;
+    let mut found = Vec::new();
     let name = |site| register.name_of(keyring, site);
     if register.key_of(register.own).is_some() && Secrets::read(keyring)?.is_none() {
-        let message = "This site was restored without its key, so it sends nothing.".to_owned();
-        let (join, own) = (tool.command("join", "join", "CODE"), name(register.own)?);
-        let advice = format!("With the recovery code, or a code that a peer makes by inviting \"{own}\", run {join}");
-        found.push((Status::Critical, message, advice));
+        let own = name(register.own)?;
+        let lead = format!("With the recovery code, or a code that a peer makes by inviting \"{own}\", run");
+        let problem =
+            Problem::critical(Code::KeyMissing, "This site was restored without its key, so it sends nothing.");
+        found.push(problem.command(lead, tool.call("join", "join", "CODE")));
     }
-    found.extend(lost_events(keyring, &register, tool)?.map(|(message, advice)| (Status::Critical, message, advice)));
+    found.extend(lost_events(keyring, &register, tool)?);
     let (mut keyless, mut without_tls) = (Vec::new(), Vec::new());
     let is_present = |site: SiteId| site != register.own && !register.is_revoked(site) && !retired.contains(&site);
     for known in register.known.values().filter(|known| is_present(known.site)) {
         let key = register.key_of(known.site);
         if let Some((key, refused)) = key.zip(known.refused).filter(|(key, refused)| key != refused) {
             let (name, key, refused) = (name(known.site)?, key.fingerprint(), refused.fingerprint());
-            let advice =
-                format!("If it was restored, run {} If it was stolen, run {}", tool.invite(&name), tool.revoke(&name));
-            found.push((Status::Critical, format!("{name} has the key {key}, but showed {refused}."), advice));
+            let problem =
+                Problem::critical(Code::KeyChanged, format!("{name} has the key {key}, but showed {refused}."))
+                    .command("If it was restored, run", invite(tool, &name))
+                    .command("If it was stolen, run", revoke(tool, &name));
+            found.push(problem.about(name));
         } else if known.lacks_key && key == known.key {
             let name = name(known.site)?;
-            let advice = format!("Let it join with its recovery code, or with the code from {}", tool.invite(&name));
-            found.push((Status::Warning, format!("{name} has lost its key, so nothing is taken from it."), advice));
+            let problem =
+                Problem::warning(Code::PeerKeyLost, format!("{name} has lost its key, so nothing is taken from it."))
+                    .command("Let it join with its recovery code, or with the code from", invite(tool, &name));
+            found.push(problem.about(name));
         } else if key.is_none() && !known.is_former_self {
             keyless.push(name(known.site)?);
         } else if known.speaks_tls == Some(false) {
@@ -122,72 +104,64 @@ pub fn finding<K: Keyring>(
     for (name, sites) in register.invited() {
         for earlier in sites.into_iter().filter(|site| is_present(*site)).skip(1) {
             let message = format!("Another device has joined as {name}, and the earlier one is still admitted.");
-            found.push((
-                Status::Warning,
-                message,
-                format!("To shut it out, run {}", tool.revoke(&earlier.to_string())),
-            ));
+            let problem = Problem::warning(Code::DeviceReplaced, message).about(name);
+            found.push(problem.command("To shut it out, run", revoke(tool, &earlier.to_string())));
         }
     }
-    for revocation in revocation::listed(keyring, &register, retired)? {
-        let (name, by) = (&revocation.name, &revocation.revoked_by);
-        if revocation.site == register.own && revocation.counts {
-            let advice = format!("If this is a mistake, take the revocation back at {by}.");
-            found.push((Status::Critical, format!("This site was revoked by {by}."), advice));
-        } else if revocation.site == register.own {
-            found.push((Status::Ok, format!("{by} has revoked this site, which does not count here."), String::new()));
-        } else if !revocation.counts {
-            let advice = format!("If that is right, run {}", tool.revoke(name));
-            found.push((Status::Warning, format!("{by} has revoked {name}, which does not count here."), advice));
-        } else if !revocation.not_heard.is_empty() {
+    let revocations = revocation::listed(keyring, &register, retired)?;
+    found.extend(revocations.iter().filter_map(|revocation| of_revocation(revocation, register.own, tool)));
+    found.extend(parcels_in_clear(keyring, couriers)?);
+    keyless.sort();
+    found.extend(note("Peers of earlier releases, without keys", &keyless));
+    without_tls.sort();
+    found.extend(note("Peers whose sessions use the encryption of 0.3, not TLS", &without_tls));
+    let ignored = register.admissions.iter().filter(|one| !one.counts).map(|one| one.dot.site).collect::<BTreeSet<_>>();
+    let authors = ignored.into_iter().map(name).collect::<Result<Vec<_>, _>>()?;
+    found.extend(note("Admissions by these sites do not count here", &authors));
+    found.extend(signatures::health::problems(keyring, &register, is_present, tool)?);
+    Ok(Finding::abridged(Check::Keys, found, "No key has a problem.", "finding"))
+}
+
+/// Returns a note that lists sites, unless there are none.
+pub(crate) fn note(opening: &str, sites: &[String]) -> Option<Problem> {
+    (!sites.is_empty()).then(|| Problem::note(format!("{opening}: {}.", names(sites))))
+}
+
+fn of_revocation(revocation: &revocation::Listed, own: SiteId, tool: Tool) -> Option<Problem> {
+    let (name, by) = (&revocation.name, &revocation.revoked_by);
+    Some(match (revocation.site == own, revocation.counts) {
+        (true, true) => Problem::critical(Code::SiteRevoked, format!("This site was revoked by {by}."))
+            .advise(format!("If this is a mistake, take the revocation back at {by}.")),
+        (true, false) => Problem::note(format!("{by} has revoked this site, which does not count here.")),
+        (false, false) => {
+            Problem::warning(Code::RevocationIgnored, format!("{by} has revoked {name}, which does not count here."))
+                .about(name)
+                .command("If that is right, run", revoke(tool, name))
+        }
+        (false, true) if revocation.not_heard.is_empty() => return None,
+        (false, true) => {
             let message = format!("Not heard that {name} is revoked: {}.", names(&revocation.not_heard));
-            let advice = "Connect or update these sites. Retire those that are gone.".to_owned();
-            found.push((Status::Warning, message, advice));
+            Problem::warning(Code::RevocationUnheard, message)
+                .about(name)
+                .figure("sites", revocation.not_heard.len() as u64)
+                .advise("Connect or update these sites. Retire those that are gone.")
         }
-    }
-    let mut in_clear = Vec::new();
+    })
+}
+
+fn parcels_in_clear<K: Keyring>(
+    keyring: &K,
+    couriers: &[(String, Option<Expected>)],
+) -> Result<Option<Problem>, K::Error> {
+    let mut peers = Vec::new();
     for (peer, expected) in couriers {
         if recipient(keyring, peer, *expected)? == Ok(Recipient::Unknown) {
-            in_clear.push(peer.clone());
+            peers.push(peer.clone());
         }
     }
-    if !in_clear.is_empty() {
-        let message = format!("Parcels go in clear to peers that have shown no key: {}.", names(&in_clear));
-        let advice = "Bring their hello here, or set their key; earlier releases must be updated first.".to_owned();
-        found.push((Status::Warning, message, advice));
-    }
-    if !keyless.is_empty() {
-        keyless.sort();
-        found.push((
-            Status::Ok,
-            format!("Peers of earlier releases, without keys: {}.", names(&keyless)),
-            String::new(),
-        ));
-    }
-    if !without_tls.is_empty() {
-        without_tls.sort();
-        let message = format!("Peers whose sessions use the encryption of 0.3, not TLS: {}.", names(&without_tls));
-        found.push((Status::Ok, message, String::new()));
-    }
-    let ignored = register.admissions.iter().filter(|one| !one.counts).map(|one| one.dot.site).collect::<BTreeSet<_>>();
-    if !ignored.is_empty() {
-        let authors = ignored.into_iter().map(name).collect::<Result<Vec<_>, _>>()?;
-        found.push((
-            Status::Ok,
-            format!("Admissions by these sites do not count here: {}.", names(&authors)),
-            String::new(),
-        ));
-    }
-    found.extend(signatures::health::findings(keyring, &register, is_present, tool)?);
-    found.sort_by_key(|(status, ..)| Reverse(*status));
-    found.dedup();
-    found.truncate(NAMES_MAX);
-    let Some((status, ..)) = found.first() else {
-        return Ok(Finding::new("keys", Status::Ok, "No key has a problem.".to_owned(), ""));
-    };
-    let messages: Vec<&str> = found.iter().map(|(_, message, _)| message.as_str()).collect();
-    let mut advice: Vec<&str> =
-        found.iter().map(|(.., advice)| advice.as_str()).filter(|one| !one.is_empty()).collect();
-    advice.dedup();
-    Ok(Finding::new("keys", *status, messages.join(" "), &advice.join(" ")))
+    let message = format!("Parcels go in clear to peers that have shown no key: {}.", names(&peers));
+    let problem = Problem::warning(Code::ParcelsInClear, message)
+        .about_all(&peers)
+        .advise("Bring their hello here, or set their key; earlier releases must be updated first.");
+    Ok((!peers.is_empty()).then_some(problem))
 }

@@ -60,7 +60,8 @@ pub use channel::Channel;
 pub use code::{Code, Invite};
 pub use credentials::{Proof, Signer};
 pub use denial::{Denial, DenialKind};
-pub use health::{Tool, finding};
+pub use gundb_core::health::Tool;
+pub use health::finding;
 pub use invitation::{
     Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier, usual_terms,
 };

@@ -5,7 +5,7 @@
 //! Unsafe: locks.
 
 use crate::catalog::{self, quote_literal};
-use crate::error::{Result, sentence};
+use crate::error::Result;
 use crate::pg::scan::Visibility;
 use crate::replication::link_configuration;
 use crate::state::stream;
@@ -14,18 +14,16 @@ use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
 use crate::view::build::clock_of;
 use crate::view::online_build::with_stream;
+use gundb_core::health::{Code, Problem};
 use gundb_core::tracked::schema::table_of_stream;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-/// Receives the status, message and remedy of a problem.
-type Report<'a> = &'a mut dyn FnMut(&str, String, String);
-
 /// Maximum names in one message.
 const NAMES_MAX: usize = 5;
 
-/// Reports all differences between the tables here and those that should be here.
-pub fn problems(report: Report) -> Result<()> {
+/// Adds all differences between the tables here and those that should be here.
+pub fn problems(found: &mut Vec<Problem>) -> Result<()> {
     if !catalog::shares_tables()? {
         return Ok(());
     }
@@ -34,20 +32,20 @@ pub fn problems(report: Report) -> Result<()> {
         tables: tracked.iter().map(|(table, _)| *table).collect(),
         streams: tracked.iter().map(|(_, stream)| stream.clone()).collect(),
     };
-    waiting_tables(&mut known, report)?;
-    namesakes(&mut known, report)?;
+    waiting_tables(&mut known, found)?;
+    namesakes(&mut known, found)?;
     for schema in catalog::tracked_schemas()? {
         let rules = Rules::read(&schema)?;
-        untracked_tables(&schema, &rules, &known, report)?;
-        missing_tables(&schema, &rules, &known, report)?;
+        untracked_tables(&schema, &rules, &known, found)?;
+        missing_tables(&schema, &rules, &known, found)?;
     }
     for (table, _) in tracked {
         // SAFETY: conditional, so it never waits. The caller reports a table that is locked.
         if unsafe { pg_sys::ConditionalLockRelationOid(table, pg_sys::AccessShareLock as i32) }
             && let Some(tracked) = table::find(table)?
         {
-            missing_columns(&tracked, report)?;
-            writes_to_dropped_columns(&tracked, report)?;
+            missing_columns(&tracked, found)?;
+            writes_to_dropped_columns(&tracked, found)?;
         }
     }
     Ok(())
@@ -59,8 +57,8 @@ struct Known {
     streams: BTreeSet<String>,
 }
 
-/// Reports the tables that the worker has yet to track.
-fn waiting_tables(known: &mut Known, report: Report) -> Result<()> {
+/// Adds the tables that the worker has yet to track.
+fn waiting_tables(known: &mut Known, found: &mut Vec<Problem>) -> Result<()> {
     let mut labels = Vec::new();
     for waiting in catalog::waiting_tables()? {
         let Some(table) = catalog::schema_table(waiting.table)?.filter(|table| known.tables.insert(table.oid)) else {
@@ -69,8 +67,9 @@ fn waiting_tables(known: &mut Known, report: Report) -> Result<()> {
         known.streams.insert(stream_for(catalog::stream_name_of_table(table.oid)?)?);
         let label = catalog::quoted_table(table.oid)?;
         if waiting.is_refused {
-            let remedy = format!("This shows why: SELECT * FROM gundb.track_schema({});", quote_literal(&table.schema));
-            report("CRITICAL", format!("Table {label} could not join the other sites, so it is not shared."), remedy);
+            let message = format!("Table {label} could not join the other sites, so it is not shared.");
+            let problem = Problem::critical(Code::TableJoinRefused, message).about(label);
+            found.push(problem.command("This shows why:", track_schema(&table.schema)));
         } else {
             labels.push(label);
         }
@@ -78,13 +77,13 @@ fn waiting_tables(known: &mut Known, report: Report) -> Result<()> {
     if !labels.is_empty() {
         let remedy = "Run the same migration and gundb.track_schema at the site that begins tables, and exchange events \
                       with it. gundb.track_schema here names that site.";
-        report("WARNING", format!("Not shared yet, but waiting to join: {}.", list(&labels)), remedy.to_owned());
+        found.push(listing(Code::TableWaiting, "Not shared yet, but waiting to join", &labels).advise(remedy));
     }
     Ok(())
 }
 
-/// Reports untracked tables that have the name of a history that other sites share, as after a rebuild and swap.
-fn namesakes(known: &mut Known, report: Report) -> Result<()> {
+/// Adds untracked tables that have the name of a history that other sites share, as after a rebuild and swap.
+fn namesakes(known: &mut Known, found: &mut Vec<Problem>) -> Result<()> {
     let own = own_sites()?;
     let mut by_schema = BTreeMap::<String, Vec<String>>::new();
     for table in catalog::namesakes_of_histories()? {
@@ -100,30 +99,28 @@ fn namesakes(known: &mut Known, report: Report) -> Result<()> {
         }
     }
     for (schema, labels) in by_schema {
-        let message = format!("Shared by other sites, but not tracked here: {}.", list(&labels));
-        let remedy = format!(
-            "Join by gundb.track_table, or by SELECT * FROM gundb.track_schema({}); its argument skip keeps a table local.",
-            quote_literal(&schema)
-        );
-        report("WARNING", message, remedy);
+        let problem = listing(Code::TableSharedElsewhere, "Shared by other sites, but not tracked here", &labels)
+            .command("Join by gundb.track_table, or by", track_schema(&schema))
+            .advise("Its argument skip keeps a table local.");
+        found.push(problem);
     }
     Ok(())
 }
 
-/// Reports the tables of a schema that are neither tracked nor left out.
-fn untracked_tables(schema: &str, rules: &Rules, known: &Known, report: Report) -> Result<()> {
+/// Adds the tables of a schema that are neither tracked nor left out.
+fn untracked_tables(schema: &str, rules: &Rules, known: &Known, found: &mut Vec<Problem>) -> Result<()> {
     let mut tables = if rules.is_whole() { catalog::tables_of_schema(schema)? } else { Vec::new() };
     tables.retain(|table| !known.tables.contains(&table.oid) && table.why_local.is_none() && !rules.skips(&table.name));
     if !tables.is_empty() {
         let labels = tables.iter().map(|table| catalog::quoted_table(table.oid)).collect::<Result<Vec<_>>>()?;
-        let remedy = format!("Run SELECT * FROM gundb.track_schema({}); after each migration.", quote_literal(schema));
-        report("WARNING", format!("Neither tracked nor skipped: {}.", list(&labels)), remedy);
+        let problem = listing(Code::TableUntracked, "Neither tracked nor skipped", &labels);
+        found.push(problem.command("After each migration, run", track_schema(schema)));
     }
     Ok(())
 }
 
-/// Reports the tables that other sites track and this site has never had.
-fn missing_tables(schema: &str, rules: &Rules, known: &Known, report: Report) -> Result<()> {
+/// Adds the tables that other sites track and this site has never had.
+fn missing_tables(schema: &str, rules: &Rules, known: &Known, found: &mut Vec<Problem>) -> Result<()> {
     let mut labels = Vec::new();
     for history in catalog::declared_histories()? {
         if let Some(name) = table_of_stream(schema, &history.stream)
@@ -137,13 +134,13 @@ fn missing_tables(schema: &str, rules: &Rules, known: &Known, report: Report) ->
     if !labels.is_empty() {
         let remedy =
             "Run the missing migration here, and then gundb.track_schema. Its argument skip leaves a table out.";
-        report("WARNING", format!("Tracked at other sites, but missing here: {}.", list(&labels)), remedy.to_owned());
+        found.push(listing(Code::TableMissing, "Tracked at other sites, but missing here", &labels).advise(remedy));
     }
     Ok(())
 }
 
-/// Reports the columns that other sites have and this site has never had.
-fn missing_columns(tracked: &Tracked, report: Report) -> Result<()> {
+/// Adds the columns that other sites have and this site has never had.
+fn missing_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
     let Tracked { declarations, properties, .. } = tracked;
     let excluded = declarations.choices().exclude;
     // A column of the same name was replaced at the other site, which has a warning of its own.
@@ -157,15 +154,17 @@ fn missing_columns(tracked: &Tracked, report: Report) -> Result<()> {
         if !names.is_empty() {
             let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
             let message = format!("Table {label} lacks {}, which {site} has.", list(&names));
-            report("WARNING", message, "Run the missing migration here; the values then appear.".to_owned());
+            let problem =
+                Problem::warning(Code::ColumnMissing, message).about(label).figure("columns", names.len() as u64);
+            found.push(problem.advise("Run the missing migration here; the values then appear."));
             break;
         }
     }
     Ok(())
 }
 
-/// Reports values that arrived for a column after it was dropped here, from sites that still have it.
-fn writes_to_dropped_columns(tracked: &Tracked, report: Report) -> Result<()> {
+/// Adds values that arrived for a column after it was dropped here, from sites that still have it.
+fn writes_to_dropped_columns(tracked: &Tracked, found: &mut Vec<Problem>) -> Result<()> {
     for property in tracked.dropped_properties() {
         for (site, layout) in tracked.declarations.layouts_of_others(tracked.declarations.origin)? {
             let Some((name, _)) = layout.columns.iter().find(|(_, other)| *other == property) else { continue };
@@ -176,8 +175,8 @@ fn writes_to_dropped_columns(tracked: &Tracked, report: Report) -> Result<()> {
                 let (label, site) = (catalog::quoted_table(tracked.table)?, catalog::name_of_site(&site)?);
                 let message =
                     format!("Column \"{name}\" of {label} was dropped here, but {site} has written to it since.");
-                let remedy = format!("at {site}, carry these values over if they matter, and drop the column too");
-                report("WARNING", message, sentence(remedy));
+                let remedy = format!("At {site}, carry these values over if they matter, and drop the column too.");
+                found.push(Problem::warning(Code::DroppedColumnWritten, message).about(label).advise(remedy));
             }
         }
     }
@@ -189,6 +188,15 @@ fn is_wanted(stream: &str) -> Result<bool> {
     Ok(stream::table_by_name(stream)?.is_some()
         || !catalog::left_streams()?.iter().any(|left| left == stream)
             && (!catalog::has_peered()? || link_configuration::is_taken(stream)?))
+}
+
+/// Returns a warning that lists tables.
+fn listing(code: Code, opening: &str, labels: &[String]) -> Problem {
+    Problem::warning(code, format!("{opening}: {}.", list(labels))).about_all(labels)
+}
+
+fn track_schema(schema: &str) -> String {
+    format!("SELECT * FROM gundb.track_schema({});", quote_literal(schema))
 }
 
 fn list(names: &[String]) -> String {

@@ -47,6 +47,11 @@ impl Cluster {
         Cluster::empty(postgres).begun(settings)
     }
 
+    /// Starts a server with fsync on, whose sites do not report a critical problem to their peers.
+    pub fn durable(postgres: &Postgres) -> Cluster {
+        Cluster::start(postgres, &[("fsync", "on")])
+    }
+
     /// Starts a server on a machine whose clock and disk may fail, with fsync on.
     pub fn on(machine: Arc<Machine>, postgres: &Postgres, settings: &[(&str, &str)]) -> Cluster {
         let mut cluster = Cluster::empty(postgres);

@@ -46,7 +46,7 @@ pub async fn is_held_up(site: &Session, by: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn gateway_drops_only_what_its_keeper_has_on_disk_and_its_consumers_have_read() {
-    let lazy = [SETTINGS[0], ("synchronous_commit", "off"), ("wal_writer_delay", "10000")];
+    let lazy = [SETTINGS[0], ("fsync", "on"), ("synchronous_commit", "off"), ("wal_writer_delay", "10000")];
     let (server, other) =
         (Cluster::start(&Postgres::fifteen(), &lazy), Cluster::start(&Postgres::fifteen(), &SETTINGS));
     let (hub, gateway) = hub_and_gateway(&server, &other).await;

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use super::standing::{approve_command, restore_command};
 use crate::StreamId;
 use crate::fold::revert_id;
 use crate::forget::{Decision, Keep, Log, Order, Progress, Request, is_order};
-use crate::health::{Commands, Finding, Status};
+use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::upcast::Upcasts;
 
 /// Returns a warning about the first request that drops such a value, and that nobody has approved, or else `usual`.
@@ -19,7 +20,7 @@ pub fn with_moved_values<L: Log>(
     usual: Finding,
     log: &L,
     requests: &[Request],
-    commands: &Commands,
+    tool: Tool,
     mut upcasts_of: impl FnMut(StreamId) -> Result<Upcasts, L::Error>,
 ) -> Result<Finding, L::Error> {
     if usual.status == Status::Critical {
@@ -37,7 +38,11 @@ pub fn with_moved_values<L: Log>(
             let id = first.request;
             let message =
                 format!("Order {id} drops values that it was meant to keep, because an upcast has moved them.");
-            return Ok(Finding::new("forgotten", Status::Warning, message, &commands.for_moved_values(id)));
+            let problem = Problem::warning(Code::OrderDropsValues, message)
+                .about(id.to_string())
+                .command("Run", restore_command(id, tool))
+                .command("Then forget the same again. To give the values up, run", approve_command(id, tool));
+            return Ok(Finding::of_one(Check::Forgotten, problem));
         }
     }
     Ok(usual)

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::Members;
 use crate::forget::Log;
-use crate::health::{Finding, Status};
+use crate::health::{Check, Finding};
 use crate::sync::filter::system_stream;
 use crate::{Dot, Hlc, SiteId, StreamId};
 
@@ -81,6 +81,6 @@ impl Stability {
                 format!("History {}.{}", time.as_deref().unwrap_or("is not stable yet"), by.unwrap_or_default())
             }
         };
-        Finding::new("history", Status::Ok, message, "")
+        Finding::of(Check::History, None, &message)
     }
 }

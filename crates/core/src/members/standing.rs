@@ -1,8 +1,10 @@
 //! The state of a request to forget at each site, and the words for it.
 
+use uuid::Uuid;
+
 use super::{Acknowledgement, Members};
 use crate::forget::{DAY_MS, Obstacle, Progress, Record, Request};
-use crate::health::{Commands, Finding, Status};
+use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::{Hlc, SiteId, quantity};
 
 /// Age of a request at which a site that has not carried it out needs a look.
@@ -189,47 +191,82 @@ impl Members {
     }
 
     /// Returns the health check `forgotten`.
-    pub fn finding(
+    pub fn finding(&self, requests: &[Request], now_ms: u64, tool: Tool, name: impl Fn(SiteId) -> String) -> Finding {
+        let problem = stuck_order(requests, tool, &name)
+            .or_else(|| requests.iter().find_map(|request| self.incomplete_order(request, tool, &name)))
+            .or_else(|| self.open_order(requests, now_ms, tool, &name));
+        Finding::of(Check::Forgotten, problem, "No order to forget is open.")
+    }
+
+    fn incomplete_order(&self, request: &Request, tool: Tool, name: impl Fn(SiteId) -> String) -> Option<Problem> {
+        let id = request.first.request;
+        let is_own = request.first.dot.site == self.own;
+        self.standings(request).find_map(|(site, standing, _)| {
+            let problem = || {
+                let reason = standing.reason().unwrap_or_default();
+                let message = format!("Order {id} has not forgotten everything at {}: {reason}.", name(site));
+                Problem::warning(Code::OrderIncomplete, message).about(id.to_string())
+            };
+            let approve_after = |text: &str| Some(problem().command(text, approve_command(id, tool)));
+            match standing {
+                ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => Some(
+                    problem().advise("At that site, gundb.orphans lists the rows, and gundb.forget_all removes them."),
+                ),
+                ErasureState::Unmatched if is_own && site == self.own => {
+                    approve_after("If the key was misspelt, forget the right one. Then run")
+                }
+                ErasureState::Lost => approve_after("Forget the same again at the restored site. Then run there"),
+                _ => None,
+            }
+        })
+    }
+
+    /// Describes the oldest open order, which is a problem once it is overdue.
+    fn open_order(
         &self,
         requests: &[Request],
         now_ms: u64,
-        commands: &Commands,
+        tool: Tool,
         name: impl Fn(SiteId) -> String,
-    ) -> Finding {
-        let finding = |status, message, advice: &str| Finding::new("forgotten", status, message, advice);
-        let stuck: Vec<&Request> = requests.iter().filter(|request| request.progress() > Progress::Stopped).collect();
-        if let Some(request @ Request { first, .. }) = stuck.first() {
-            let reason = ErasureState::Heard(request.progress()).reason().unwrap_or_default();
-            let (count, by) = (quantity(stuck.len() as u64, "order"), name(first.dot.site));
-            let message = format!("{count} to forget cannot be carried out. The first is from {by}, and {reason}.");
-            return finding(Status::Critical, message, &commands.for_order(first.request, request.progress()));
-        }
-        for request in requests {
-            let (id, is_own) = (request.first.request, request.first.dot.site == self.own);
-            for (site, standing, _) in self.standings(request) {
-                let advice = match standing {
-                    ErasureState::HeldUp(Obstacle::Tables(_)) | ErasureState::Heard(Progress::Referred) => {
-                        "At that site, gundb.orphans lists the rows, and gundb.forget_all removes them.".to_owned()
-                    }
-                    ErasureState::Unmatched if is_own && site == self.own => commands.for_unmatched_order(id),
-                    ErasureState::Lost => commands.for_lost_order(id),
-                    _ => continue,
-                };
-                let reason = standing.reason().unwrap_or_default();
-                let message = format!("Order {id} has not forgotten everything at {}: {reason}.", name(site));
-                return finding(Status::Warning, message, &advice);
-            }
-        }
+    ) -> Option<Problem> {
         let awaited = |request| self.standings(request).find(|(_, standing, _)| standing.is_awaited());
         let open: Vec<_> = requests.iter().filter_map(|request| Some((&request.first, awaited(request)?))).collect();
-        let Some((oldest, (site, standing, _))) = open.first() else {
-            return finding(Status::Ok, "No order to forget is open.".to_owned(), "");
-        };
+        let (oldest, (site, standing, _)) = open.first()?;
         let (count, reason) = (quantity(open.len() as u64, "open order"), standing.reason().unwrap_or_default());
         let message = format!("{count} to forget. The oldest waits for {}: {reason}.", name(*site));
-        let is_overdue = now_ms > oldest.since_ms + OVERDUE_DAYS * DAY_MS;
-        finding(if is_overdue { Status::Warning } else { Status::Ok }, message, commands.for_overdue_orders)
+        let status = Status::Warning.when(now_ms > oldest.since_ms + OVERDUE_DAYS * DAY_MS);
+        let problem = Problem::new(Code::OrderOverdue, status, message)
+            .about(oldest.request.to_string())
+            .figure("orders", open.len() as u64)
+            .command("Connect or update the sites that this lists:", tool.list("forgotten", "forgotten"))
+            .command("For one that is gone, run", tool.call("retire_site", "retire", "NAME"));
+        Some(problem)
     }
+}
+
+fn stuck_order(requests: &[Request], tool: Tool, name: impl Fn(SiteId) -> String) -> Option<Problem> {
+    let stuck: Vec<&Request> = requests.iter().filter(|request| request.progress() > Progress::Stopped).collect();
+    let request @ Request { first, .. } = stuck.first()?;
+    let reason = ErasureState::Heard(request.progress()).reason().unwrap_or_default();
+    let (count, by) = (quantity(stuck.len() as u64, "order"), name(first.dot.site));
+    let message = format!("{count} to forget cannot be carried out. The first is from {by}, and {reason}.");
+    let problem = Problem::critical(Code::OrderStuck, message)
+        .about(first.request.to_string())
+        .figure("orders", stuck.len() as u64);
+    Some(match request.progress() {
+        Progress::Pending => problem.command("To see why, run", tool.list("pending", "pending")),
+        _ => problem
+            .command("If the order is right, run", approve_command(first.request, tool))
+            .command("If not, run", restore_command(first.request, tool)),
+    })
+}
+
+pub(super) fn approve_command(id: Uuid, tool: Tool) -> String {
+    tool.call("approve_forgetting", "forgotten approve", &id.to_string())
+}
+
+pub(super) fn restore_command(id: Uuid, tool: Tool) -> String {
+    tool.call("restore_forgotten", "forgotten restore", &id.to_string())
 }
 
 fn own_standing(request: &Request) -> ErasureState {

@@ -5,101 +5,127 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cause, HeldReport, Link, Report, SiteStatus, judge_peer, survey};
-use crate::health::{Commands, Finding, Status, incomplete};
+use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::id::SiteId;
 use crate::quantity::quantity;
 use crate::timestamp::Micros;
 
-/// Maximum sites that a message describes.
-const DESCRIBED_MAX: usize = 10;
-
-/// Runs the check `peers`: the verdicts on this site's peers, and the warnings of other sites about theirs. The
-/// arguments are those of [`survey`].
+/// Runs the check `peers`: the verdicts on this site's peers, the warnings of other sites about theirs, and the
+/// `obstacles` that only the caller knows. The other arguments are those of [`survey`].
 pub fn peers_finding(
     own: &Report,
     held: &[HeldReport],
     known: &BTreeMap<SiteId, String>,
     gone: &BTreeSet<SiteId>,
-    commands: &Commands,
+    obstacles: Vec<Problem>,
+    tool: Tool,
 ) -> Finding {
     let links: Vec<Link> = own.peers.iter().filter(|link| link.is_awaited(known, gone)).cloned().collect();
     let mut distant = survey(own, held, known, gone);
     distant.retain(|site| site.is_cut_off() && site.through.as_ref() != Some(&own.name));
-    links_finding(&links, own.now_ms, &distant, commands)
+    links_finding(&links, own.now_ms, &distant, obstacles, tool)
 }
 
-/// Describes the verdicts on peers, and the sites behind them that are cut off.
-pub(crate) fn links_finding(links: &[Link], now_ms: u64, distant: &[SiteStatus], commands: &Commands) -> Finding {
-    let sentence = |text: String| format!("{}.", text.trim_end_matches(['.', ';', ' ']));
-    let detail = |reason: Option<&String>| reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-    let (mut problem, mut troubles) = (None, Vec::new());
-    for link in links {
-        let verdict = judge_peer(link);
-        let reason = verdict.reason(link, now_ms);
-        let paused = match verdict.cause {
-            None => continue,
-            Some(Cause::Unreadable) => {
-                problem = problem.or(reason).or_else(|| Some("the state of a peer is unknown".to_owned()));
-                continue;
-            }
-            Some(Cause::Paused) => ": paused",
-            Some(_) => "",
-        };
-        troubles.push((verdict.status, sentence(format!("{}{paused}{}", link.name, detail(reason.as_ref())))));
-    }
-    troubles.extend(distant.iter().map(|SiteStatus { name, through, state, reason, .. }| {
-        let hub = through.as_deref().unwrap_or_default();
-        (Status::Warning, sentence(format!("{name}, a peer of {hub}, is {state}{}", detail(reason.as_ref()))))
-    }));
-    troubles.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
-    let statuses =
-        troubles.first().map(|(status, _)| *status).into_iter().chain(problem.iter().map(|_| Status::Unknown));
-    let status = statuses.max().unwrap_or(Status::Ok);
+/// Adds the verdicts on peers to `problems`, and the sites behind them that are cut off.
+pub(crate) fn links_finding(
+    links: &[Link],
+    now_ms: u64,
+    distant: &[SiteStatus],
+    mut problems: Vec<Problem>,
+    tool: Tool,
+) -> Finding {
+    let (unreadable, readable): (Vec<&Link>, _) =
+        links.iter().partition(|link| judge_peer(link).cause == Some(Cause::Unreadable));
+    problems.extend(readable.into_iter().filter_map(|link| of_link(link, now_ms, tool)));
+    problems.extend(distant.iter().map(|site| of_distant(site, tool)));
+    // One lock or one missing daemon hides all peers.
+    problems.extend(unreadable.first().map(|link| of_unreadable(link, tool)));
     let summary = match (links.len() as u64, links.iter().filter(|link| link.is_in_contact()).count()) {
         (0, _) => "There are no peers.".to_owned(),
         (count, connected) => format!("{}, {connected} connected.", quantity(count, "peer")),
     };
-    let troubles = (!troubles.is_empty()).then(|| first_of(troubles.into_iter().map(|(_, text)| text).collect()));
-    let sentences: Vec<String> =
-        problem.as_deref().map(incomplete).into_iter().chain([summary]).chain(troubles).collect();
-    Finding::new("peers", status, sentences.join(" "), commands.for_peers)
+    let finding = Finding::abridged(Check::Peers, problems, "", "site");
+    Finding { message: format!("{summary} {}", finding.message).trim_end().to_owned(), ..finding }
+}
+
+/// Returns a sentence that ends with a reason, if there is one.
+fn sentence(opening: &str, reason: Option<&str>) -> String {
+    let text = reason.map_or_else(|| opening.to_owned(), |reason| format!("{opening}: {reason}"));
+    format!("{}.", text.trim_end_matches(['.', ';', ' ']))
+}
+
+fn with_details(problem: Problem, tool: Tool) -> Problem {
+    problem.command("For details, run", tool.list("peer_status", "peer list"))
+}
+
+fn of_unreadable(link: &Link, tool: Tool) -> Problem {
+    let reason = link.problem.as_deref().or(link.error.as_deref()).unwrap_or("the state of a peer is unknown");
+    let message = sentence("Cannot be checked completely now", Some(reason));
+    match link.problem {
+        Some(_) => Problem::locked(message),
+        None => with_details(Problem::unknown(Code::PeerUnknown, message), tool),
+    }
+}
+
+fn of_link(link: &Link, now_ms: u64, tool: Tool) -> Option<Problem> {
+    let verdict = judge_peer(link);
+    let code = match verdict.cause? {
+        Cause::Paused => Code::PeerPaused,
+        Cause::Unreachable => Code::PeerUnreachable,
+        Cause::Silent => Code::PeerSilent,
+        Cause::Refused => Code::PeerRefusal,
+        Cause::Behind => Code::PeerBehind,
+        Cause::Unreadable | Cause::Mute | Cause::NeverHeard => Code::PeerUnknown,
+    };
+    let opening = if code == Code::PeerPaused { format!("{}: paused", link.name) } else { link.name.clone() };
+    let message = sentence(&opening, verdict.reason(link, now_ms).as_deref());
+    let figures =
+        [("silent_ms", link.contact_ms), ("expected_ms", Some(link.interval_ms())), ("unsent_events", link.to_send)];
+    let figures = figures.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
+    let problem = Problem { figures, ..Problem::new(code, verdict.status, message).about(&link.name) };
+    let name = tool.quote(&link.name);
+    let expect =
+        tool.either(format!("SELECT gundb.expect_contact({name}, '7 days');"), format!("gundb peer expect {name} 7d"));
+    Some(match code {
+        Code::PeerPaused => problem.command("To resume it, run", tool.call("resume_peer", "peer resume", &link.name)),
+        Code::PeerUnreachable | Code::PeerSilent => with_details(problem, tool)
+            .command("If it may be silent for longer, set that time:", expect)
+            .command("If it is gone for good, drop the peer, and run", tool.call("retire_site", "retire", &link.name)),
+        _ => with_details(problem, tool),
+    })
+}
+
+fn of_distant(SiteStatus { name, through, state, reason, .. }: &SiteStatus, tool: Tool) -> Problem {
+    let hub = through.as_deref().unwrap_or_default();
+    Problem::warning(Code::SiteCutOff, sentence(&format!("{name}, a peer of {hub}, is {state}"), reason.as_deref()))
+        .about(name)
+        .command("Check the health of its hub. To list all sites, run", tool.list("site_status", "sites --status"))
 }
 
 /// Runs the check `reports`, which warns of sites that call their own state critical. Sites that are `gone` are left
 /// out, and so is a site whose name a later one has taken.
-pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, commands: &Commands) -> Finding {
+pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, tool: Tool) -> Finding {
     let mut present: Vec<&HeldReport> = held.iter().filter(|one| !gone.contains(&one.site)).collect();
     present.sort_by_key(|one| one.made_ms);
     let decoded = present.into_iter().filter_map(|one| Some((Report::decode(&one.bytes)?, one.made_ms)));
     let newest: BTreeMap<_, _> = decoded.map(|(report, made_ms)| (report.name.clone(), (report, made_ms))).collect();
-    let described = |(report, made_ms): &(Report, u64)| {
+    let problem = |(report, made_ms): &(Report, u64)| {
         let critical = report.problems().filter(|(status, _)| *status == Status::Critical);
         let causes: Vec<String> = critical.map(|(_, text)| text).collect();
-        let (name, time) = (&report.name, time_text(*made_ms));
-        (!causes.is_empty()).then(|| format!("Site \"{name}\" was CRITICAL at {time}: {}", causes.join(" ")))
+        let message = format!("Site \"{}\" was CRITICAL at {}: {}", report.name, time_text(*made_ms), causes.join(" "));
+        let problem = Problem::warning(Code::SiteCritical, message)
+            .about(&report.name)
+            .observed(Some(*made_ms))
+            .advise("Check the health of that site, which says what to do. The warning ends with its next report.")
+            .command("To list all sites, run", tool.list("site_status", "sites --status"));
+        (!causes.is_empty()).then_some(problem)
     };
-    let troubles: Vec<String> = newest.values().filter_map(described).collect();
-    let advice = format!(
-        "Check the health of that site, which says what to do. The warning ends with its next report. To list all \
-         sites, run {}",
-        commands.list_sites
-    );
-    match troubles.is_empty() {
-        true => Finding::new("reports", Status::Ok, "No other site has reported a critical problem.".to_owned(), ""),
-        false => Finding::new("reports", Status::Warning, first_of(troubles), &advice),
-    }
-}
-
-/// Joins the first sentences about sites, and counts the others.
-fn first_of(mut troubles: Vec<String>) -> String {
-    let more = troubles.len().saturating_sub(DESCRIBED_MAX) as u64;
-    troubles.truncate(DESCRIBED_MAX);
-    troubles.extend((more > 0).then(|| format!("And {}.", quantity(more, "more site"))));
-    troubles.join(" ")
+    let problems = newest.values().filter_map(problem).collect();
+    Finding::abridged(Check::Reports, problems, "No other site has reported a critical problem.", "site")
 }
 
 /// Formats milliseconds since 1970 as a time in whole seconds.
-pub(super) fn time_text(ms: u64) -> String {
+pub(crate) fn time_text(ms: u64) -> String {
     let micros = (ms / 1_000).cast_signed().checked_mul(1_000_000).and_then(Micros::new);
     micros.map_or_else(|| "an unknown time".to_owned(), |micros| micros.to_string())
 }

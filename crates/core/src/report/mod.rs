@@ -5,18 +5,22 @@
 //! Invariant: a report has no time but its author's clock at its making. All else is an age, so it means the same
 //! under every clock.
 
+mod alert;
 mod findings;
 mod survey;
 #[cfg(test)]
 mod tests;
 mod verdict;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use crate::health::{Finding, Status};
+use crate::health::{Code, Status};
 use crate::id::SiteId;
 use crate::self_check::Check;
-pub(crate) use findings::links_finding;
+pub use alert::{Alert, KeptAlerts};
+pub(crate) use findings::{links_finding, time_text};
 pub use findings::{peers_finding, reports_finding};
 pub use survey::{SiteStatus, survey};
 pub use verdict::{Cause, EXPECTED_MS, PROBE_EVERY_MS, State, Verdict, judge_peer, probe_after_ms};
@@ -47,7 +51,7 @@ pub struct Report {
     pub now_ms: u64,
     /// The disk of its store, if that can be measured.
     pub disk: Option<Disk>,
-    /// Its health checks that are not OK, except those of peers.
+    /// Its health checks that are not OK, or that have no evidence.
     pub alerts: Vec<Alert>,
     /// Its peers.
     pub peers: Vec<Link>,
@@ -66,17 +70,6 @@ pub struct Disk {
     pub free: u64,
     /// All bytes.
     pub total: u64,
-}
-
-/// A health check that is not OK.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Alert {
-    /// Name of the check.
-    pub check: String,
-    /// A [`Status`] by its name.
-    pub status: String,
-    /// The facts, in sentences.
-    pub message: String,
 }
 
 /// A peer as the author sees it.
@@ -163,18 +156,22 @@ impl Report {
         self
     }
 
-    /// Returns the author's problems with itself, each with its status: a full disk, and its alerts.
+    /// Returns the author's problems with itself, each with its status: a full disk, and its alerts. Readers
+    /// judge other sites by `peers` and by their own reports, so that one cause is told once.
     fn problems(&self) -> impl Iterator<Item = (Status, String)> {
         let disk = self.disk.filter(|disk| disk.status() != Status::Ok).map(|disk| {
             let (free, total) = (disk.free / 1_000_000, disk.total / 1_000_000);
             (disk.status(), format!("Its disk has only {free} of {total} MB free."))
         });
-        disk.into_iter().chain(self.alerts.iter().map(|alert| (Status::named(&alert.status), alert.message.clone())))
+        let mut told = BTreeSet::new();
+        let own = self.alerts.iter().filter(|alert| !alert.code.is_some_and(Code::is_about_others));
+        let distinct = own.filter(move |alert| told.insert((alert.status, &alert.message)));
+        disk.into_iter().chain(distinct.map(|alert| (alert.status, alert.message.clone())))
     }
 
     /// Returns a hash of what a person or another site would act on. Figures that merely move do not count.
     pub fn substance(&self) -> [u8; 32] {
-        let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, &alert.status)).collect();
+        let alerts: Vec<_> = self.alerts.iter().map(|alert| (&alert.check, alert.code, alert.status)).collect();
         let mut peers: Vec<_> = self
             .peers
             .iter()
@@ -206,15 +203,5 @@ impl Disk {
             free if free < (1 << 30).min(self.total / 10) => Status::Warning,
             _ => Status::Ok,
         }
-    }
-}
-
-impl Alert {
-    /// Returns the alerts among findings.
-    pub fn of(findings: impl IntoIterator<Item = Finding>) -> Vec<Alert> {
-        let failed = findings.into_iter().filter(|finding| finding.status != Status::Ok);
-        failed
-            .map(|one| Alert { check: one.check, status: one.status.name().to_owned(), message: one.message })
-            .collect()
     }
 }

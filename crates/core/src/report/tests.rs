@@ -3,6 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::*;
+use crate::health::{self, Finding, Problem, Tool};
 use crate::restamp::duration_text;
 
 const NOW: u64 = 1_000_000_000_000;
@@ -189,11 +190,12 @@ fn figures_that_move_are_no_news() {
 #[test]
 fn a_critical_report_is_a_warning_here_until_the_site_is_mended_replaced_or_gone() {
     let saying = |status: &str| {
-        let alert = Alert { check: "self_check".to_owned(), status: status.to_owned(), message: "Rows differ.".into() };
+        let of_older_site = format!(r#"{{"check": "self_check", "status": "{status}", "message": "Rows differ."}}"#);
+        let alert = serde_json::from_str(&of_older_site).unwrap();
         Report { alerts: vec![alert], ..report("clinic", Vec::new()) }
     };
     let finding = |held: &[HeldReport], gone: &[&str]| {
-        reports_finding(held, &gone.iter().map(|name| site(name)).collect(), &crate::health::Commands::SQL)
+        reports_finding(held, &gone.iter().map(|name| site(name)).collect(), Tool::Sql)
     };
     let alarm = held(&saying("CRITICAL"), 86_400_000);
     let warning = finding(std::slice::from_ref(&alarm), &[]);
@@ -221,8 +223,63 @@ fn health_warns_of_the_same_sites_as_the_survey() {
         let gone = gone.map(site).into_iter().collect();
         let rows = survey(own, &hub, &known, &gone).into_iter().filter(|row| row.status == Status::Warning);
         assert_eq!(rows.map(|row| row.name).collect::<Vec<_>>(), warned);
-        let finding = peers_finding(own, &hub, &known, &gone, &crate::health::Commands::SQL);
+        let finding = peers_finding(own, &hub, &known, &gone, Vec::new(), Tool::Sql);
         assert_eq!(finding.status == Status::Ok, warned.is_empty());
         assert!(["clinic", "tablet"].iter().all(|name| finding.message.contains(name) == warned.contains(name)));
     }
+}
+
+/// Returns the report of a clinic whose check has found one problem.
+fn reporting(check: health::Check, problem: Problem) -> Report {
+    Report { alerts: Alert::of([Finding::of_one(check, problem)], 5_000), ..report("clinic", Vec::new()) }
+}
+
+fn row_at_hub(clinic: &Report) -> SiteStatus {
+    let hub = report("hub", vec![link("clinic", "connected")]);
+    let rows = survey(&hub, &[held(clinic, 0)], &BTreeMap::new(), &BTreeSet::new());
+    rows.into_iter().find(|row| row.name == "clinic").unwrap()
+}
+
+#[test]
+fn each_critical_check_reaches_the_hub() {
+    let own_codes = Code::ALL.iter().filter(|code| !code.is_about_others());
+    for (check, code) in health::Check::ALL.iter().flat_map(|check| own_codes.clone().map(move |code| (check, code))) {
+        let clinic = reporting(*check, Problem::critical(*code, "Trouble."));
+        assert_eq!(row_at_hub(&clinic).status, Status::Critical, "{check:?} {code:?}");
+        let at_hub = reports_finding(&[held(&clinic, 0)], &BTreeSet::new(), Tool::Sql);
+        assert_eq!(at_hub.status, Status::Warning, "{check:?} {code:?}");
+    }
+}
+
+#[test]
+fn alert_names_the_subject_and_the_age_but_quotes_no_error() {
+    let failure = Problem::critical(Code::TableFailing, "Key (name)=(Ada) exists.").about("crew").observed(Some(2_000));
+    let [alert] = &Report::decode(&reporting(health::Check::Tables, failure).encode()).unwrap().alerts[..] else {
+        panic!("one alert")
+    };
+    assert_eq!((alert.check.as_str(), alert.status, alert.age_ms), ("tables", Status::Critical, Some(3_000)));
+    assert_eq!(alert.message, "The worker cannot maintain a table: crew.");
+}
+
+#[test]
+fn site_without_evidence_is_not_well_at_its_hub() {
+    let clinic = reporting(health::Check::SelfCheck, Problem::unknown(Code::SelfCheckPending, "Not yet."));
+    assert_eq!((clinic.alerts[0].age_ms, row_at_hub(&clinic).status), (None, Status::Unknown));
+}
+
+#[test]
+fn trouble_of_a_peer_is_reported_but_not_held_against_the_reporter() {
+    let clinic = reporting(health::Check::Peers, Problem::warning(Code::PeerSilent, "tablet: silent."));
+    assert_eq!((clinic.alerts.len(), row_at_hub(&clinic).status), (1, Status::Ok));
+}
+
+#[test]
+fn kept_alerts_age_without_being_news_and_cost_a_hundredth_of_the_time() {
+    let finding = Finding::of_one(health::Check::Disk, Problem::warning(Code::DiskFilling, "Full soon."));
+    let kept = KeptAlerts::new(vec![finding], 980, 1_000);
+    assert_eq!([2_999, 3_000].map(|now_ms| kept.is_due(now_ms)), [false, true]);
+    assert_eq!([4_999, 5_000].map(|now_ms| kept.clone().prolonged(3_000).is_due(now_ms)), [false, true]);
+    let at = |now_ms| Report { alerts: kept.at(now_ms).collect(), ..report("clinic", Vec::new()) };
+    assert_eq!(at(2_500).alerts[0].age_ms, Some(1_500));
+    assert_eq!(at(2_500).substance(), at(1_000).substance());
 }

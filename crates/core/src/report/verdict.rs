@@ -7,11 +7,15 @@ use std::collections::BTreeMap;
 use super::findings::time_text;
 use super::{CURRENT_MS, Link};
 use crate::forget::DAY_MS;
-use crate::health::{SILENCE_MAX_MS, Status, UNSENT_MAX_MS};
+use crate::health::Status;
 use crate::quantity::quantity;
 use crate::restamp::duration_text;
 use crate::sync::message::ON_POSTGRESQL;
 
+/// Time without a session after which a dialled peer needs a look. Shorter interruptions mend themselves.
+const SILENCE_MAX_MS: u64 = 60_000;
+/// Age of unsent events at which a peer needs a look.
+const UNSENT_MAX_MS: u64 = 300_000;
 /// Default intervals: of a PostgreSQL site that lacks events, of any other site with sessions, and by courier.
 const DATABASE_MS: u64 = 300_000;
 const SESSION_MS: u64 = DAY_MS;

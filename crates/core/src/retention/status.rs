@@ -4,12 +4,9 @@ use std::collections::BTreeMap;
 
 use super::setting::{SLACK_MS, stamp, step_ms};
 use super::{ClosedHistory, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
-use crate::health::{Commands, Finding, Status};
+use crate::health::{Check, Code, Finding, Problem, Tool};
 use crate::members::Members;
 use crate::{Dot, Hlc, SiteId, StreamId, quantity};
-
-/// Maximum number of streams that the check speaks of.
-const STREAMS_MAX: usize = 10;
 
 /// Something that keeps a site from dropping old events.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,7 +149,7 @@ pub fn finding(
     settings: &Settings,
     retained: &BTreeMap<String, Option<Blocker>>,
     name_of: impl Fn(SiteId) -> String,
-    commands: &Commands,
+    tool: Tool,
 ) -> Finding {
     let gap = |(stream, before): &(String, Hlc)| {
         let message = format!(
@@ -160,28 +157,26 @@ pub fn finding(
              writers wait too.",
             before.time_text()
         );
-        let command = commands.accept_gap.replace("STREAM", stream);
-        (message, format!("Connect a site that still has them. To do without them, run {command}"))
+        Problem::critical(Code::RetentionGap, message)
+            .about(stream)
+            .advise("Connect a site that still has them.")
+            .command("To do without them, run", tool.call("accept_gap", "stream accept-gap", stream))
     };
     let held_up = |(stream, blocker): (&String, &Option<Blocker>)| {
         let (blocker, why) = blocker.as_ref().map(|blocker| (blocker, blocker.text(&name_of)))?;
-        let message = match blocker {
-            Blocker::AwaitedCut => format!("The rows of table {stream} are not complete here: {why}."),
+        let (code, message) = match blocker {
+            Blocker::AwaitedCut => (Code::TableIncomplete, format!("The rows of table {stream} are not complete here")),
             Blocker::MemberOfCut(_) | Blocker::Cutting(..) => {
-                format!("Cutting the history of table {stream} is held up: {why}.")
+                (Code::CutHeldUp, format!("Cutting the history of table {stream} is held up"))
             }
-            _ => format!("Dropping old events of stream {stream} is held up: {why}."),
+            _ => (Code::DroppingHeldUp, format!("Dropping old events of stream {stream} is held up")),
         };
-        Some((message, blocker.advice().to_owned()))
+        Some(Problem::warning(code, format!("{message}: {why}.")).about(stream).advise(blocker.advice()))
     };
-    let (messages, mut advice): (Vec<_>, Vec<_>) =
-        gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).take(STREAMS_MAX).unzip();
-    advice.dedup();
-    let (status, message) = match settings.own().filter(|setting| setting.keep_ms.is_some()).count() as u64 {
-        _ if !gaps.is_empty() => (Status::Critical, messages.join(" ")),
-        _ if !messages.is_empty() => (Status::Warning, messages.join(" ")),
-        0 => (Status::Ok, "This site drops no events.".to_owned()),
-        count => (Status::Ok, format!("This site drops old events of {}.", quantity(count, "stream"))),
+    let well = match settings.own().filter(|setting| setting.keep_ms.is_some()).count() as u64 {
+        0 => "This site drops no events.".to_owned(),
+        count => format!("This site drops old events of {}.", quantity(count, "stream")),
     };
-    Finding::new("retention", status, message, &advice.join(" "))
+    let problems = gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).collect();
+    Finding::abridged(Check::Retention, problems, &well, "stream")
 }

@@ -16,7 +16,7 @@ mod tests;
 use serde::{Deserialize, Serialize};
 
 use crate::forget::DAY_MS;
-pub use finding::{CHECK, Checked, REPAIR, alert, finding};
+pub use finding::{Checked, REPAIR, finding};
 pub use tally::{Check, Comparison, Contribution, EventMark, Subject, Tally, in_rotation, view_definition};
 
 /// Default time between two walks through a table or view.

@@ -3,7 +3,7 @@ use std::convert::Infallible;
 use uuid::Uuid;
 
 use super::*;
-use crate::health::{Commands, Status};
+use crate::health::{Status, Tool};
 use crate::report::Report;
 use crate::{Chain, Clock, Dot, Lane, Run, SiteId, StreamId};
 
@@ -120,8 +120,8 @@ fn report_without_checks_is_that_of_earlier_versions() {
 
 fn judged(record: Record) -> (Status, String) {
     let table = Checked { name: "t".to_owned(), is_view: false, record, keys: vec!["secret".to_owned()] };
-    let finding = finding(std::slice::from_ref(&table), NOW, DAY_MS, &Commands::SQL);
-    assert!(alert(vec![table], NOW, DAY_MS).is_none_or(|alert| !alert.message.contains("secret")));
+    let finding = finding(std::slice::from_ref(&table), NOW, DAY_MS, Tool::Sql);
+    assert!(crate::report::Alert::of([finding.clone()], NOW).iter().all(|alert| !alert.message.contains("secret")));
     (finding.status, finding.message)
 }
 

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::health::{Finding, Status};
+use crate::health::{Check, Code, Finding, Problem};
 use crate::restamp::duration_text;
 use crate::{Clock, Dot, Hlc, Run, SiteId, TransactionId, as_text, quantity};
 
@@ -21,8 +21,6 @@ const STANDSTILL_MAX_MS: u64 = 600_000;
 /// Time after which a transfer that nobody has tried again is left to the check `peers`. Its events may have gone
 /// another way.
 const RESTING_MS: u64 = 86_400_000;
-/// Maximum number of transfers that health describes.
-const DESCRIBED_MAX: usize = 5;
 /// Message of the check `transfers` while there is none.
 pub const NO_TRANSFER: &str = "No large transfer is under way.";
 
@@ -210,29 +208,38 @@ impl Backlog {
     }
 }
 
-/// Runs the health check `transfers` on the records of all peers.
+/// Runs the health check `transfers` on the records of all peers. The figure `transfers` counts the unfinished ones.
 pub fn finding(all: &[Transfers], now_ms: u64) -> Finding {
-    let (mut stalled, mut moving) = (Vec::new(), Vec::new());
-    for (direction, backlog) in all.iter().flat_map(|one| [("to", &one.sending), ("from", &one.receiving)]) {
-        let Some(backlog) = backlog else { continue };
-        let subject = format!("The transfer {direction} \"{}\"", backlog.peer.replace(char::is_control, ""));
-        let percent = u128::from(backlog.done()) * 100 / u128::from(backlog.total.max(1));
-        let state = format!("is at {} of about {} ({percent} %)", backlog.done(), quantity(backlog.total, "event"));
-        match backlog.standstill(now_ms) {
-            Some(since) => stalled.push(format!("{subject} has made no progress {since}. It {state}.")),
-            None if now_ms.saturating_sub(backlog.moved_ms) >= RESTING_MS => {
-                moving.push(format!("{subject} was interrupted over a day ago. It {state}."));
+    let backlogs = all.iter().flat_map(|one| [("to", &one.sending), ("from", &one.receiving)]);
+    let described = backlogs.filter_map(|(direction, backlog)| Some(backlog.as_ref()?.described(direction, now_ms)));
+    let problems = Vec::from_iter(described);
+    let count = problems.len() as u64;
+    Finding::abridged(Check::Transfers, problems, NO_TRANSFER, "transfer").figure("transfers", count)
+}
+
+impl Backlog {
+    /// Returns the problem of a transfer that stands still, or else a note of its progress.
+    fn described(&self, direction: &str, now_ms: u64) -> Problem {
+        let peer = self.peer.replace(char::is_control, "");
+        let subject = format!("The transfer {direction} \"{peer}\"");
+        let percent = u128::from(self.done()) * 100 / u128::from(self.total.max(1));
+        let state = format!("is at {} of about {} ({percent} %)", self.done(), quantity(self.total, "event"));
+        match self.standstill(now_ms) {
+            Some(since) => {
+                Problem::warning(Code::TransferStalled, format!("{subject} has made no progress {since}. It {state}."))
+                    .about(peer)
+                    .figure("done_events", self.done())
+                    .figure("total_events", self.total)
+                    .advise(
+                        "Look at the peer's last error, and at the line. One connection must carry at least one whole \
+                     event, and a whole transaction if either site is older than 0.5.0. If it cannot, carry the events \
+                     by courier.",
+                    )
             }
-            None => moving.push(format!("{subject} {state}.")),
+            None if now_ms.saturating_sub(self.moved_ms) >= RESTING_MS => {
+                Problem::note(format!("{subject} was interrupted over a day ago. It {state}."))
+            }
+            None => Problem::note(format!("{subject} {state}.")),
         }
     }
-    let status = if stalled.is_empty() { Status::Ok } else { Status::Warning };
-    let mut sentences = [stalled, moving].concat();
-    let count = sentences.len();
-    sentences.truncate(DESCRIBED_MAX);
-    sentences.extend((count > DESCRIBED_MAX).then(|| format!("There are {count} transfers in all.")));
-    sentences.extend((count == 0).then(|| NO_TRANSFER.to_owned()));
-    let advice = "Look at the peer's last error, and at the line. One connection must carry at least one whole event, \
-                  and a whole transaction if either site is older than 0.5.0. If it cannot, carry the events by courier.";
-    Finding::new("transfers", status, sentences.join(" "), advice)
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::command::{Context, peer};
 use crate::error::{Error, Kind, Result};
-use crate::site::PeerStatus;
+use crate::site::{PeerStatus, health_row};
 
 #[derive(Debug, clap::Args)]
 pub struct Health {}
@@ -16,12 +16,15 @@ impl Health {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.read()?;
         let findings = site.health(&edge_peers(context)?)?;
-        let row = |Finding { check, status, message, what_to_do }: &Finding| {
-            vec![json!(check), json!(status.name()), json!(message), json!(what_to_do)]
-        };
-        context
-            .out
-            .table(&["check", "status", "message", "what_to_do"], &findings.iter().map(row).collect::<Vec<_>>())?;
+        if context.out.is_json() {
+            findings.iter().try_for_each(|finding| context.out.line(health_row(finding)))?;
+        } else {
+            let row =
+                |one: &Finding| vec![json!(one.check), json!(one.status), json!(one.message), json!(one.what_to_do)];
+            context
+                .out
+                .table(&["check", "status", "message", "what_to_do"], &Vec::from_iter(findings.iter().map(row)))?;
+        }
         context.out.flush()?;
         let failed = findings.iter().filter(|finding| finding.status != Status::Ok);
         let failed: Vec<&str> = failed.map(|finding| finding.check.as_str()).collect();

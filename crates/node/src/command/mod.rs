@@ -23,6 +23,7 @@ mod invite;
 mod join;
 mod keys;
 mod manual;
+mod metrics;
 mod output;
 mod parked;
 mod peer;

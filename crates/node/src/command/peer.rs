@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::command::Context;
 use crate::command::expect::{expect, parse_interval};
@@ -12,8 +12,8 @@ use crate::command::peers::file;
 use crate::error::{Error, Kind, Result};
 use crate::peers::peer::{Existing, NewPeer};
 use crate::peers::{nudge, peer, report};
-use crate::site::Site;
 use crate::site::postgres::Database;
+use crate::site::{ListedPeer, Site};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Peer {
@@ -196,7 +196,7 @@ fn tell(context: &mut Context, name: &str, done: &str) -> Result<()> {
 }
 
 /// Returns the peers with their status, as printed by `peer list --json`.
-pub fn listed(context: &Context) -> Result<Vec<Value>> {
+pub fn listed(context: &Context) -> Result<Vec<ListedPeer>> {
     let Some(url) = context.url() else {
         return Ok(peer::list(&file(context, None), &context.store.join(report::FILE_NAME))?);
     };
@@ -205,43 +205,24 @@ pub fn listed(context: &Context) -> Result<Vec<Value>> {
     Box::new(database).close().and(peers)
 }
 
-fn show(context: &mut Context, peers: Vec<Value>) -> Result<()> {
+fn show(context: &mut Context, peers: Vec<ListedPeer>) -> Result<()> {
     if context.out.is_json() {
-        return peers.into_iter().try_for_each(|peer| context.out.line(peer));
+        return peers.into_iter().try_for_each(|peer| context.out.line(json!(peer)));
     }
     let columns = ["name", "way", "push", "pull", "state", "synced", "error"].map(str::to_owned);
     let rows: Vec<Vec<String>> = peers.iter().map(row).collect();
     context.out.aligned(&columns, &rows)
 }
 
-fn row(peer: &Value) -> Vec<String> {
-    let text = |value: &Value| match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        Value::Array(all) => all.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" "),
-        other => other.to_string(),
+fn row(peer: &ListedPeer) -> Vec<String> {
+    let now = peer.now.clone().unwrap_or_default();
+    let (way, state) = match (&peer.url, now.state) {
+        _ if peer.is_application() => ("application", String::new()),
+        (url, _) if peer.paused => (url.as_deref().unwrap_or("dials in"), "paused".to_owned()),
+        (url, state) => (url.as_deref().unwrap_or("dials in"), state.unwrap_or_else(|| "not running".to_owned())),
     };
-    let state = match (&peer["paused"], &peer["now"]["state"]) {
-        (Value::Bool(true), _) => "paused".to_owned(),
-        (_, Value::Null) => "not running".to_owned(),
-        (_, state) => text(state),
-    };
-    let way = if peer["url"].is_null() { "dials in".to_owned() } else { text(&peer["url"]) };
-    let now = &peer["now"];
-    let cells = [
-        text(&peer["name"]),
-        way,
-        text(&peer["push"]),
-        text(&peer["pull"]),
-        state,
-        text(&now["synced"]),
-        match [&now["error"], &now["waits"]].into_iter().find(|why| !why.is_null()) {
-            Some(why) => text(why),
-            None => serde_json::from_value::<Vec<String>>(now["unsent_streams"].clone())
-                .ok()
-                .and_then(|streams| gundb_replication::left_streams::warning(&streams))
-                .unwrap_or_else(|| text(&Value::Null)),
-        },
-    ];
-    cells.to_vec()
+    let [push, pull] = [&peer.push, &peer.pull].map(|patterns| patterns.as_deref().unwrap_or_default().join(" "));
+    let synced = now.synced.map(|synced| synced.to_string()).unwrap_or_default();
+    let error = now.error.or(now.waits).or_else(|| gundb_replication::left_streams::warning(&now.unsent_streams));
+    vec![peer.name.clone().unwrap_or_default(), way.to_owned(), push, pull, state, synced, error.unwrap_or_default()]
 }

@@ -1,22 +1,15 @@
 //! `gundb status`, `clock`, `digest`, `verify`
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gundb_core::quantity;
-use gundb_core::report::SiteStatus;
 use serde_json::{Value, json};
 
 use crate::command::progress::Counted;
 use crate::command::read::clock_json;
 use crate::command::time::parse_time;
-use crate::command::{Context, output, peer};
+use crate::command::{Context, metrics, output};
 use crate::error::{Error, Kind, Result};
-use crate::site::admin::{Admin, Consumer};
-use crate::site::postgres::Database;
-use crate::site::postgres::consumers::Backlog;
-use crate::site::{Figures, PeerStatus};
-use crate::store::Edge;
 
 /// Escape sequence that clears the screen and moves to its top.
 const CLEARED: &str = "\x1b[H\x1b[2J";
@@ -62,26 +55,11 @@ impl Status {
 
     fn tell(&self, context: &mut Context) -> Result<()> {
         // Open the site each time, since a store or server may disappear and come back.
-        let figures = context.read()?.figures()?;
         if self.prometheus {
-            let peers = match peer::listed(context) {
-                // All roles may read the site's statistics, but not all may read its peers.
-                Err(error) if error.sqlstate.as_deref() == Some("42501") => Vec::new(),
-                peers => peers?,
-            };
-            let (mut figures, mut sites) = (figures, Vec::new());
-            match context.read()?.site_states(&PeerStatus::all(&peers)) {
-                Err(error) if error.sqlstate.as_deref() == Some("42501") => {}
-                Err(error) if error.sqlstate.as_deref() == Some("55P03") => figures.problems.push(error.message),
-                read => sites = read?,
-            }
-            let mut consumers = Vec::new();
-            match backlogs(context) {
-                Err(error) if error.sqlstate.as_deref() == Some("55P03") => figures.problems.push(error.message),
-                read => consumers = read?,
-            }
-            return context.out.bytes(prometheus(&figures, &peers, &sites, &consumers).as_bytes());
+            let text = metrics::read(context)?;
+            return context.out.bytes(text.as_bytes());
         }
+        let figures = context.read()?.figures()?;
         let document = json!({
             "site": figures.site.map(|site| site.to_string()),
             "name": figures.name,
@@ -111,111 +89,6 @@ impl Status {
         let rows = rows.chain(figures.problems.iter().map(|problem| vec![json!("problem"), json!(problem)]));
         context.out.table(&["what", "value"], &rows.collect::<Vec<_>>())
     }
-}
-
-/// Returns the backlogs of the site's consumers. An edge node counts only their lag.
-fn backlogs(context: &Context) -> Result<Vec<Backlog>> {
-    if let Some(url) = context.url() {
-        return Database::open(url)?.backlogs();
-    }
-    let consumers = Admin::consumers(&Edge::open_to_read(&context.store, context.options)?)?;
-    let backlog = |Consumer { name, lag, .. }| Backlog { consumer: name, lag, overdue: None, parked: None };
-    Ok(consumers.into_iter().map(backlog).collect())
-}
-
-/// A figure of a consumer.
-type OfConsumer = fn(&Backlog) -> Option<u64>;
-/// A figure of a peer, from its entry in `peer list`.
-type OfPeer = fn(&Value) -> Option<u64>;
-/// A figure of another site, from its row of `gundb.site_status`.
-type OfSite = fn(&SiteStatus) -> Option<u64>;
-
-/// Formats metrics for Prometheus: those of the site, then one sample for each peer, for each site behind them, and for
-/// each consumer. Unknown figures have no sample, and a comment gives the reason.
-fn prometheus(figures: &Figures, peers: &[Value], sites: &[SiteStatus], consumers: &[Backlog]) -> String {
-    let id = figures.site.map(|site| site.to_string()).unwrap_or_default();
-    let site = format!("site=\"{id}\",name=\"{}\"", escaped(figures.name.as_deref().unwrap_or_default()));
-    let last = figures.events.map(|_| figures.last_hlc.map_or(0, |last| last.millis()));
-    let gauges = [
-        ("streams", "Streams at this site.", figures.streams),
-        ("views", "Views.", figures.views),
-        ("events", "Events at this site.", figures.events),
-        ("lanes", "Lanes with events.", figures.lanes),
-        ("runs", "Runs with events.", figures.runs),
-        ("sites", "Sites with events.", figures.sites),
-        ("last_event_milliseconds", "Time of the latest event, in milliseconds since 1970.", last),
-        ("pending", "Transactions of other sites that wait.", figures.pending),
-        ("early_bundles", "Bundles that wait for earlier events.", figures.early_bundles),
-        ("refused", "Refused transactions.", figures.refused),
-        ("bytes", "Bytes of the store's file, or of the streams' tables.", figures.bytes),
-    ];
-    let of_peers = peers.iter().filter_map(|peer| peer["now"]["problem"].as_str());
-    let problems: BTreeSet<&str> = figures.problems.iter().map(String::as_str).chain(of_peers).collect();
-    let comment = |problem: &str| format!("# unknown: {}\n", problem.replace('\n', " "));
-    let mut text: String = problems.into_iter().map(comment).collect();
-    for (name, help, value) in gauges {
-        text += &gauge(name, help, value.map(|value| (site.clone(), value)).into_iter());
-    }
-    let of_peers: [(&str, &str, OfPeer); 4] = [
-        ("peer_connected", "Whether there is a session with the peer.", |peer| {
-            (peer["now"]["state"] != "unknown").then(|| (peer["now"]["state"] == "connected").into())
-        }),
-        // Only the dialling side knows whether everything was exchanged.
-        ("peer_synced", "Whether everything was exchanged with the peer, if this site connects to it.", |peer| {
-            let is_known = peer["url"].is_string() && peer["now"]["problem"].is_null();
-            is_known.then(|| (peer["now"]["synced"] == true).into())
-        }),
-        ("peer_to_send", "Events that the peer lacks, as far as known.", |peer| peer["now"]["to_send"].as_u64()),
-        ("peer_to_receive", "Events of the peer that this site lacks, as far as known.", |peer| {
-            peer["now"]["to_receive"].as_u64()
-        }),
-    ];
-    for (name, help, value) in of_peers {
-        let sample = |peer: &Value| {
-            let labels = format!("{site},peer=\"{}\"", escaped(peer["name"].as_str().unwrap_or_default()));
-            value(peer).map(|value| (labels, value))
-        };
-        text += &gauge(name, help, peers.iter().filter_map(sample));
-    }
-    let of_sites: [(&str, &str, OfSite); 2] = [
-        ("peer_status", "Verdict on another site: 0 OK, 1 UNKNOWN, 2 WARNING, 3 CRITICAL.", |other| {
-            Some(other.status as u64)
-        }),
-        ("peer_last_contact_milliseconds", "Its last sign of life, in milliseconds since 1970.", |other| {
-            other.contact_ms
-        }),
-    ];
-    for (name, help, value) in of_sites {
-        let sample = |other: &SiteStatus| {
-            let (id, through) = (other.site.map(|id| id.to_string()).unwrap_or_default(), other.through.as_deref()?);
-            let [name, through] = [&other.name, through].map(escaped);
-            Some((format!("{site},peer=\"{name}\",peer_site=\"{id}\",through=\"{through}\""), value(other)?))
-        };
-        text += &gauge(name, help, sites.iter().filter_map(sample));
-    }
-    let of_consumers: [(&str, &str, OfConsumer); 3] = [
-        ("consumer_lag", "Events that the consumer has not read.", |backlog| backlog.lag),
-        ("consumer_overdue", "Events that have waited for it longer than allowed.", |backlog| backlog.overdue),
-        ("consumer_parked", "Events that it has parked.", |backlog| backlog.parked),
-    ];
-    for (name, help, value) in of_consumers {
-        let sample = |one: &Backlog| Some((format!("{site},consumer=\"{}\"", escaped(&one.consumer)), value(one)?));
-        text += &gauge(name, help, consumers.iter().filter_map(sample));
-    }
-    text
-}
-
-/// Formats a gauge with its samples, or nothing if there are none.
-fn gauge(name: &str, help: &str, samples: impl Iterator<Item = (String, u64)>) -> String {
-    let samples: String = samples.map(|(labels, value)| format!("gundb_{name}{{{labels}}} {value}\n")).collect();
-    if samples.is_empty() {
-        return samples;
-    }
-    format!("# HELP gundb_{name} {help}\n# TYPE gundb_{name} gauge\n{samples}")
-}
-
-fn escaped(label: &str) -> String {
-    label.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
 impl Clock {

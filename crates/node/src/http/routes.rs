@@ -29,6 +29,7 @@ type Handler = fn(Call) -> BoxFuture<'static, Answer>;
 /// All routes that need credentials.
 const ROUTES: &[(MethodFilter, &str, Handler)] = &[
     (GET, "/v1/status", |call| Box::pin(site::status(call))),
+    (GET, "/v1/health", |call| Box::pin(site::health(call))),
     (POST, "/v1/grants/reload", |call| Box::pin(site::reload_grants(call))),
     (POST, "/v1/tasks", |call| Box::pin(site::run_task(call))),
     (GET, "/v1/events", |call| Box::pin(events::read(call))),

@@ -10,7 +10,9 @@ use crate::http::documents::text;
 use crate::http::response::{Answer, invalid};
 use crate::peers::application::refusal;
 use crate::peers::config::Config;
+use crate::peers::{peer, report};
 use crate::site::task::Task;
+use crate::site::{PeerStatus, Site, health_row};
 
 pub async fn status(call: Call) -> Answer {
     call.run(|counter, caller, _| {
@@ -29,6 +31,20 @@ pub async fn status(call: Call) -> Answer {
             "clock_ahead_ms": status.clock_ahead_ms, "streams": streams.collect::<Vec<_>>(),
             "peers": status.peers.iter().map(peer).collect::<Vec<_>>(),
         }))
+    })
+    .await
+}
+
+/// Runs the health checks.
+pub async fn health(call: Call) -> Answer {
+    let service = Arc::clone(&call.service);
+    call.run(move |counter, caller, _| {
+        let edge = counter.edge_to_read(caller)?;
+        let states = edge.directory().map(|directory| directory.join(report::FILE_NAME)).unwrap_or_default();
+        let peers = peer::list(&service.configuration, &states).map_err(|why| refusal(why.into()))?;
+        let findings = edge.health(&PeerStatus::all(&peers)).map_err(refusal)?;
+        let status = findings.iter().map(|finding| finding.status).max();
+        text(&json!({ "status": status, "checks": Vec::from_iter(findings.iter().map(health_row)) }))
     })
     .await
 }

@@ -1,15 +1,15 @@
-//! Findings of the [self-check](gundb_core::self_check) as news for a courier. Reports travel in hellos, and an idle
-//! site writes none for other reasons.
+//! Critical problems, and findings of the [self-check](gundb_core::self_check), as news for a courier. Reports travel
+//! in hellos, and an idle site writes none for other reasons.
 
 use crate::peers::courier_store::CourierStore;
 use gundb_core::SiteId;
 use gundb_core::bundle::{WireLimits, encode_hello, reports_of};
 use gundb_core::forget::DAY_MS;
-use gundb_core::report::Report;
-use gundb_core::self_check::CHECK;
+use gundb_core::health::{Code, Status};
+use gundb_core::report::{Alert, Report};
 use gundb_core::sync::message::Hello;
 use gundb_replication::courier::envelope::Sent;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// Time between two looks, each of which costs as much as a hello.
 const LOOK_EVERY_MS: u64 = 60_000;
@@ -17,8 +17,8 @@ const LOOK_EVERY_MS: u64 = 60_000;
 /// The part of the reports in a hello that is worth a parcel.
 #[derive(PartialEq, Eq)]
 struct Findings {
-    /// The status of each site whose self-check is not OK.
-    alerts: BTreeMap<SiteId, String>,
+    /// The sites with their alarms, each by its check and status.
+    alerts: BTreeSet<(SiteId, String, Status)>,
     /// The number of the day, if this site has digests.
     day: Option<u64>,
 }
@@ -51,8 +51,10 @@ fn findings(store: &dyn CourierStore, mine: &Hello, limits: &WireLimits, now_ms:
     let Sent::Current(hello) = store.reopen(&store.seal(&encode_hello(mine)).ok()?).ok()? else { return None };
     let reports: Vec<_> =
         reports_of(&hello, limits).ok()?.0.iter().filter_map(|one| Report::decode(&one.bytes)).collect();
-    let alert =
-        |report: &Report| Some((report.site, report.alerts.iter().find(|alert| alert.check == CHECK)?.status.clone()));
+    let is_alarm = |alert: &&Alert| alert.status == Status::Critical || alert.code == Some(Code::SelfCheckOverdue);
+    let alerts = reports.iter().flat_map(|report| {
+        report.alerts.iter().filter(is_alarm).map(|alert| (report.site, alert.check.clone(), alert.status))
+    });
     let has_digests = reports.iter().any(|report| report.site == mine.site && !report.checks.is_empty());
-    Some(Findings { alerts: reports.iter().filter_map(alert).collect(), day: has_digests.then_some(now_ms / DAY_MS) })
+    Some(Findings { alerts: alerts.collect(), day: has_digests.then_some(now_ms / DAY_MS) })
 }

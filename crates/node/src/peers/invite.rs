@@ -65,8 +65,9 @@ pub fn expect(
     name: &str,
     within: Option<Duration>,
 ) -> Result<()> {
-    let is_peer =
-        peer::list(configuration, &directory.join(report::FILE_NAME))?.iter().any(|peer| peer["name"] == name);
+    let is_peer = peer::list(configuration, &directory.join(report::FILE_NAME))?
+        .iter()
+        .any(|peer| peer.name.as_deref() == Some(name));
     if !is_peer && !invitations()?.iter().any(|invitation| invitation.terms.name == name) {
         let hint = "Add it with gundb peer add, or invite it with gundb invite.";
         return Err(Error::new(Kind::NotFound, format!("peer \"{name}\" does not exist")).hint(hint));

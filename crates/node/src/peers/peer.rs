@@ -6,11 +6,11 @@ use crate::peers::edit::Edit;
 use crate::peers::error::CommandError;
 use crate::peers::state::Phase;
 use crate::peers::{contacts, report};
+use crate::site::{ExchangeState, ListedPeer};
 use gundb_core::sync::filter::Filter;
 use gundb_transport::file::prepare;
 use gundb_transport::url::{PeerUrl, with_user};
 use gundb_trust::Expected;
-use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
@@ -153,51 +153,48 @@ pub fn expect(configuration: &Path, name: &str, within: Option<Duration>) -> Res
 }
 
 /// Returns all peers and grants. Includes their status if a daemon is running.
-pub fn list(configuration: &Path, report: &Path) -> Result<Vec<Value>, CommandError> {
+pub fn list(configuration: &Path, report: &Path) -> Result<Vec<ListedPeer>, CommandError> {
     let config = Config::read(configuration)?;
     let told = report::read(report);
-    let state_of =
-        |name: &str| told.as_ref().and_then(|told| told.get("peers")?.get(name).cloned()).unwrap_or(Value::Null);
-    let peers = config.peers.iter().map(|peer| {
-        let mut listed = json!({
-            "name": peer.name,
-            "url": peer.url,
-            "push": peer.push,
-            "pull": peer.pull,
-            "accept": format!("{:?}", peer.accept).to_lowercase(),
-            "paused": peer.paused,
-            "now": state_of(&peer.name),
-        });
-        if let Some(key) = peer.key {
-            listed["key"] = key.to_string().into();
-        }
-        listed
+    let state_of = |name: &str| told.as_ref()?.get(name).cloned();
+    let peers = config.peers.iter().map(|peer| ListedPeer {
+        name: Some(peer.name.clone()),
+        url: Some(peer.url.clone()),
+        push: Some(peer.push.clone()),
+        pull: Some(peer.pull.clone()),
+        accept: Some(format!("{:?}", peer.accept).to_lowercase()),
+        paused: peer.paused,
+        key: peer.key.map(|key| key.to_string()),
+        now: state_of(&peer.name),
+        ..ListedPeer::default()
     });
     // Persons of the console do not exchange anything.
     let grants = config.grants.iter().filter(|grant| grant.is_peer() || grant.console.is_none()).map(|grant| {
-        let now = match state_of(&grant.name) {
-            // The client has not connected since the daemon started.
-            Value::Null if told.is_some() => json!({ "state": Phase::Waiting.name() }),
-            now => now,
-        };
-        json!({
-            "name": grant.name,
-            "push": grant.push,
-            "pull": grant.pull,
-            "accept": format!("{:?}", grant.accept).to_lowercase(),
-            "peer": grant.is_peer(),
-            "now": now,
-        })
+        // The client may not have connected since the daemon started.
+        let waiting = ExchangeState { state: Some(Phase::Waiting.name().to_owned()), ..ExchangeState::default() };
+        ListedPeer {
+            name: Some(grant.name.clone()),
+            push: Some(grant.push.clone()),
+            pull: Some(grant.pull.clone()),
+            accept: Some(format!("{:?}", grant.accept).to_lowercase()),
+            peer: Some(grant.is_peer()),
+            now: state_of(&grant.name).or(told.is_some().then_some(waiting)),
+            ..ListedPeer::default()
+        }
     });
     // Invited sites need no grant. They are known here once they have connected, or are expected to.
-    let states = told.as_ref().and_then(|told| told.get("peers")?.as_object()).into_iter().flatten();
-    let met = states.filter(|(_, now)| now["site"].is_string()).map(|(name, _)| name.clone());
+    let met = told.iter().flatten().filter(|(_, now)| now.site.is_some()).map(|(name, _)| name.clone());
     let earlier =
         contacts::read(report).into_iter().filter(|(_, contact)| contact.is_invited && contact.site.is_some());
     let mut invited: BTreeSet<String> =
         met.chain(earlier.map(|(name, _)| name)).chain(config.expect.keys().cloned()).collect();
     invited.retain(|name| config.link_configuration_of(name).is_none());
-    let invited =
-        invited.iter().map(|name| json!({ "name": name, "invited": true, "peer": true, "now": state_of(name) }));
+    let invited = invited.into_iter().map(|name| ListedPeer {
+        invited: true,
+        peer: Some(true),
+        now: state_of(&name),
+        name: Some(name),
+        ..ListedPeer::default()
+    });
     Ok(peers.chain(grants).chain(invited).collect())
 }

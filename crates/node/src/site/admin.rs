@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
-use gundb_core::health::Finding;
 use gundb_core::sync::filter::Filter;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -51,10 +50,6 @@ pub trait Admin {
     }
     /// Returns the ordinary tables of a database by name, shared or not.
     fn table_states(&self) -> Result<Vec<TableState>> {
-        Ok(Vec::new())
-    }
-    /// Returns the single findings of the health check `tables`.
-    fn table_problems(&self) -> Result<Vec<Finding>> {
         Ok(Vec::new())
     }
     fn key_blocks(&self) -> Result<Vec<KeyBlock>> {

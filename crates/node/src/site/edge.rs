@@ -238,7 +238,7 @@ impl Site for Edge {
     }
 
     fn health(&self, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
-        edge_health::check(self, peers)
+        edge_health::all(self, peers)
     }
 
     fn site_states(&self, peers: &[PeerStatus]) -> Result<Vec<SiteStatus>> {

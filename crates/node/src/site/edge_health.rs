@@ -1,66 +1,149 @@
 //! Health of an edge node: gathers the facts that [`gundb_core::health`] judges.
 
+use std::collections::BTreeSet;
+
 use gundb_core::forget::DAY_MS;
-use gundb_core::health::{Commands, Facts, Finding, Status};
+use gundb_core::health::{Check, Code, ConsumerFacts, Facts, Finding, Problem, Tool};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::{Stability, with_moved_values};
 use gundb_core::page::transaction_end;
-use gundb_core::report::Disk;
-use gundb_core::restamp::ahead_ms;
+use gundb_core::report::Link;
+use gundb_core::restamp::{ahead_ms, duration_text};
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::transfer;
-use gundb_core::{Clock, Dot, self_check};
-use gundb_trust::Tool;
+use gundb_core::{Clock, Dot, Epoch, StreamId, self_check};
+use gundb_trust::Expected;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::site::{Figures, PeerStatus, Site, retention};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 
+/// Age of an unread event at which its consumer needs a look.
+const OVERDUE_MS: u64 = 2 * DAY_MS;
+/// Age at which a single failure of upkeep needs a look.
+const UPKEEP_PATIENCE_MS: u64 = 60_000;
+
+/// The facts about peers, which the store does not have.
+pub struct Peers {
+    links: Vec<Link>,
+    /// The couriers that are not paused, with the keys that are configured for them.
+    couriers: Vec<(String, Option<Expected>)>,
+    /// True if a process exchanges events, and None if there is no peer that needs one.
+    is_served: Option<bool>,
+}
+
+impl Peers {
+    /// Returns the peers as a process knows them that is exchanging events.
+    pub fn served(links: Vec<Link>) -> Peers {
+        Peers { links, couriers: Vec::new(), is_served: Some(true) }
+    }
+
+    fn listed(peers: &[PeerStatus], now_ms: u64) -> Peers {
+        let couriers = peers.iter().filter(|peer| peer.is_courier && !peer.is_paused);
+        Peers {
+            links: PeerStatus::links(peers, now_ms),
+            couriers: couriers.map(|peer| (peer.name.clone(), peer.key)).collect(),
+            is_served: peers.iter().map(|peer| peer.state.is_some()).max(),
+        }
+    }
+}
+
+/// Returns the checks of an edge node.
+pub fn checks() -> impl Iterator<Item = Check> {
+    Check::ALL.iter().copied().filter(|check| check.is_at_edge())
+}
+
 /// Runs all checks.
-pub fn check(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
-    let (now_ms, ahead_max_ms) = (edge.now_ms()?, CLOCK_LEAD_MAX_MS);
-    let (_, lanes, runs, _) = Figures::of(&edge.clock());
-    let facts = [
-        Facts::Skew { skew_ms: peers.iter().filter_map(|peer| peer.skew_ms).max(), ahead_max_ms },
-        pending_facts(edge)?,
-        Facts::Clocks { lanes, runs },
-    ];
-    let (log, definitions) = (edge.log()?, edge.shown().definitions);
-    let (members, name) = (log.members()?, |site| definitions.site_name(site));
-    let requests = log.requests(&members)?;
-    let upcasts = |id| {
-        let stream = definitions.name(id).and_then(|name| definitions.streams.get(name));
-        Ok(stream.map(|stream| stream.upcasts.clone()).unwrap_or_default())
-    };
-    let forgotten = members.finding(&requests, now_ms, &Commands::SHELL, name);
-    let forgotten = with_moved_values(forgotten, &log, &requests, &Commands::SHELL, upcasts)?;
-    let history = Stability::finding(members.stability(&log)?, name);
-    let interval_ms = edge.self_check_interval.as_millis() as u64;
-    let walks = self_check::finding(&edge.checked()?, now_ms, interval_ms, &Commands::SHELL);
-    let judged = facts.iter().map(|facts| facts.judge(&Commands::SHELL));
-    Ok([daemon(peers), clock_facts(edge)?.judge(&Commands::SHELL), edge.judge_peers(peers)?]
-        .into_iter()
-        .chain(judged)
-        .chain([walks, forgotten, history, keys(edge, peers), edge.judge_reports()?, retention::finding(edge)?])
-        .chain([transfer::finding(&edge.transfers_with(peers.iter().map(|peer| peer.name.as_str()))?, now_ms)])
-        .chain(disk(edge, now_ms)?)
-        .chain(outdated_view(edge).or(shared_views(edge)?))
-        .collect())
+pub fn all(edge: &Edge, peers: &[PeerStatus]) -> Result<Vec<Finding>> {
+    let now_ms = edge.now_ms()?;
+    let peers = Peers::listed(peers, now_ms);
+    checks().map(|check| Ok(run(edge, check, &peers, now_ms)?.dated(now_ms))).collect()
 }
 
-/// Runs the checks that are quick, and that say why a site may be stuck.
-pub fn of_store(edge: &Edge) -> Result<[Finding; 2]> {
-    Ok([clock_facts(edge)?, pending_facts(edge)?].map(|facts| facts.judge(&Commands::SHELL)))
+/// Returns the finding of a check that has ended with an error.
+pub fn failed(check: Check, error: &Error) -> Finding {
+    Finding::of_one(check, Problem::failed(&error.message, error.hint.as_deref()))
 }
 
-fn clock_facts(edge: &Edge) -> Result<Facts> {
-    Ok(Facts::Clock { ahead_ms: ahead_ms(edge.shown().hlc, edge.now_ms()?), ahead_max_ms: CLOCK_LEAD_MAX_MS })
+/// Runs one of the [`checks`].
+pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Finding> {
+    let ahead_max_ms = CLOCK_LEAD_MAX_MS;
+    let judged = |facts: Facts| facts.judge(Tool::Shell);
+    Ok(match check {
+        Check::Worker => Finding::of(check, upkeep(edge, now_ms).into_iter().chain([daemon(peers)]), ""),
+        Check::Clock => judged(Facts::Clock { ahead_ms: ahead_ms(edge.shown().hlc, now_ms), ahead_max_ms }),
+        Check::Disk => judged(disk(edge, now_ms)?),
+        Check::Peers => edge.judge_peers(peers.links.clone())?,
+        Check::Skew => {
+            let skews = peers.links.iter().map(|link| (link.skew_ms.map(i64::unsigned_abs), link.name.clone()));
+            let (skew_ms, peer) = skews.max().unzip();
+            judged(Facts::Skew { skew_ms: skew_ms.flatten(), ahead_max_ms, peer })
+        }
+        Check::Pending => judged(pending(edge)?),
+        Check::Copies => judged(Facts::Copies { copies: copies(edge, now_ms)? }),
+        Check::Clocks => {
+            let (_, lanes, runs, _) = Figures::of(&edge.clock());
+            judged(Facts::Clocks { lanes, runs })
+        }
+        Check::Rebuild => judged(views(edge)?),
+        Check::SelfCheck => {
+            self_check::finding(&edge.checked()?, now_ms, edge.self_check_interval.as_millis() as u64, Tool::Shell)
+        }
+        Check::Forgotten => forgotten(edge, now_ms)?,
+        Check::History => {
+            let (log, definitions) = (edge.log()?, edge.shown().definitions);
+            Stability::finding(log.members()?.stability(&log)?, |site| definitions.site_name(site))
+        }
+        // Only the store's owner can read the secret key.
+        Check::Keys => edge
+            .read_keys(|keys| gundb_trust::finding(keys, &peers.couriers, &keys.log.retired()?, Tool::Shell))
+            .unwrap_or_else(|error| failed(check, &error)),
+        Check::Reports => edge.judge_reports()?,
+        Check::Consumers => judged(consumers(edge, now_ms)?),
+        Check::Retention => retention::finding(edge)?,
+        Check::Transfers => {
+            transfer::finding(&edge.transfers_with(peers.links.iter().map(|link| link.name.as_str()))?, now_ms)
+        }
+        Check::Version
+        | Check::Lanes
+        | Check::Restore
+        | Check::Triggers
+        | Check::Views
+        | Check::Durability
+        | Check::Adoption
+        | Check::ForeignKeys
+        | Check::Standing
+        | Check::Tables => Finding::of_one(check, Problem::failed("an edge node does not have this check", None)),
+    })
 }
 
-/// Says when the disk is full at the rate of the last day. Counts on no dropping, which stops when a site is cut off.
-fn disk(edge: &Edge, now_ms: u64) -> Result<Option<Finding>> {
-    let Some(Disk { free, .. }) = edge.disk() else { return Ok(None) };
+/// Checks the daemon, which is to an edge node what the worker is to a PostgreSQL site.
+fn daemon(peers: &Peers) -> Problem {
+    match peers.is_served {
+        None => Problem::note("Without peers no daemon is needed."),
+        Some(true) => Problem::note("The daemon is running."),
+        Some(false) => Problem::warning(Code::DaemonStopped, "No daemon is running, so no events are exchanged.")
+            .command("Start it:", "gundb run"),
+    }
+}
+
+/// Returns the problem of upkeep that has failed repeatedly, or has not been made up for.
+fn upkeep(edge: &Edge, now_ms: u64) -> Option<Problem> {
+    let failure = edge.upkeep_failure()?;
+    let failing_ms = now_ms.saturating_sub(failure.since_ms);
+    let message =
+        format!("The store has been unable to {} for {}: {}.", failure.task, duration_text(failing_ms), failure.error);
+    let problem = Problem::warning(Code::UpkeepFailing, message)
+        .figure("failing_ms", failing_ms)
+        .observed(Some(failure.last_ms))
+        .advise(failure.hint.unwrap_or_else(|| "Remove the cause of that error.".to_owned()))
+        .advise("The daemon tries again by itself, and so does each command that writes.");
+    (failure.last_ms > failure.since_ms || failing_ms > UPKEEP_PATIENCE_MS).then_some(problem)
+}
+
+/// Estimates the growth of the file by the share of the last day's events.
+fn disk(edge: &Edge, now_ms: u64) -> Result<Facts> {
     let (log, clock, mut yesterday) = (edge.log()?, edge.clock(), Clock::new());
     for head in clock.iter() {
         let is_old = |seq| {
@@ -69,81 +152,93 @@ fn disk(edge: &Edge, now_ms: u64) -> Result<Option<Finding>> {
         yesterday.advance(&Dot { seq: if is_old(head.seq)? { head.seq } else { transaction_end(0, is_old)? }, ..head });
     }
     let count = |after: &Clock| edge.snapshot()?.event_counts(after, &clock).map(|counts| counts.values().sum::<u64>());
-    let (bytes, today, all) = (edge.file_bytes() as f64, count(&yesterday)?, count(&Clock::new())?);
-    Ok(Some(forecast(bytes, bytes * today as f64 / all.max(1) as f64, free as f64)))
+    let bytes = edge.file_bytes();
+    let bytes_a_day = (bytes as f64 * count(&yesterday)? as f64 / count(&Clock::new())?.max(1) as f64) as u64;
+    Ok(Facts::Disk { bytes, bytes_a_day, free: edge.disk().map(|disk| disk.free), problem: None })
 }
 
-fn forecast(bytes: f64, growth: f64, free: f64) -> Finding {
-    let (days, mut message) =
-        (free / growth, format!("The store takes {:.1} MB and grows by {:.1} MB a day.", bytes / 1e6, growth / 1e6));
-    message
-        .extend((days < 1_000.0).then(|| format!(" Unless events are dropped, the disk is full in {days:.1} days.")));
-    match days < 3.0 {
-        true => {
-            Finding::new("disk", Status::Warning, message, "Make room, or drop old events with gundb stream retain.")
-        }
-        false => Finding::new("disk", Status::Ok, message, ""),
-    }
-}
-
-fn pending_facts(edge: &Edge) -> Result<Facts> {
+fn pending(edge: &Edge) -> Result<Facts> {
     let pending = Site::pending(edge)?;
     let count = |kind: &str| pending.iter().filter(|entry| entry.kind == kind).count() as u64;
-    Ok(Facts::Pending {
-        entries: pending.len() as u64,
-        forks: count("fork"),
-        malformed: count("malformed"),
-        problem: None,
-    })
+    let entries = pending.len() as u64;
+    Ok(Facts::Pending { entries, forks: count("fork"), malformed: count("malformed"), problem: None, ignored: None })
 }
 
-/// Checks the keys. Only the store's owner can, since only it can read the secret one.
-fn keys(edge: &Edge, peers: &[PeerStatus]) -> Finding {
-    let couriers = peers.iter().filter(|peer| peer.is_courier && !peer.is_paused);
-    let couriers: Vec<_> = couriers.map(|peer| (peer.name.clone(), peer.key)).collect();
-    edge.read_keys(|keys| gundb_trust::finding(keys, &couriers, &keys.log.retired()?, Tool::Shell)).unwrap_or_else(
-        |error| {
-            let advice = error.hint.as_deref().unwrap_or("Try again.");
-            Finding::new("keys", Status::Unknown, format!("Cannot be checked now: {error}."), advice)
-        },
-    )
+/// Counts the other runs of this site that have appended within the last day, and had seen an event of this store's
+/// present run by then. A run that a restore has lost cannot have seen one, whatever the clocks say.
+fn copies(edge: &Edge, now_ms: u64) -> Result<u64> {
+    let (shown, snapshot) = (edge.shown(), edge.snapshot()?);
+    let Some(own_run) = shown.run else { return Ok(0) };
+    let mut copies = BTreeSet::new();
+    for (number, head) in snapshot.all_lanes()? {
+        let run = head.lane.lane.run();
+        if head.lane.site == shown.site
+            && run != own_run
+            && head.last.hlc.millis() + DAY_MS > now_ms
+            && let Some(event) = snapshot.event_up_to(number, head.last.seq)?
+            && let Some(seen) = snapshot.epoch_clock(&Epoch { site: shown.site, run, number: event.epoch })?
+            && seen.iter().any(|dot| dot.site == shown.site && dot.lane.run() == own_run)
+        {
+            copies.insert(run);
+        }
+    }
+    Ok(copies.len() as u64)
 }
 
-/// Reports a view that lacks upcasts, which happens if an older program has received them.
-fn outdated_view(edge: &Edge) -> Option<Finding> {
+/// Lists the views that lack upcasts, which happens if an older program has received them, and the shared views that
+/// this store does not have in their current version.
+fn views(edge: &Edge) -> Result<Facts> {
     let shown = edge.shown();
-    let view = shown.views.0.values().find(|view| view.is_outdated(&shown.definitions))?;
-    let message = format!("View \"{}\" does not use the upcasts of its stream yet.", view.name);
-    Some(Finding::new("rebuild", Status::Warning, message, "Rebuild it: gundb view rebuild NAME"))
+    let outdated = shown.views.0.values().filter(|view| view.is_outdated(&shown.definitions));
+    let outdated = outdated.map(|view| view.name.clone()).collect();
+    Ok(Facts::Rebuild { suspect: Vec::new(), outdated, shared: edge.shared_view_problems()?.into_iter().collect() })
 }
 
-/// Reports shared views that this store does not have in their current version.
-fn shared_views(edge: &Edge) -> Result<Option<Finding>> {
-    let problems = Vec::from_iter(edge.shared_view_problems()?.iter().map(|(name, why)| format!("\"{name}\": {why}")));
-    let message = format!("Shared views that differ from their current version: {}.", problems.join("; "));
-    let advice =
-        "Drop a view that has the name with gundb view drop NAME. For a version that cannot be read, update gundb.";
-    Ok((!problems.is_empty()).then(|| Finding::new("rebuild", Status::Warning, message, advice)))
-}
-
-/// Checks the daemon, which is to an edge node what the worker is to a PostgreSQL site.
-fn daemon(peers: &[PeerStatus]) -> Finding {
-    let (status, message) = match peers {
-        [] => (Status::Ok, "Without peers no daemon is needed."),
-        _ if peers.iter().any(|peer| peer.state.is_some()) => (Status::Ok, "The daemon is running."),
-        _ => (Status::Warning, "No daemon is running, so no events are exchanged."),
+fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {
+    let (log, definitions) = (edge.log()?, edge.shown().definitions);
+    let members = log.members()?;
+    let requests = log.requests(&members)?;
+    let upcasts = |id| {
+        let stream = definitions.name(id).and_then(|name| definitions.streams.get(name));
+        Ok(stream.map(|stream| stream.upcasts.clone()).unwrap_or_default())
     };
-    Finding::new("worker", status, message.to_owned(), "Start it: gundb run")
+    let usual = members.finding(&requests, now_ms, Tool::Shell, |site| definitions.site_name(site));
+    with_moved_values(usual, &log, &requests, Tool::Shell, upcasts)
+}
+
+/// Counts the unread events by their stamps, since the store does not record when an event has arrived.
+fn consumers(edge: &Edge, now_ms: u64) -> Result<Facts> {
+    let positions = edge.positions()?;
+    let old = if positions.is_empty() { Clock::new() } else { edge.clock_at(now_ms.saturating_sub(OVERDUE_MS))? };
+    let snapshot = edge.snapshot()?;
+    let facts = |(name, stream, position): (String, String, Clock)| {
+        let overdue = snapshot.event_count(StreamId::of_name(&stream), &position, &old)?;
+        Ok(ConsumerFacts { name, overdue_after: duration_text(OVERDUE_MS), overdue, stuck: 0 })
+    };
+    Ok(Facts::Consumers(positions.into_iter().map(facts).collect::<Result<_>>()?))
 }
 
 #[cfg(test)]
 mod tests {
+    use gundb_core::health::Status;
+
     use super::*;
+    use crate::store::{New, Options};
 
     #[test]
-    fn disk_that_is_full_within_three_days_is_a_warning() {
-        let [soon, later, never] = [4e6, 1e6, 0.0].map(|growth| forecast(8e6, growth, 1e7));
-        assert_eq!([soon.status, later.status, never.status], [Status::Warning, Status::Ok, Status::Ok]);
-        assert!(soon.message.ends_with("full in 2.5 days.") && never.message.ends_with("0.0 MB a day."));
+    fn consumer_that_leaves_events_unread_for_two_days_is_a_warning() {
+        let directory = tempfile::tempdir().unwrap();
+        let edge = Edge::create(directory.path(), "boat", Options::default()).unwrap();
+        edge.create_stream("moves", false).unwrap();
+        edge.consumed("printer", "moves", &Clock::new()).unwrap();
+        edge.append_one(New { stream: "moves".into(), kind: "Moved".into(), data: "{}".into(), ..New::default() })
+            .unwrap();
+        let after = |days: u64| {
+            run(&edge, Check::Consumers, &Peers::served(Vec::new()), edge.now_ms().unwrap() + days * DAY_MS).unwrap()
+        };
+        assert_eq!(after(1).status, Status::Ok);
+        assert_eq!(after(3).message, "Consumer \"printer\" has left 1 event unread for longer than 2 days.");
+        edge.consumed("printer", "moves", &edge.consume("printer", "moves", 10).unwrap().position).unwrap();
+        assert_eq!(after(3).status, Status::Ok);
     }
 }

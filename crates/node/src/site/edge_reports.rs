@@ -2,22 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::PoisonError;
-use std::time::Instant;
 
 use gundb_core::SiteId;
-use gundb_core::health::{Commands, Finding};
-use gundb_core::report::{Alert, Disk, HeldReport, Link, Report, SiteStatus, peers_finding, reports_finding, survey};
-use gundb_core::self_check::{self, in_rotation};
+use gundb_core::health::{Check, Finding, Tool};
+use gundb_core::report::{
+    Alert, Disk, HeldReport, KeptAlerts, Link, Report, SiteStatus, peers_finding, reports_finding, survey,
+};
+use gundb_core::self_check::in_rotation;
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
 use gundb_trust::{Key, revocation};
 
-use crate::site::{PeerStatus, edge_health};
+use crate::site::PeerStatus;
+use crate::site::edge_health::{self, Peers};
 use crate::store::transaction::now_ms;
 use crate::store::{Edge, reports};
-
-/// Alerts are used again for this many times as long as they took, since all that waits is read for them.
-const ALERTS_LAST: u32 = 100;
 
 impl Reporter<StoreError> for Edge {
     fn now_ms(&self) -> u64 {
@@ -25,16 +24,10 @@ impl Reporter<StoreError> for Edge {
     }
 
     fn own_report(&self) -> Result<Option<Report>, StoreError> {
-        let mut last = self.alerts.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.as_ref().is_none_or(|(until, _)| Instant::now() > *until) {
-            let (begun, alerts) = (Instant::now(), Alert::of(edge_health::of_store(self).into_iter().flatten()));
-            *last = Some((Instant::now() + begun.elapsed() * ALERTS_LAST, alerts));
-        }
-        let mut checked = self.checked().unwrap_or_default();
-        let checks = in_rotation(checked.iter_mut().filter_map(|one| one.record.check.take()), now_ms());
-        let of_walks = self_check::alert(checked, now_ms(), self.self_check_interval.as_millis() as u64);
-        let alerts = last.iter().flat_map(|(_, alerts)| alerts).cloned().chain(of_walks).collect();
-        Ok(Some(Report { alerts, checks, ..self.report(self.links()) }))
+        let checked = self.checked().unwrap_or_default();
+        let checks = in_rotation(checked.into_iter().filter_map(|one| one.record.check), now_ms());
+        let links = self.links();
+        Ok(Some(Report { alerts: self.own_alerts(&Peers::served(links.clone())), checks, ..self.report(links) }))
     }
 
     fn held_reports(&self, site: Option<SiteId>) -> Result<Vec<HeldReport>, StoreError> {
@@ -58,15 +51,28 @@ impl Edge {
         Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &self.gone_sites()?))
     }
 
+    /// Returns the alerts of the self-check as of now, and the last ones of the other checks, which read much more.
+    fn own_alerts(&self, peers: &Peers) -> Vec<Alert> {
+        let begun_ms = now_ms();
+        let run = |check| {
+            edge_health::run(self, check, peers, begun_ms).unwrap_or_else(|error| edge_health::failed(check, &error))
+        };
+        let mut kept = self.alerts.lock().unwrap_or_else(PoisonError::into_inner);
+        kept.take_if(|kept| kept.is_due(begun_ms));
+        let costly = || edge_health::checks().filter(|check| *check != Check::SelfCheck).map(run).collect();
+        let kept = kept.get_or_insert_with(|| KeptAlerts::new(costly(), begun_ms, now_ms()));
+        kept.at(now_ms()).chain(Alert::of([run(Check::SelfCheck)], begun_ms)).collect()
+    }
+
     /// Runs the health check `peers`.
-    pub(super) fn judge_peers(&self, peers: &[PeerStatus]) -> crate::error::Result<Finding> {
-        let (own, gone) = (self.report(PeerStatus::links(peers, now_ms())), self.gone_sites()?);
-        Ok(peers_finding(&own, &self.reports(None), &self.shown().definitions.sites, &gone, &Commands::SHELL))
+    pub(super) fn judge_peers(&self, links: Vec<Link>) -> crate::error::Result<Finding> {
+        let (own, gone) = (self.report(links), self.gone_sites()?);
+        Ok(peers_finding(&own, &self.reports(None), &self.shown().definitions.sites, &gone, Vec::new(), Tool::Shell))
     }
 
     /// Runs the health check `reports`.
     pub(super) fn judge_reports(&self) -> crate::error::Result<Finding> {
-        Ok(reports_finding(&self.reports(None), &self.gone_sites()?, &Commands::SHELL))
+        Ok(reports_finding(&self.reports(None), &self.gone_sites()?, Tool::Shell))
     }
 
     /// Returns the sites that are retired or revoked.

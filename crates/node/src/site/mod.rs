@@ -25,6 +25,7 @@ mod edge_inspect;
 mod edge_reports;
 pub mod forgetting;
 pub mod inspect;
+mod listed_peer;
 mod peer_status;
 pub mod postgres;
 pub mod retention;
@@ -49,7 +50,13 @@ use crate::site::retention::RetainedStream;
 use crate::store::{Appended, Dismissal, New};
 use crate::view::{Change, Definition, Row, View};
 
+pub use listed_peer::{ExchangeState, ListedPeer};
 pub use peer_status::PeerStatus;
+
+/// Returns a row of `gundb health --json` and of `/v1/health`.
+pub fn health_row(Finding { check, status, message, what_to_do, problems, .. }: &Finding) -> serde_json::Value {
+    serde_json::json!({ "check": check, "status": status, "message": message, "what_to_do": what_to_do, "problems": problems })
+}
 
 /// Callback for the pieces of a result. An error ends the operation.
 pub type Found<'f, T> = &'f mut dyn FnMut(T) -> Result<()>;

@@ -4,7 +4,8 @@ use gundb_core::SiteId;
 use gundb_core::report::Link;
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
-use serde_json::Value;
+
+use crate::site::ListedPeer;
 
 /// A peer as `gundb peer list` describes it. Unknown values are None.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -51,9 +52,9 @@ pub struct PeerStatus {
 }
 
 impl PeerStatus {
-    /// Reads the result of `gundb peer list`, without the grants for applications.
-    pub fn all(listed: &[Value]) -> Vec<PeerStatus> {
-        listed.iter().filter(|listed| listed["peer"] != false).map(PeerStatus::of).collect()
+    /// Returns the states of the listed peers, without the grants for applications.
+    pub fn all(listed: &[ListedPeer]) -> Vec<PeerStatus> {
+        listed.iter().filter(|listed| !listed.is_application()).map(PeerStatus::of).collect()
     }
 
     /// Returns the peers as a report describes them, without grants by which nobody has connected yet.
@@ -92,37 +93,35 @@ impl PeerStatus {
         links
     }
 
-    fn of(listed: &Value) -> PeerStatus {
-        let now = &listed["now"];
-        let text = |value: &Value| value.as_str().map(str::to_owned);
+    fn of(listed: &ListedPeer) -> PeerStatus {
+        let now = listed.now.clone().unwrap_or_default();
+        let url = listed.url.as_deref();
         PeerStatus {
-            name: text(&listed["name"]).or_else(|| text(&now["site_name"])).unwrap_or_else(|| "unknown".to_owned()),
-            site: now["site"].as_str().and_then(|site| site.parse().ok()),
-            is_dialled: listed["url"].is_string(),
-            url: text(&listed["url"]),
-            accepts_any: listed["accept"].as_str().map(|accept| accept == "any"),
-            is_paused: listed["paused"] == true || now["state"] == "paused",
-            is_courier: listed["url"]
-                .as_str()
-                .is_some_and(|url| PeerUrl::parse(url).is_ok_and(|url| !url.is_session())),
-            is_removable: listed["url"].as_str().is_some_and(|url| url.starts_with("file:")),
-            key: listed["key"].as_str().and_then(|key| key.parse().ok()),
-            state: text(&now["state"]),
-            is_synced: now["synced"].as_bool(),
-            error: text(&now["error"]),
-            obstacle: text(&now["waits"]).filter(|_| now["is_gap"] != true),
-            problem: text(&now["problem"]),
-            since_ms: now["since_ms"].as_u64(),
-            contact_ms: now["contact_ms"].as_u64(),
-            known_ms: now["known_ms"].as_u64(),
-            expected_ms: now["expected_ms"].as_u64(),
-            skew_ms: now["skew_ms"].as_u64(),
-            is_behind: now["is_behind"] == true,
-            software: text(&now["software"]),
-            to_send: now["to_send"].as_u64(),
-            to_send_max: now["to_send_max"].as_u64(),
-            to_receive: now["to_receive"].as_u64(),
-            oldest_to_send_ms: now["oldest_to_send_ms"].as_u64(),
+            name: listed.name.clone().or(now.site_name).unwrap_or_else(|| "unknown".to_owned()),
+            site: now.site.map(SiteId),
+            is_dialled: url.is_some(),
+            url: listed.url.clone(),
+            accepts_any: listed.accept.as_ref().map(|accept| accept == "any"),
+            is_paused: listed.paused || now.state.as_deref() == Some("paused"),
+            is_courier: url.is_some_and(|url| PeerUrl::parse(url).is_ok_and(|url| !url.is_session())),
+            is_removable: url.is_some_and(|url| url.starts_with("file:")),
+            key: listed.key.as_ref().and_then(|key| key.parse().ok()),
+            state: now.state,
+            is_synced: now.synced,
+            error: now.error,
+            obstacle: now.waits.filter(|_| !now.is_gap),
+            problem: now.problem,
+            since_ms: now.since_ms,
+            contact_ms: now.contact_ms,
+            known_ms: now.known_ms,
+            expected_ms: now.expected_ms,
+            skew_ms: now.skew_ms,
+            is_behind: now.is_behind,
+            software: now.software,
+            to_send: now.to_send,
+            to_send_max: now.to_send_max,
+            to_receive: now.to_receive,
+            oldest_to_send_ms: now.oldest_to_send_ms,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Retention, at either kind of site.
 
-use gundb_core::health::{Commands, Finding};
+use gundb_core::health::{Finding, Tool};
 use gundb_core::retention::{self, Blocker, RetainedLog, Settings};
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
         &settings,
         &blockers(&log, &settings)?,
         |site| definitions.site_name(site),
-        &Commands::SHELL,
+        Tool::Shell,
     ))
 }
 

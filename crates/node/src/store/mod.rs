@@ -82,9 +82,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use gundb_core::report::Alert;
+use gundb_core::report::KeptAlerts;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, SiteId};
 use gundb_replication::Links;
@@ -153,8 +153,8 @@ pub struct Edge {
     session_reviews: AtomicU64,
     /// Source of the peers in this site's reports.
     links: Mutex<Option<Weak<Links>>>,
-    /// The alerts in these reports, and the time until which they are used.
-    pub(crate) alerts: Mutex<Option<(Instant, Vec<Alert>)>>,
+    /// The last results of the health checks in these reports.
+    pub(crate) alerts: Mutex<Option<KeptAlerts>>,
     pub(crate) self_check_interval: Duration,
     /// True while the embedding program exchanges events.
     pub(crate) is_exchanging: AtomicBool,

@@ -9,7 +9,7 @@ use crate::web::form::{REFRESH, field, with_field};
 use crate::web::login::Person;
 use crate::web::overview::{Overview, Part};
 use crate::web::parts::{EXCLAMATION, MAGNIFIER, Tone, error_text, icon, notice};
-use crate::web::problem::{Problem, table_warnings};
+use crate::web::problem::Problem;
 use crate::web::public::{SCRIPT, document};
 use crate::web::reader::is_only_slow;
 use crate::web::section::Section;
@@ -89,7 +89,6 @@ fn count(viewer: &Viewer, section: Section) -> Option<(Tone, usize)> {
     let count = match section {
         Section::Conflicts => viewer.person.site.conflicts.glance()?.count(),
         Section::Pending => viewer.overview().entries().count().max(problems.count()),
-        Section::Tables => table_warnings(viewer.overview()),
         _ => problems.count(),
     };
     (count > 0).then_some((tone, count))

@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::{self, Check, Finding};
 use gundb_core::report::{Report, SiteStatus, survey};
 use gundb_core::{SiteId, StreamId};
-use serde_json::Value;
 
 use crate::error::{Error, Result};
 use crate::site::admin::Admission;
 use crate::site::inspect::Inspect;
-use crate::site::{KnownSite, PeerStatus, Pending};
+use crate::site::{KnownSite, ListedPeer, PeerStatus, Pending};
 
 /// State of a site at one moment.
 #[derive(Debug, Default)]
@@ -29,8 +28,6 @@ pub struct Overview {
     pub places: Vec<Option<usize>>,
     /// Results of all health checks.
     pub checks: Vec<Finding>,
-    /// The single findings of the check `tables`, if it warns and they can be read.
-    pub table_problems: Vec<Finding>,
     /// Number of all events, unless a lock hides it.
     pub events: Option<u64>,
     pub waiting: Vec<Waiting>,
@@ -81,16 +78,13 @@ pub struct Waiting {
 
 impl Overview {
     /// Reads a site. `peers` is the result of `gundb peer list`.
-    pub fn read(site: &dyn Inspect, peers: Result<Vec<Value>>, access: Access) -> Result<Overview> {
+    pub fn read(site: &dyn Inspect, peers: Result<Vec<ListedPeer>>, access: Access) -> Result<Overview> {
         let mut unreadable = Vec::new();
         let now_ms = site.now_ms()?;
         let known = optional(Part::Sites, site.sites(), &mut unreadable)?;
         let peers = optional(Part::Peers, peers, &mut unreadable)?;
         let mut peers = PeerStatus::all(&peers);
         let checks = optional(Part::Health, site.health(&peers), &mut unreadable)?;
-        let warns = |one: &Finding| one.check == "tables" && matches!(one.status, Status::Warning | Status::Critical);
-        let table_problems =
-            if checks.iter().any(warns) { site.table_problems().unwrap_or_default() } else { Vec::new() };
         let events = site.clock().ok().map(|clock| clock.iter().map(|dot| dot.seq).sum());
         let pending = optional(Part::Pending, site.pending(), &mut unreadable)?;
         let name = known.iter().find(|known| known.is_own).map(|known| known.name.clone()).unwrap_or_default();
@@ -117,32 +111,21 @@ impl Overview {
         let site_name = |id: SiteId| names.get(&id).map_or_else(|| id.to_string(), |name| (*name).to_owned());
         let lacks_streams = pending.iter().any(|one| one.kind == "stream");
         let missing = if lacks_streams { site.missing_streams().unwrap_or_default() } else { Vec::new() };
-        // A transaction may have events of several streams, so only its reason says which one is missing.
-        let is_awaited = |reason: &str, name: &str| {
-            let forms = [format!("\"{name}\""), name.to_owned(), StreamId::of_name(name).to_string()];
-            forms.iter().any(|form| reason.starts_with(&format!("stream {form} does not exist")))
+        // A transaction that waits for another stream than that of its first event does not name it.
+        let awaited = |pending: &Pending| {
+            let first = pending.dot.filter(|_| pending.kind == "stream")?.stream;
+            let named = missing.iter().find(|name| StreamId::of_name(name) == first);
+            let is_declared = || site.stream_name(first).is_ok_and(|name| name.is_some());
+            named.or_else(|| missing.first().filter(|_| missing.len() == 1 && is_declared())).cloned()
         };
         let with_names = |pending: Pending| Waiting {
             site: pending.dot.map(|dot| site_name(dot.site)),
             stream: pending.dot.and_then(|dot| streams.get(&dot.stream).cloned()),
-            missing: missing.iter().find(|name| is_awaited(&pending.reason, name)).cloned(),
+            missing: awaited(&pending),
             pending,
         };
         let waiting = pending.into_iter().map(with_names).collect();
-        Ok(Overview {
-            now_ms,
-            name,
-            access,
-            known,
-            peers,
-            states,
-            places,
-            checks,
-            table_problems,
-            events,
-            waiting,
-            unreadable,
-        })
+        Ok(Overview { now_ms, name, access, known, peers, states, places, checks, events, waiting, unreadable })
     }
 
     /// Returns the peers with the states of their sites.
@@ -177,8 +160,13 @@ impl Overview {
     }
 
     /// Returns the result of a health check.
-    pub fn check(&self, name: &str) -> Option<&Finding> {
-        self.checks.iter().find(|finding| finding.check == name)
+    pub fn check(&self, check: Check) -> Option<&Finding> {
+        self.checks.iter().find(|finding| finding.is(check))
+    }
+
+    /// Returns the problems that the health checks have found, each with its check.
+    pub fn found(&self) -> impl Iterator<Item = (&Finding, &health::Problem)> {
+        self.checks.iter().flat_map(|finding| finding.problems.iter().map(move |problem| (finding, problem)))
     }
 
     /// Returns true if this part could be read.

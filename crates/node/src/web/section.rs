@@ -1,5 +1,7 @@
 //! The entries of the navigation. Each page belongs to one.
 
+use gundb_core::health::Check;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Section {
     Sites,
@@ -20,13 +22,13 @@ impl Section {
 
     /// Returns the section whose page has the details of a health check.
     pub fn of_check(check: &str) -> Section {
-        match check {
-            "tables" | "self_check" | "rebuild" | "views" => Section::Tables,
-            "consumers" => Section::Consumers,
-            "forgotten" => Section::Forgetting,
-            "keys" => Section::Devices,
-            "retention" | "disk" => Section::Streams,
-            "pending" => Section::Pending,
+        match Check::named(check) {
+            Some(Check::Tables | Check::SelfCheck | Check::Rebuild | Check::Views) => Section::Tables,
+            Some(Check::Consumers) => Section::Consumers,
+            Some(Check::Forgotten) => Section::Forgetting,
+            Some(Check::Keys) => Section::Devices,
+            Some(Check::Retention | Check::Disk) => Section::Streams,
+            Some(Check::Pending) => Section::Pending,
             _ => Section::Sites,
         }
     }

@@ -52,7 +52,9 @@ impl State {
 
     fn of(peer: Option<&PeerStatus>, status: &SiteStatus) -> State {
         let lag = peer.map_or((status.lacks, None, None), |peer| (peer.to_send, peer.to_receive, peer.is_synced));
-        match (status.state.as_str(), status.status) {
+        // The link is well if only the site's own checks lack evidence. The tone shows that.
+        let lacks_evidence = status.status == Status::Unknown && status.problems.is_some() && status.reason.is_none();
+        match (status.state.as_str(), if lacks_evidence { Status::Ok } else { status.status }) {
             ("paused", _) => State::Paused,
             ("stuck", _) => State::Stuck,
             _ if status.is_cut_off() => State::NoContact,

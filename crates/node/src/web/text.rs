@@ -52,12 +52,11 @@ pub fn short_list(names: &[&str], max: usize) -> Markup {
     list(names, if bytes > LIST_MAX { 1 } else { max })
 }
 
-/// Shortens the long names and the long lists of names in a message. A message with a statement stays whole.
+/// Shortens the long names in a message. A message with a statement stays whole.
 pub fn abridged(text: &str) -> String {
     if first_code(text).is_some() {
         return text.to_owned();
     }
-    let sentences = text.split(". ").map(|one| with_short_list(one).unwrap_or_else(|| one.to_owned()));
     let word = |word: &str| {
         let name = word.trim_end_matches(['"', ',', '.', ':', ';']);
         // The end of a path or a URL matters most.
@@ -68,47 +67,7 @@ pub fn abridged(text: &str) -> String {
             word.to_owned()
         }
     };
-    Vec::from_iter(Vec::from_iter(sentences).join(". ").split(' ').map(word)).join(" ")
-}
-
-/// Returns a sentence with only the first name of the list that ends it, or None if it has no long list.
-fn with_short_list(sentence: &str) -> Option<String> {
-    let body = sentence.trim_end_matches('.');
-    let (opening, names) = body.rsplit_once(": ")?;
-    let (names, more) = match names.strip_suffix(" more").and_then(|names| names.rsplit_once(" and ")) {
-        Some((names, more)) => (names, more.parse::<u32>().ok()?),
-        None => (names, 0),
-    };
-    let (first, others) = names.split_once(", ")?;
-    let more = number(u64::from(more) + others.split(", ").count() as u64);
-    let is_long_list = names.len() > LIST_MAX && names.split(", ").all(|name| !name.contains(' '));
-    is_long_list.then(|| format!("{opening}: {first} and {more} more{}", &sentence[body.len()..]))
-}
-
-/// Splits advice after each statement that ends a sentence. Returns the words of each step, and its statement.
-pub fn steps(text: &str) -> Vec<(String, Option<String>)> {
-    let text = visible(text, ADVICE_MAX);
-    let (mut rest, mut start, mut steps) = (text.as_str(), 0, Vec::new());
-    while let Some((before, code, after)) = first_code(rest) {
-        let words = text[start..text.len() - rest.len() + before.len()].trim();
-        rest = after;
-        // A semicolon or a verb in a quoted name is no boundary of a statement.
-        if [(words, '"'), (code, '"'), (code, '\'')].iter().any(|(part, quote)| part.matches(*quote).count() % 2 == 1) {
-            continue;
-        }
-        let words = match words.strip_suffix("Run").zip(after.strip_prefix(" after each migration.")) {
-            Some((earlier, later)) => {
-                rest = later;
-                format!("{earlier}After each migration, run:")
-            }
-            None if after.trim_start().chars().next().is_none_or(char::is_uppercase) => words.to_owned(),
-            None => continue,
-        };
-        steps.push((words, Some(code.to_owned())));
-        start = text.len() - rest.len();
-    }
-    steps.extend((start < text.len()).then(|| (text[start..].trim().to_owned(), None)));
-    steps
+    Vec::from_iter(text.split(' ').map(word)).join(" ")
 }
 
 /// Shows a sentence that may contain names, such as an error.
@@ -297,26 +256,13 @@ mod tests {
     }
 
     #[test]
-    fn abridged_lists_count_every_name() {
+    fn long_names_are_abridged_except_in_statements_and_paths() {
         let (long, short) = ("é".repeat(50), "é".repeat(SHORT_NAME_MAX));
         let text = format!("New: {long}, b, c and 53 more. Old: a, b.");
-        assert_eq!(abridged(&text), format!("New: {short}… and 55 more. Old: a, b."));
+        assert_eq!(abridged(&text), format!("New: {short}…, b, c and 53 more. Old: a, b."));
         for whole in [format!("Run SELECT f('{long}');"), format!("Failed: /{long} is full, or gone.")] {
             assert_eq!(abridged(&whole), whole);
         }
-    }
-
-    #[test]
-    fn only_a_statement_that_ends_a_sentence_ends_a_step() {
-        let found = steps("SELECT 1; shows it. To mend: SELECT 2; Run SELECT 3; after each migration. Wait.");
-        let found = Vec::from_iter(found.iter().map(|(words, code)| (words.as_str(), code.as_deref())));
-        let expected = [
-            ("SELECT 1; shows it. To mend:", Some("SELECT 2;")),
-            ("After each migration, run:", Some("SELECT 3;")),
-            ("Wait.", None),
-        ];
-        assert_eq!(found, expected);
-        assert!(matches!(steps("SELECT f('a; B');")[..], [(_, None)]));
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod console;
 mod daemons;
 mod embedded;
 mod forgetting;
+mod health;
 mod http;
 mod http_client;
 mod http_guards;

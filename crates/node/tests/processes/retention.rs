@@ -206,8 +206,11 @@ fn failure_of_upkeep_is_logged_and_kept_until_the_work_succeeds() {
     assert_eq!(failure().unwrap().since_ms, first.since_ms);
 
     mast.configure("");
+    let worker = || line(&mast, &["health"], r#""check":"worker""#);
+    assert_eq!(worker()["problems"][0]["code"], "upkeep_failing");
     mast.says(&["acknowledge"]);
     assert_eq!(failure(), None);
+    assert_eq!(worker()["status"], "OK");
 }
 
 #[test]

@@ -1,28 +1,25 @@
-//! Findings about signatures, for the health check `keys`.
+//! Problems with signatures, for the health check `keys`.
 
 use std::collections::BTreeSet;
 
-use gundb_core::health::Status;
+use gundb_core::health::{Code, Problem, Status};
 use gundb_core::{Dot, SiteId};
 
 use super::{Author, are_required, policy};
-use crate::health::names;
+use crate::health::{names, note};
 use crate::register::Register;
 use crate::{Keyring, Tool};
 
 /// Time for which a refused key or event is reported, unless it comes again. An invented one never gets its proof.
 const REPORTED_MS: u64 = 30 * 86_400_000;
 
-/// A status, a message and advice.
-type Found = (Status, String, String);
-
-/// Returns the findings. `is_present` is false for this site, and for those that are revoked or retired.
-pub(crate) fn findings<K: Keyring>(
+/// Returns problems and notes. `is_present` is false for this site, and for those that are revoked or retired.
+pub(crate) fn problems<K: Keyring>(
     keyring: &K,
     register: &Register,
     is_present: impl Fn(SiteId) -> bool,
     tool: Tool,
-) -> Result<Vec<Found>, K::Error> {
+) -> Result<Vec<Problem>, K::Error> {
     let (is_required, mut found) = (are_required(keyring)?, Vec::new());
     let old_peers = register.known.values().filter(|known| !known.signing.signs && !known.ways.is_empty());
     let (mut unsigned, mut with_gaps) = (BTreeSet::from_iter(old_peers.map(|known| known.site)), Vec::new());
@@ -54,32 +51,24 @@ pub(crate) fn findings<K: Keyring>(
     let mut unsigned = unsigned.collect::<Result<Vec<_>, _>>()?;
     unsigned.sort();
     with_gaps.sort();
-    if !unsigned.is_empty() {
-        found.push((Status::Ok, format!("Events of these sites come unsigned: {}.", names(&unsigned)), String::new()));
-    }
-    if !unchecked.is_empty() {
-        unchecked.sort();
-        let message = format!("Early events of these sites are unverified until all have come: {}.", names(&unchecked));
-        found.push((Status::Ok, message, String::new()));
-    }
+    unchecked.sort();
+    found.extend(note("Events of these sites come unsigned", &unsigned));
+    found.extend(note("Early events of these sites are unverified until all have come", &unchecked));
     if !with_gaps.is_empty() {
         let message = format!("Some events of these sites are here without their signatures: {}.", names(&with_gaps));
-        let advice = "The signatures follow from any peer that has them. Update the sites in between.";
-        found.push(match is_required {
-            true => (Status::Warning, message, advice.to_owned()),
-            false => (Status::Ok, message, String::new()),
-        });
+        let problem = Problem::new(Code::SignaturesMissing, Status::Warning.when(is_required), message)
+            .figure("sites", with_gaps.len() as u64);
+        found.push(problem.advise("The signatures follow from any peer that has them. Update the sites in between."));
     }
     if !is_required {
-        let command = match tool {
-            Tool::Sql => "ALTER SYSTEM SET gundb.require_signatures = on; SELECT pg_reload_conf();",
-            Tool::Shell => "\"gundb key --require-signatures on\".",
-        };
-        let message = match unsigned.is_empty() && with_gaps.is_empty() {
+        let command = tool.either(
+            "ALTER SYSTEM SET gundb.require_signatures = on; SELECT pg_reload_conf();",
+            "\"gundb key --require-signatures on\".",
+        );
+        found.push(Problem::note(match unsigned.is_empty() && with_gaps.is_empty() {
             true => format!("Signatures are not required, but can be now: run {command}"),
             false => "Signatures are not required.".to_owned(),
-        };
-        found.push((Status::Ok, message, String::new()));
+        }));
     }
     Ok(found)
 }
@@ -96,7 +85,7 @@ fn differing_history<K: Keyring>(
     keyring: &K,
     register: &Register,
     author: &mut Author,
-) -> Result<Option<Found>, K::Error> {
+) -> Result<Option<Problem>, K::Error> {
     let Some(dot) = author.differing.as_ref().and_then(|dot| dot.parse().ok()) else { return Ok(None) };
     let signed = author.history(keyring)?.heads.get(&dot).copied();
     if keyring.event(&dot)?.is_none_or(|held| Some(held.chain) == signed) {
@@ -105,7 +94,7 @@ fn differing_history<K: Keyring>(
     let name = register.name_of(keyring, author.site())?;
     let message = format!("The events of {name} that are stored here differ from the history that it has signed.");
     let advice = "To find the event, compare the two sites: see \"Recover from a fork\" in the manual.";
-    Ok(Some((Status::Critical, message, advice.to_owned())))
+    Ok(Some(Problem::critical(Code::HistoryDiffers, message).about(name).advise(advice)))
 }
 
 fn refusal<K: Keyring>(
@@ -113,20 +102,25 @@ fn refusal<K: Keyring>(
     register: &Register,
     author: &Author,
     tool: Tool,
-) -> Result<Option<Found>, K::Error> {
+) -> Result<Option<Problem>, K::Error> {
     let is_recent = |at_ms: u64| keyring.now_ms().saturating_sub(at_ms) < REPORTED_MS;
     let unproven = author.refused_event(keyring)?.filter(|unproven| is_recent(unproven.at_ms));
-    if let Some((key, _)) = author.offered.filter(|(_, at_ms)| is_recent(*at_ms))
+    if let Some((key, at_ms)) = author.offered.filter(|(_, at_ms)| is_recent(*at_ms))
         && !policy::vouched_keys(keyring, register, author)?.contains(&key)
     {
         let (name, key) = (register.name_of(keyring, author.site())?, key.fingerprint());
-        let command = match tool {
-            Tool::Sql => format!("SELECT gundb.accept_key('{}', 'KEY');", name.replace('\'', "''")),
-            Tool::Shell => format!("\"gundb key --accept {} KEY\".", author.site()),
-        };
-        let advice = format!("If it has a new key, print the key there and run {command} Otherwise they are forged.");
+        let accept = tool.either(
+            format!("SELECT gundb.accept_key({}, 'KEY');", tool.quote(&name)),
+            format!("gundb key --accept {} KEY", author.site()),
+        );
         let message = format!("Events of {name} have come with the key {key}, which does not count here.");
-        return Ok(Some((if unproven.is_some() { Status::Critical } else { Status::Warning }, message, advice)));
+        let status = if unproven.is_some() { Status::Critical } else { Status::Warning };
+        let problem = Problem::new(Code::KeyNotAccepted, status, message)
+            .about(name)
+            .observed(Some(at_ms))
+            .command("If it has a new key, print the key there and run", accept)
+            .advise("Otherwise they are forged.");
+        return Ok(Some(problem));
     }
     let Some(unproven) = unproven else { return Ok(None) };
     let (name, way) = (register.name_of(keyring, author.site())?, peer_name(keyring, &unproven.peer)?);
@@ -139,5 +133,5 @@ fn refusal<K: Keyring>(
              does not help, see \"Events that nobody can sign\" in the manual."
         ),
     };
-    Ok(Some((Status::Warning, message, advice)))
+    Ok(Some(Problem::warning(Code::EventsUnsigned, message).about(name).observed(Some(unproven.at_ms)).advise(advice)))
 }

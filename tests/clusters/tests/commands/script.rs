@@ -3,6 +3,7 @@
 use super::{Store, masked};
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
+use gundb_core::health::Check;
 use std::collections::BTreeMap;
 
 /// Expected result of a command.
@@ -301,4 +302,34 @@ async fn commands_print_the_same_output_for_a_file_and_postgresql() {
         }
     }
     assert!(told.is_empty(), "{told}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn health_finds_the_same_problems_in_a_file_and_in_postgresql() {
+    let (directory, cluster) = (tempfile::tempdir().expect("a directory"), Cluster::start(&Postgres::fifteen(), &[]));
+    cluster.connect("postgres").await.run("CREATE DATABASE shop").await;
+    let file = directory.path().join("boat").display().to_string();
+    let [at_edge, at_database] = [file, url(cluster.home(), "postgres", "shop")].map(|at| {
+        let store = Store { at };
+        store.says(&["init", "--name", "boat"]);
+        store.says(&["stream", "create", "moves"]);
+        store.says(&["view", "create", "stock", "moves", r#"{"on_hand": {"fold": "sum", "value": "qty"}}"#]);
+        store.says(&["append", "moves", "Received", "--key", "A", "--data", r#"{"qty": 1}"#]);
+        store.says(&["forget", "moves", "--key", "misspelt"]);
+        let lines = String::from_utf8(store.run(&["--json", "health"], "").stdout).expect("text");
+        let rows = lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
+        let codes = |row: serde_json::Value| {
+            let problems = row["problems"].as_array().expect("problems").iter();
+            let codes = Vec::from_iter(problems.map(|one| format!("{} {}", one["code"], one["status"])));
+            (row["check"].as_str().expect("a name").to_owned(), codes)
+        };
+        BTreeMap::from_iter(rows.map(codes))
+    });
+    let shared = Check::ALL.iter().filter(|check| check.is_at_edge());
+    assert_eq!((at_edge.len(), at_database.len()), (shared.clone().count(), Check::ALL.len()));
+    // The worker of a new database may still be starting.
+    for name in shared.filter(|check| **check != Check::Worker).map(|check| check.name()) {
+        assert_eq!(at_edge[name], at_database[name], "{name}");
+    }
+    assert_eq!(at_edge["self_check"], [r#""self_check_pending" "UNKNOWN""#]);
 }

@@ -93,7 +93,7 @@ async fn a_silent_device_is_a_warning_also_after_a_crash_and_a_restore_until_it_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_database_that_dials_in_may_be_silent_for_five_minutes_while_it_lacks_events() {
-    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let cluster = Cluster::durable(&Postgres::fifteen());
     let ((session, store), north) = (hub(&cluster).await, cluster.database("north").await);
     let address = url(cluster.home(), "device", "shop");
     north.run(&format!("SELECT gundb.set_site_name('north'), gundb.add_peer('hub', '{address}')")).await;

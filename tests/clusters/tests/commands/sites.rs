@@ -77,8 +77,8 @@ impl Drop for SmallDisk {
 #[tokio::test(flavor = "multi_thread")]
 async fn it_is_plain_which_of_ten_sites_is_stuck_and_why() {
     let [near, far] =
-        [Postgres::fifteen(), Postgres::all().pop().expect("a version")].map(|one| Cluster::start(&one, &[]));
-    let (remote, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+        [Postgres::fifteen(), Postgres::all().pop().expect("a version")].map(|one| Cluster::durable(&one));
+    let (remote, directory) = (Cluster::durable(&Postgres::fifteen()), tempfile::tempdir().expect("a directory"));
     let (paris, north) = (database(&near, "paris", "shop").await, database(&far, "north", "north").await);
     let mut others = Vec::new();
     for (from, cluster, name) in

@@ -2,6 +2,7 @@
 
 mod neighbours;
 mod pools;
+mod reports;
 mod rest;
 mod rewrites;
 mod rights;

@@ -52,7 +52,7 @@ async fn nothing_is_promised_before_the_synchronous_standby_has_it() {
 
 #[tokio::test]
 async fn health_and_status_work_on_a_standby_with_tables_and_peers() {
-    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let server = Cluster::durable(&Postgres::fifteen());
     let hub = site(&server, "hub").await;
     let branch = site(&server, "branch").await;
     dial(&branch, &server).await;

@@ -68,7 +68,7 @@ const CALM: &str = "SELECT problems IS NULL AND (gundb.check_health('reports')).
 
 #[tokio::test]
 async fn worker_finds_damage_and_tells_the_hub() {
-    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let server = Cluster::durable(&Postgres::fifteen());
     let [hub, clinic] = sites(&server).await;
     clinic.run(DAMAGE).await;
     clinic.run("ALTER SYSTEM SET gundb.self_check_interval = '1s'").await;
@@ -106,7 +106,7 @@ impl Stick {
 
 #[tokio::test]
 async fn stick_carries_alarms_and_digests() {
-    let (server, stick) = (Cluster::start(&Postgres::fifteen(), &[]), Stick::new());
+    let (server, stick) = (Cluster::durable(&Postgres::fifteen()), Stick::new());
     let [hub, clinic] = sites(&server).await;
     hub.run(&format!("SELECT gundb.add_peer('clinic', '{}')", stick.url())).await;
     clinic.run(&format!("SELECT gundb.add_peer('hub', '{}')", stick.url())).await;

@@ -52,6 +52,15 @@ impl Counter {
         caller.check_owner().map(|()| &*self.edge)
     }
 
+    /// Returns the store for a call whose answer may quote any stream. Fails unless the caller may read them all.
+    pub(crate) fn edge_to_read(&self, caller: &Caller) -> Result<&Edge, Refusal> {
+        let definitions = self.edge.shown().definitions;
+        match definitions.known.values().all(|name| name == SYSTEM_STREAM || caller.read.matches(name)) {
+            true => Ok(&self.edge),
+            false => Err(caller.denied("do this, which needs the right to read all streams")),
+        }
+    }
+
     /// Fails if a stream that is named without a pattern does not exist, or if the caller may read none of the streams.
     fn look_for(&self, caller: &Caller, request: &wire::ReadRequest) -> Result<(), Refusal> {
         let definitions = self.edge.shown().definitions;

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::SiteId;
-use gundb_core::health::{Finding, Status};
 use gundb_core::members::SITE_RETIRED;
 
 use crate::error::{Error, Result};
@@ -189,13 +188,6 @@ impl Admin for Database {
             }
         }
         Ok(tables.into_values().collect())
-    }
-
-    fn table_problems(&self) -> Result<Vec<Finding>> {
-        self.all("SELECT status, message, what_to_do FROM gundb.table_problems()", &[], |row| {
-            let (check, status) = ("tables".to_owned(), Status::named(row.text(0)?));
-            Ok(Finding { check, status, message: row.parsed(1)?, what_to_do: row.owned(2)? })
-        })
     }
 
     fn key_blocks(&self) -> Result<Vec<KeyBlock>> {

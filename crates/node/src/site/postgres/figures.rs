@@ -75,15 +75,19 @@ pub fn site_states(connection: &Connection) -> Result<Vec<SiteStatus>> {
     connection.rows(&statement, &[])?.iter().map(status).collect()
 }
 
+/// Runs the health checks. An extension before 0.5.0 has only their texts, and so has a role with only the view.
 pub fn health(connection: &Connection) -> Result<Vec<Finding>> {
+    // The view is named so that its privileges count for the function too.
+    let has_problems = "SELECT coalesce(pg_catalog.has_function_privilege(
+                                   pg_catalog.to_regprocedure('gundb.health_finding(text)'), 'EXECUTE'), false)::text
+                         WHERE NOT EXISTS (SELECT FROM gundb.health WHERE false)";
+    if connection.value(has_problems, &[])? {
+        let rows = connection.rows("SELECT gundb.health_finding(c)::text FROM gundb.health_checks() c", &[])?;
+        return rows.iter().map(|row| serde_json::from_str(row.text(0)?).map_err(super::connection::rubbish)).collect();
+    }
     let statement = "SELECT h.\"check\", h.status, h.message, h.what_to_do FROM gundb.health h";
     let finding = |row: &Record| {
-        Ok(Finding {
-            check: row.text(0)?.to_owned(),
-            status: Status::named(row.text(1)?),
-            message: row.text(2)?.to_owned(),
-            what_to_do: row.optional(3)?.map(str::to_owned),
-        })
+        Ok(Finding::unclassified(row.text(0)?, Status::named(row.text(1)?), row.text(2)?, row.optional(3)?))
     };
     connection.rows(statement, &[])?.iter().map(finding).collect()
 }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use gundb_trust::Expected;
-use serde_json::{Value as Json, json};
 
 use crate::error::Result;
 use crate::peers::peer::{NewPeer, moved_url};
 use crate::site::postgres::Database;
 use crate::site::postgres::connection::{Record, Value};
 use crate::site::postgres::figures::millis;
+use crate::site::{ExchangeState, ListedPeer};
 
 impl Database {
     /// Adds a peer. Empty lists mean the defaults.
@@ -76,7 +76,7 @@ impl Database {
     }
 
     /// Returns all peers with their status, in the format of an edge node's list.
-    pub fn peers(&self) -> Result<Vec<Json>> {
+    pub fn peers(&self) -> Result<Vec<ListedPeer>> {
         // Databases with an older version of the extension have no column "problem".
         let [contact, since] = [millis("s.last_contact"), millis("s.since")];
         let oldest = "pg_catalog.trunc(pg_catalog.date_part('epoch', s.oldest_to_send) * 1000)::bigint::text";
@@ -97,32 +97,33 @@ impl Database {
     }
 }
 
-fn peer(row: &Record) -> Result<Json> {
-    let patterns = |at| -> Result<Json> {
-        let patterns = row.optional(at)?.map(serde_json::from_str).transpose();
-        Ok(patterns.map_err(super::connection::rubbish)?.unwrap_or(Json::Null))
+fn peer(row: &Record) -> Result<ListedPeer> {
+    let patterns = |at| row.optional(at)?.map(serde_json::from_str).transpose().map_err(super::connection::rubbish);
+    // An age is negative under a clock that was set back.
+    let number = |at| -> Result<Option<u64>> { Ok(row.optional(at)?.and_then(|text| text.parse().ok())) };
+    let now = ExchangeState {
+        state: row.owned(6)?,
+        synced: Some(row.optional(7)? == Some("true")),
+        error: row.owned(8)?,
+        to_send: number(9)?,
+        to_receive: number(10)?,
+        problem: row.owned(11)?,
+        site: row.optional(12)?.map(super::connection::parsed).transpose()?,
+        software: row.owned(13)?,
+        contact_ms: number(14)?,
+        since_ms: number(15)?,
+        oldest_to_send_ms: number(16)?,
+        waits: row.owned(17)?,
+        ..ExchangeState::default()
     };
-    let number = |at| -> Result<Option<i64>> { row.optional(at)?.map(super::connection::parsed).transpose() };
-    Ok(json!({
-        "name": row.optional(0)?,
-        "url": row.optional(1)?,
-        "push": patterns(2)?,
-        "pull": patterns(3)?,
-        "accept": row.optional(4)?,
-        "paused": row.is(5)?,
-        "now": {
-            "state": row.optional(6)?,
-            "synced": row.optional(7)? == Some("true"),
-            "error": row.optional(8)?,
-            "to_send": number(9)?,
-            "to_receive": number(10)?,
-            "problem": row.optional(11)?,
-            "site": row.optional(12)?,
-            "software": row.optional(13)?,
-            "contact_ms": number(14)?,
-            "since_ms": number(15)?,
-            "oldest_to_send_ms": number(16)?,
-            "waits": row.optional(17)?,
-        },
-    }))
+    Ok(ListedPeer {
+        name: row.owned(0)?,
+        url: row.owned(1)?,
+        push: patterns(2)?,
+        pull: patterns(3)?,
+        accept: row.owned(4)?,
+        paused: row.is(5)?,
+        now: Some(now),
+        ..ListedPeer::default()
+    })
 }

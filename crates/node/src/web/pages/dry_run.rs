@@ -14,7 +14,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{MAGNIFIER, PAIR_CHARS_MAX, Tone, crumbs, empty, json, notice, optional, pairs, pill};
 use crate::web::plan::chosen_streams;
-use crate::web::text::{capitalized, count, cut, list, name, number, plain, sentence, short_name};
+use crate::web::text::{capitalized, count, cut, list, name, number, sentence, short_name};
 use crate::web::viewer::Viewer;
 
 /// Maximum lines on one page.
@@ -106,10 +106,10 @@ fn row(site: &dyn Inspect, tables: &[Table], line: &Reached, is_ambiguous: bool)
         key,
         content.unwrap_or_default(),
         html! { (line.events.map(number).unwrap_or_default()) },
-        match line.reason.split_once("key ") {
-            _ if line.reason == "key" => html! { "its own key" },
-            Some(("foreign ", constraint)) => html! { span title=(plain(constraint)) { "a reference" } },
-            _ => name(&line.reason),
+        if line.reason == "key" {
+            html! { "its own key" }
+        } else {
+            name(&line.reason)
         },
     ]
 }

@@ -1,12 +1,12 @@
 //! The figures at the top of the page Sites, with their plots.
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::{Check, Finding, Status};
 use maud::{Markup, html};
 
 use crate::web::parts::Tone;
 use crate::web::parts::plot::{Series, plot};
 use crate::web::site_state::{OtherSite, State};
-use crate::web::text::{age, ago, number, parse_moment};
+use crate::web::text::{age, ago, number};
 use crate::web::viewer::Viewer;
 
 /// The result of the self-check, as a tile shows it.
@@ -43,7 +43,7 @@ pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     let rate = rate.or_else(|| figures.events.map(|_| html! { span.soft { "Measuring" } }));
     let overview = viewer.overview();
     let Comparison { tone, result, detail } =
-        comparison(overview.check("self_check").filter(|_| !is_old), overview.now_ms);
+        comparison(overview.check(Check::SelfCheck).filter(|_| !is_old), overview.now_ms);
     html! {
         div.figures {
             (tile("Sites in contact", in_contact, &plots.in_contact, all))
@@ -59,34 +59,27 @@ pub fn figures(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     }
 }
 
-/// Reads the check `self_check`. Its status is OK before the first walk too, so only its message is evidence.
+/// Reads the check `self_check`. Its status is OK before the first walk too, so only its figures are evidence.
 pub fn comparison(finding: Option<&Finding>, now_ms: u64) -> Comparison {
     let of = |tone, result, detail: &str| Comparison { tone, result, detail: detail.to_owned() };
-    let Some(Finding { status, message, .. }) = finding else { return of(Tone::Unknown, "Unknown", "") };
-    let matched = || {
-        let (time, rest) = message.split_once("matched their events at ")?.1.split_once(" or later: ")?;
-        let (walked, all) = rest.split_once('.')?.0.split_once(" of ")?;
-        let when = ago(now_ms, parse_moment(time)?);
-        Some(match walked == all {
-            true => of(Tone::Ok, "Equal", &format!("Compared {when}")),
-            false => {
-                of(Tone::Neutral, "Partly checked", &format!("{walked} of {all} tables and views were equal {when}"))
-            }
-        })
-    };
-    match status {
-        Status::Critical | Status::Warning => of(Tone::of(*status), "Different", "Some rows need mending"),
-        Status::Ok if message.starts_with("There are no") => of(Tone::Neutral, "No rows", "No views or tracked tables"),
-        Status::Ok => {
-            matched().unwrap_or_else(|| of(Tone::Neutral, "Not checked", "The first comparison is yet to come"))
+    let Some(Finding { status, figures, evidence_ms, .. }) = finding else { return of(Tone::Unknown, "Unknown", "") };
+    let counts = figures.get("walked").zip(figures.get("relations"));
+    match (status, counts, evidence_ms.map(|at_ms| ago(now_ms, at_ms))) {
+        (Status::Critical | Status::Warning, ..) => of(Tone::of(*status), "Different", "Some rows need mending"),
+        (Status::Unknown, ..) => of(Tone::Unknown, "Unknown", "There is no recent comparison"),
+        (_, None, _) => of(Tone::Unknown, "Unknown", "This version of the extension does not tell"),
+        (_, Some((_, 0)), _) => of(Tone::Neutral, "No rows", "No views or tracked tables"),
+        (_, _, None) => of(Tone::Neutral, "Not checked", "The first comparison is yet to come"),
+        (_, Some((walked, all)), Some(when)) if walked == all => of(Tone::Ok, "Equal", &format!("Compared {when}")),
+        (_, Some((walked, all)), Some(when)) => {
+            of(Tone::Neutral, "Partly checked", &format!("{walked} of {all} tables and views were equal {when}"))
         }
-        Status::Unknown => of(Tone::Unknown, "Unknown", "There is no recent comparison"),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use gundb_core::health::Commands;
+    use gundb_core::health::Tool;
     use gundb_core::self_check::{Checked, INTERVAL_MS, Record, finding};
 
     use super::*;
@@ -98,7 +91,7 @@ mod tests {
             record: Record { walked_ms, differing, ..Record::default() },
             ..Checked::default()
         };
-        let shown = |all: &[Checked]| comparison(Some(&finding(all, NOW, INTERVAL_MS, &Commands::SQL)), NOW);
+        let shown = |all: &[Checked]| comparison(Some(&finding(all, NOW, INTERVAL_MS, Tool::Sql)), NOW);
         let (recent, never) = (walk(Some(NOW - 180_000), 0), walk(None, 0));
         let equal = Comparison { tone: Tone::Ok, result: "Equal", detail: "Compared 3 minutes ago".to_owned() };
         assert_eq!(shown(&[recent.clone(), recent.clone()]), equal);

@@ -220,9 +220,8 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
     let is_here = |states: &[&str]| {
         order.lines.iter().any(|[_, state, .., id]| Some(id) == own.as_ref() && states.contains(&state.as_str()))
     };
-    let advice = overview.check("forgotten").and_then(|finding| finding.what_to_do.as_deref());
-    let mut ids = order.summary.iter().flat_map(|order| &order.parts).chain([&id]);
-    let is_named_by_health = advice.is_some_and(|advice| ids.any(|id| advice.contains(&id.to_string())));
+    let ids = Vec::from_iter(order.summary.iter().flat_map(|order| &order.parts).chain([&id]).map(ToString::to_string));
+    let is_named_by_health = overview.found().any(|(_, problem)| problem.subject.iter().any(|id| ids.contains(id)));
     let others = viewer.other_sites();
     let contact = |id: &str| match find_site(&others, id) {
         Some(other) => html! { small { "Last contact: " (other.last_contact(overview.now_ms)) } },

@@ -20,7 +20,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::{
     EXCLAMATION, Tone, copyable, crumbs, empty, facts, faint, instructions, notice, pill, setting,
 };
-use crate::web::problem::{Problem, reworded};
+use crate::web::problem::Problem;
 use crate::web::section::Section;
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{
@@ -97,7 +97,7 @@ fn explanation(other: &OtherSite) -> Markup {
     };
     html! {
         (usual)
-        @if let Some(reason) = other.reason() { " " (message(&reworded(reason), usize::MAX)) }
+        @if let Some(reason) = other.reason() { " " (message(reason, usize::MAX)) }
         @if let Some(problems) = other.status.and_then(|status| status.problems.as_ref()) { " " (message(problems, usize::MAX)) }
     }
 }
@@ -190,7 +190,7 @@ fn replace_button(viewer: &Viewer, admissions: &[Admission], id: SiteId) -> Mark
 fn this_site(viewer: &Viewer, id: Option<SiteId>, key: Markup) -> Markup {
     let overview = viewer.overview();
     let tone = |finding: &Finding| match finding.status {
-        Status::Ok if viewer.age.is_old() => Tone::Unknown,
+        Status::Ok if viewer.age.is_old() || !finding.has_passed() => Tone::Unknown,
         status => Tone::of(status),
     };
     let (passed, mut others): (Vec<&Finding>, Vec<_>) = overview.checks.iter().partition(|one| tone(one) == Tone::Ok);
@@ -223,16 +223,18 @@ fn this_site(viewer: &Viewer, id: Option<SiteId>, key: Markup) -> Markup {
 
 /// Shows a health check as a line that unfolds to its whole message and its advice.
 fn check(finding: &Finding, tone: Tone) -> Markup {
-    let (text, section) = (reworded(&finding.message), Section::of_check(&finding.check));
-    let summary = abridged(&text);
+    let (text, section) = (&finding.message, Section::of_check(&finding.check));
+    let summary = abridged(text);
+    let mut remedies = Vec::from_iter(finding.problems.iter().map(|problem| &problem.steps));
+    remedies.dedup();
     let is_cut = summary.contains('…');
     html! {
         details.check {
             summary { b { (name(&capitalized(&finding.check.replace('_', " ")))) } (pill(tone, tone.word())) (brief(&summary)) }
             div {
-                @if is_cut { details.fix { summary { b { "Show all names" } } p.soft { (advice(&text)) } } }
-                @else { p.soft { (advice(&text)) } }
-                @if let Some(what_to_do) = &finding.what_to_do { (instructions(what_to_do)) }
+                @if is_cut { details.fix { summary { b { "Show all names" } } p.soft { (advice(text)) } } }
+                @else { p.soft { (advice(text)) } }
+                @for steps in remedies.iter().take(PROBLEMS_MAX) { (instructions(steps)) }
                 p { a.button href=(section.path()) { "Open " (section.title()) } }
             }
         }

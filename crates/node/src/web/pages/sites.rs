@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::health::Status;
-use gundb_core::sync::transfer::NO_TRANSFER;
+use gundb_core::health::{Check, Status};
 use maud::{Markup, html};
 
 use crate::web::form::{address, field, filled};
@@ -55,8 +54,9 @@ fn heading(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
 fn summary(viewer: &Viewer, sites: &[OtherSite]) -> Markup {
     let problems = &viewer.summary.problems;
     // A transfer that is stuck is among the problems.
-    let transfers = viewer.overview().checks.iter().find(|finding| finding.check == "transfers");
-    let transfers = transfers.filter(|finding| finding.status == Status::Ok && finding.message != NO_TRANSFER);
+    let transfers = viewer.overview().check(Check::Transfers);
+    let transfers =
+        transfers.filter(|finding| finding.status == Status::Ok && finding.figures.get("transfers") > Some(&0));
     html! {
         (heading(viewer, sites))
         (figures(viewer, sites))

@@ -1,6 +1,6 @@
 //! The page Tables: which tables are shared and which not, what differs or has clashed, views, and blocks of keys.
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::{self, Check, Code};
 use maud::{Markup, html};
 
 use crate::error::Result;
@@ -17,9 +17,9 @@ use crate::web::parts::table::{Column, table};
 use crate::web::parts::{
     Tone, accent_pill, bar, empty, faint, instructions, notice, pill, readable, search, setting, snippet,
 };
-use crate::web::problem::{Problem, is_about_clashes};
+use crate::web::problem::Problem;
 use crate::web::section::Section;
-use crate::web::text::{count, message, name, natural_order, number, sentence, short_name, steps, value};
+use crate::web::text::{count, message, name, natural_order, number, sentence, short_name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum entries of each list on one page, and the number from which tables can be searched.
@@ -59,7 +59,7 @@ fn sections(
     let has_clashes = conflicts.is_some_and(|found| found.clashes().next().is_some());
     Ok(html! {
         (readable(differences, |all| self::differences(viewer, &all, with_rows))?)
-        (readable(site.table_problems(), |findings| problems(viewer, findings, has_differences, has_clashes, refused.as_ref(), query))?)
+        (problems(viewer, has_differences, has_clashes, refused.as_ref(), query))
         @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (clashes(viewer, conflicts, query)) }
         @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
@@ -88,27 +88,25 @@ fn sections(
 /// Shows each problem of tracked tables, such as a schema that has drifted, and those of views.
 fn problems(
     viewer: &Viewer,
-    mut findings: Vec<Finding>,
     has_differences: bool,
     has_clashes: bool,
     refused: Option<&TableState>,
     query: &str,
 ) -> Markup {
-    let is_shown = |finding: &&Finding| match finding.check.as_str() {
-        "tables" => false,
-        "self_check" => !has_differences,
-        check => Section::of_check(check) == Section::Tables,
+    let is_shown = |problem: &&Problem| match problem.code {
+        Some(Code::RowsDiffer) => !has_differences,
+        Some(Code::ClashChangedRows) => !has_clashes,
+        _ => problem.section == Section::Tables,
     };
-    findings.extend(viewer.overview().checks.iter().filter(is_shown).cloned());
-    findings.retain(|finding| finding.status != Status::Ok && !(has_clashes && is_about_clashes(finding)));
-    findings.sort_by_key(|finding| Tone::of(finding.status));
-    let paging = Paging::named("problems", query, findings.len(), DIFFERENCES_MAX);
+    let all = Vec::from_iter(viewer.summary.problems.iter().filter(is_shown));
+    let untracked = viewer.overview().found().map(|(_, one)| one).find(|one| one.code == Code::TableUntracked);
+    let paging = Paging::named("problems", query, all.len(), DIFFERENCES_MAX);
     html! {
         div.stack {
-            @for finding in paging.entries(&findings) {
-                @match refused.filter(|_| finding.message.starts_with("Neither tracked nor skipped")) {
-                    Some(table) => (refusal(table, finding)),
-                    None => (viewer.problem(&Problem::of_finding(finding), Some(Section::Tables))),
+            @for problem in paging.entries(&all) {
+                @match refused.zip(untracked).filter(|_| problem.code == Some(Code::TableUntracked)) {
+                    Some((table, untracked)) => (refusal(table, untracked)),
+                    None => (viewer.problem(problem, Some(Section::Tables))),
                 }
             }
         }
@@ -125,22 +123,17 @@ fn refused(all: &[TableState]) -> Option<TableState> {
 }
 
 /// Shows why a table is not shared, and the two steps that share it.
-fn refusal(table: &TableState, finding: &Finding) -> Markup {
+fn refusal(table: &TableState, untracked: &health::Problem) -> Markup {
     let (why, fix) = reason_and_fix(table);
-    let fix = html! { (fix) (finding.what_to_do.as_deref().map(instructions).unwrap_or_default()) };
+    let fix = html! { (fix) (instructions(&untracked.steps)) };
     let body = with_fix(&html! { span.soft { (why) } }, &fix);
     notice(Tone::Warning, &html! { (name(&table.name)) " is not shared" }, &body, &html! {})
 }
 
 /// Returns the reason for a table's state, and the SQL that removes the reason.
 fn reason_and_fix(table: &TableState) -> (Markup, Markup) {
-    let fix = table.fix.as_deref().map(snippet).unwrap_or_default();
-    let Some(why) = &table.why else { return (html! {}, fix) };
-    match &steps(why)[..] {
-        // A statement that the user must complete comes at the end of the reason.
-        [(words, Some(code))] if words.ends_with('.') => (message(words, 400), html! { (snippet(code)) (fix) }),
-        _ => (message(why, 400), fix),
-    }
+    let why = table.why.as_deref().map(|why| message(why, 400));
+    (why.unwrap_or_default(), table.fix.as_deref().map(snippet).unwrap_or_default())
 }
 
 /// Shows a text that unfolds to a fix, if there is one.
@@ -295,7 +288,7 @@ fn key_blocks(all: &[KeyBlock], query: &str) -> Markup {
 }
 
 fn self_check(viewer: &Viewer) -> Markup {
-    let finding = viewer.overview().check("self_check").filter(|_| !viewer.age.is_old());
+    let finding = viewer.overview().check(Check::SelfCheck).filter(|_| !viewer.age.is_old());
     let Comparison { result, detail, .. } = comparison(finding, viewer.overview().now_ms);
     let text = format!(
         "gundb compares all rows with their events every day. {detail}{}",

@@ -5,11 +5,11 @@ pub mod map;
 pub mod plot;
 pub mod table;
 
-use gundb_core::health::Status;
+use gundb_core::health::{Status, Step};
 use maud::{Markup, html};
 
 use crate::error::{Error, Result};
-use crate::web::text::{advice, message, short_name, statement, steps, turns};
+use crate::web::text::{advice, message, short_name, statement, turns};
 
 /// Maximum pairs of name and value on one line, and characters of such a value.
 const PAIRS_MAX: usize = 6;
@@ -100,12 +100,12 @@ pub fn snippet(text: &str) -> Markup {
     html! { div.snippet { (statement(text)) @if is_exact { (copy_button(text)) } } }
 }
 
-/// Shows advice, with each statement below the sentence that leads to it.
-pub fn instructions(text: &str) -> Markup {
+/// Shows advice, with each command below the words that lead to it.
+pub fn instructions(steps: &[Step]) -> Markup {
     html! {
-        @for (words, code) in steps(text) {
-            @if !words.is_empty() { p.remedy { (advice(&words)) } }
-            @if let Some(code) = code { (snippet(&code)) }
+        @for Step { text, command } in steps {
+            p.remedy { (advice(text)) }
+            @if let Some(command) = command { (snippet(command)) }
         }
     }
 }
@@ -180,7 +180,8 @@ pub fn faint(word: &str) -> Markup {
 /// Shows an error with its hint.
 pub fn error_text(error: &Error) -> Markup {
     html! {
-        @if error.sqlstate.as_deref() == Some("55P03") && error.message.ends_with("lock timeout") {
+        // A lock timeout of PostgreSQL names no holder, and has no hint.
+        @if error.sqlstate.as_deref() == Some("55P03") && error.hint.is_none() {
             p { "Another transaction has locked a table, perhaps for a migration. Try again when it has ended." }
         } @else {
             p { (message(&error.message, 400)) }

@@ -1,8 +1,8 @@
 //! Locks and missing rights. One of them can hide many parts of the site, and is still one problem.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::health::{Finding, Status};
+use gundb_core::health::Code;
 use maud::html;
 
 use crate::web::overview::{Overview, Part};
@@ -11,11 +11,12 @@ use crate::web::problem::{MESSAGE_MAX, Problem};
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{advice, message};
 
+const LOCK_TITLE: &str = "A lock hides a part of this site's state";
+
 /// The reason why something cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Cause<'a> {
-    /// A lock, with the pid of its holder if that is known.
-    Lock(Option<u32>),
+    Lock,
     Rights,
     Other(&'a str),
 }
@@ -27,23 +28,9 @@ struct Hidden<'a> {
     message: &'a str,
 }
 
-/// Returns the lock of which a message speaks.
-fn lock_in(message: &str) -> Option<Cause<'static>> {
-    let pid = message
-        .split_once(" locked by pid ")
-        .and_then(|(_, rest)| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok());
-    let is_lock = [" is locked", " was locked", "lock timeout"].iter().any(|words| message.contains(words));
-    (pid.is_some() || is_lock).then_some(Cause::Lock(pid))
-}
-
-/// Returns true if a lock is all that a health check has to report.
-pub fn is_by_lock(finding: &Finding) -> bool {
-    finding.status == Status::Unknown && lock_in(&finding.message).is_some()
-}
-
 /// Returns true if a lock at this site hides the state of a peer.
 pub fn hides(site: &OtherSite) -> bool {
-    site.state == State::Unknown && site.peer.is_some() && site.reason().and_then(lock_in).is_some()
+    site.state == State::Unknown && site.peer.is_some_and(|peer| peer.problem.is_some())
 }
 
 pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
@@ -52,43 +39,40 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
         let (part, message) = (name_of(unreadable.part).to_owned(), unreadable.error.message.as_str());
         let cause = match unreadable.error.sqlstate.as_deref() {
             Some("42501") => Cause::Rights,
-            _ => lock_in(message).unwrap_or(Cause::Other(message)),
+            Some("55P03") => Cause::Lock,
+            _ => Cause::Other(message),
         };
         all.push(Hidden { cause, part, message });
     }
-    let checks = overview.checks.iter().filter(|finding| is_by_lock(finding));
-    let checks = checks.map(|finding| (format!("the check {}", finding.check), finding.message.as_str()));
+    let locked = || overview.found().filter(|(_, problem)| problem.code == Code::Locked);
+    let checks = locked().map(|(finding, problem)| (format!("the check {}", finding.check), problem.message.as_str()));
     let peers = sites.iter().filter(|site| hides(site)).filter_map(OtherSite::reason);
     let pending = overview.waiting.iter().filter(|one| one.pending.kind == "unknown");
     let others = checks
         .chain(peers.map(|reason| (name_of(Part::Peers).to_owned(), reason)))
         .chain(pending.map(|one| (name_of(Part::Pending).to_owned(), one.pending.reason.as_str())));
-    for (part, message) in others {
-        all.push(Hidden { cause: lock_in(message).unwrap_or(Cause::Other(message)), part, message });
-    }
-    // Not every message names the holder.
-    let holder = all.iter().map(|hidden| &hidden.cause).find(|cause| matches!(cause, Cause::Lock(Some(_)))).cloned();
-    let mut by_cause: BTreeMap<Cause, Vec<&Hidden>> = BTreeMap::new();
+    all.extend(others.map(|(part, message)| Hidden { cause: Cause::Lock, part, message }));
+    let holders = BTreeSet::from_iter(locked().filter_map(|(_, problem)| problem.figures.get("pid").copied()));
+    let mut by_cause: BTreeMap<&Cause, Vec<&Hidden>> = BTreeMap::new();
     for hidden in &all {
-        let cause = holder.clone().filter(|_| hidden.cause == Cause::Lock(None));
-        by_cause.entry(cause.unwrap_or_else(|| hidden.cause.clone())).or_default().push(hidden);
+        by_cause.entry(&hidden.cause).or_default().push(hidden);
     }
-    by_cause.into_iter().map(|(cause, hidden)| problem(&cause, &hidden)).collect()
+    by_cause.into_iter().map(|(cause, hidden)| problem(cause, &hidden, &holders)).collect()
 }
 
-fn problem(cause: &Cause, hidden: &[&Hidden]) -> Problem {
+/// Returns the problem of one cause. `holders` are the processes that are known to hold the locks.
+fn problem(cause: &Cause, hidden: &[&Hidden], holders: &BTreeSet<u64>) -> Problem {
     let mut parts: Vec<&str> = Vec::new();
     for one in hidden {
         parts.extend((!parts.contains(&one.part.as_str())).then_some(one.part.as_str()));
     }
     let fullest = hidden.iter().map(|one| one.message).max_by_key(|message| message.len()).unwrap_or_default();
-    let fullest = fullest.split_once(" now: ").map_or(fullest, |(_, reason)| reason);
     let (title, what_to_do) = match cause {
-        Cause::Lock(Some(pid)) => (
-            "A lock hides a part of this site's state",
-            format!("Wait until that transaction ends, or end it: SELECT pg_terminate_backend({pid});"),
-        ),
-        Cause::Lock(None) => ("A lock hides a part of this site's state", "Wait until it is released.".to_owned()),
+        Cause::Lock if holders.is_empty() => (LOCK_TITLE, "Wait until it is released.".to_owned()),
+        Cause::Lock => {
+            let calls = Vec::from_iter(holders.iter().map(|pid| format!("pg_terminate_backend({pid})")));
+            (LOCK_TITLE, format!("Wait until that transaction ends, or end it: SELECT {};", calls.join(", ")))
+        }
         Cause::Rights => {
             ("Your role cannot read this site's state", "Ask the database's owner for the role pg_monitor.".to_owned())
         }

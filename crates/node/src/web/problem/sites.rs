@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use gundb_core::health::Status;
 use gundb_core::report::SiteStatus;
 use maud::{Markup, html};
 
 use crate::web::form::address;
 use crate::web::overview::{Access, Overview};
 use crate::web::parts::Tone;
-use crate::web::problem::{MESSAGE_MAX, Problem, hidden, reworded};
+use crate::web::problem::{MESSAGE_MAX, Problem, SINGLE_MAX, hidden};
 use crate::web::site_state::{OtherSite, State};
 use crate::web::text::{advice, age, ago, count, message, short_list, short_name};
 
-/// Maximum sites in one state that each get a problem of their own.
-const SINGLE_MAX: usize = 3;
 /// Maximum names in a problem of several sites.
 const NAMES_MAX: usize = 4;
 
@@ -35,7 +34,8 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
         }
     }
     let mut by_text: BTreeMap<&str, Vec<&SiteStatus>> = BTreeMap::new();
-    for status in &overview.states {
+    // A site that only lacks evidence needs nobody. It is not shown as well either.
+    for status in overview.states.iter().filter(|status| status.status >= Status::Warning) {
         status.problems.iter().for_each(|text| by_text.entry(text).or_default().push(status));
     }
     let own = |(text, alike): (&str, Vec<&SiteStatus>)| reported(text, &alike, sites, overview.now_ms);
@@ -77,9 +77,7 @@ fn of_link(site: &OtherSite, now_ms: u64) -> Problem {
     let body = html! {
         p {
             @if let Some(reason) = site.reason() {
-                // The title says since when it is silent.
-                @let expected = reason.split_once("but one is expected within ").map(|(_, rest)| format!("The limit is {rest}"));
-                (message(expected.as_deref().unwrap_or(reason), 2 * MESSAGE_MAX)) " "
+                (message(reason, 2 * MESSAGE_MAX)) " "
             }
             @if let Some(lacks) = site.unsent().filter(|lacks| *lacks > 0) { "It lacks " (count(lacks, "event")) "." }
         }
@@ -105,7 +103,7 @@ fn of_links(state: State, sites: &[&OtherSite]) -> Problem {
     let common = sites.first().and_then(|first| first.reason());
     let common = common.filter(|reason| sites.iter().all(|site| site.reason() == Some(reason)));
     let body = html! {
-        p { (short_list(&names, NAMES_MAX)) ". " @if let Some(reason) = common { (message(&reworded(reason), MESSAGE_MAX)) } }
+        p { (short_list(&names, NAMES_MAX)) ". " @if let Some(reason) = common { (message(reason, MESSAGE_MAX)) } }
         @if common.is_none() || state == State::NoContact { p.remedy { (what_to_do) } }
     };
     Problem {

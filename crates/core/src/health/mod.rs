@@ -1,0 +1,25 @@
+//! Health as data. A site runs each [`Check`], which returns a [`Finding`] with its [`Problem`]s. `gundb.health`,
+//! reports, the console and the metrics all show these findings.
+//!
+//! Invariants: facts that could not be read never count as health. Programs act on a problem's [`Code`], subject and
+//! figures, and never on its message.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `check` | the list of checks |
+//! | `code` | the list of problems |
+//! | `problem` | a problem, and the steps that remedy it |
+//! | `finding` | the result of a check |
+//! | `facts` | the rules of the checks that belong to no other module |
+
+mod check;
+mod code;
+mod facts;
+mod finding;
+mod problem;
+
+pub use check::Check;
+pub use code::Code;
+pub use facts::{ConsumerFacts, Facts};
+pub use finding::Finding;
+pub use problem::{Problem, Status, Step, Tool};

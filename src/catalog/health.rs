@@ -1,0 +1,91 @@
+//! The queries behind the health checks. They run as the caller, who needs `pg_monitor`.
+
+use super::private::ask;
+use crate::catalog::has_function;
+use crate::error::{Result, internal};
+use crate::pg::spi::{self, Mode, Spi, arg};
+use gundb_core::health::{Check, Facts, Finding, Problem, Status};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+/// The lead in milliseconds from which the events of other sites wait.
+const AHEAD_MAX_MS: &str = "(SELECT setting::bigint * 1000 FROM pg_settings WHERE name = 'gundb.max_time_drift')";
+
+/// Returns the facts of a check that edge nodes have too.
+pub fn health_facts(check: Check) -> Result<Facts> {
+    let query = match check {
+        Check::Clock => &format!(
+            "SELECT json_build_object('ahead_ms', greatest(s.drift_ms, 0), 'ahead_max_ms', {AHEAD_MAX_MS})
+               FROM gundb.status() s"
+        ),
+        Check::Disk => {
+            "SELECT json_build_object('bytes', coalesce(sum(s.bytes), 0)::bigint, 'problem', min(s.problem),
+                                      'bytes_a_day', coalesce(sum(least(s.bytes_a_day, s.bytes)), 0)::bigint,
+                                      'free', gundb.disk_free())
+               FROM gundb.stream s"
+        }
+        Check::Skew => &format!(
+            "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {AHEAD_MAX_MS},
+                                      'peer', (array_agg(coalesce(p.site_name, p.name)
+                                                         ORDER BY abs(p.skew_ms) DESC NULLS LAST))[1])
+               FROM gundb.peer_states() p"
+        ),
+        Check::Pending => {
+            "SELECT json_build_object('entries', count(*) FILTER (WHERE n.kind <> 'unknown'),
+                                      'forks', count(*) FILTER (WHERE n.kind = 'fork'),
+                                      'malformed', count(*) FILTER (WHERE n.kind = 'malformed'),
+                                      'problem', min(n.reason) FILTER (WHERE n.kind = 'unknown'),
+                                      -- Only if nothing else waits, so that a lock on their table hides no fork.
+                                      'ignored', CASE WHEN count(*) = 0 THEN (
+                        SELECT string_agg(i.message, '; ')
+                          FROM (SELECT DISTINCT i.message FROM gundb.ignored_events() i JOIN pg_class c ON c.oid = i.relation
+                                 ORDER BY 1 LIMIT 5) i) END)
+               FROM gundb.pending_rows() n"
+        }
+        Check::Copies | Check::Clocks => "SELECT to_json(f) FROM gundb.clock_figures() f",
+        Check::Rebuild => {
+            "SELECT json_build_object(
+                        'suspect', ARRAY(SELECT d.relation::text FROM gundb.suspect_views() s
+                                           JOIN gundb.view_definitions() d ON d.number = s.view ORDER BY 1),
+                        'outdated', ARRAY(SELECT v::text FROM gundb.outdated_views() v ORDER BY 1),
+                        'shared', ARRAY(SELECT json_build_array(s.name, s.problem) FROM gundb.shared_views() s
+                                         WHERE s.problem IS NOT NULL ORDER BY s.name))"
+        }
+        Check::Consumers => "SELECT coalesce(json_agg(b ORDER BY b.name), '[]') FROM gundb.consumer_backlogs() b",
+        _ => return Err(internal(format!("the check {} has no facts", check.name()))),
+    };
+    spi::connect(|spi| json_of(spi, &format!("SELECT json_build_object($1, ({query}))::text"), check))
+}
+
+/// Runs a check of PostgreSQL itself.
+pub fn server_problems(check: Check) -> Result<Vec<Problem>> {
+    #[derive(Deserialize)]
+    struct Found {
+        #[serde(flatten)]
+        problem: Problem,
+        subjects: Option<Vec<String>>,
+    }
+    let statement = "SELECT json_agg(p)::text FROM gundb.server_problems($1) p";
+    let found: Vec<Found> = spi::connect(|spi| json_of(spi, statement, check))?;
+    let with_subject = |Found { problem, subjects }| subjects.as_deref().into_iter().fold(problem, Problem::about_all);
+    Ok(found.into_iter().map(with_subject).collect())
+}
+
+/// Runs a check as the extension's owner. Returns None if the installed version lacks it.
+pub fn finding_for_report(check: Check) -> Result<Option<Finding>> {
+    if has_function(c"health_finding") {
+        return ask(|spi| json_of(spi, "SELECT gundb.health_finding($1)::text", check));
+    }
+    let statement = "SELECT h.status FROM gundb.health_checks() c, gundb.check_health(c) h WHERE c = $1";
+    let status = ask(|spi| {
+        Ok(spi.run(statement, &[arg::text(check.name())], Mode::Read, 1)?.first().and_then(|row| row.text(1)))
+    })?;
+    Ok(status.map(|status| Finding::unclassified(check.name(), Status::named(&status), "", None)))
+}
+
+/// Runs a statement that takes the name of a check, and returns one JSON text.
+fn json_of<T: DeserializeOwned>(spi: &Spi, statement: &str, check: Check) -> Result<T> {
+    let json = spi.run(statement, &[arg::text(check.name())], Mode::Read, 1)?.first().and_then(|row| row.text(1));
+    serde_json::from_str(&json.unwrap_or_default())
+        .map_err(|why| internal(format!("invalid result of the check {}: {why}", check.name())))
+}
