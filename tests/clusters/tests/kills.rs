@@ -102,6 +102,10 @@ async fn acknowledged_events_survive_kills_and_no_dot_is_reused() {
     for task in tasks {
         task.await.expect("a client failed");
     }
+    // Consume the rest only now, since a writer's last append may commit after the consumer has stopped.
+    let session = cluster.connect(DATABASE).await;
+    while consume(&session, 1_000).await.unwrap_or_else(|failure: Failure| panic!("{failure}")) > 0 {}
+    drop(session);
 
     // Write the last commits to disk, so that they do not affect the result.
     cluster.stop(Stop::Fast);
@@ -344,9 +348,6 @@ async fn consumer(cluster: Arc<Cluster>, log: Arc<Log>) {
         .await;
         survive(&log, ended);
     }
-    // Consume the rest without pauses.
-    let session = cluster.connect(DATABASE).await;
-    while consume(&session, 1_000).await.unwrap_or_else(|failure: Failure| panic!("{failure}")) > 0 {}
 }
 
 async fn consume(session: &Session, max: usize) -> Result<usize> {
