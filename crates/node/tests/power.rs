@@ -222,6 +222,22 @@ fn check(image: Vec<u8>, acknowledged: &[Dot], at: usize) -> Result<(), String> 
 }
 
 #[test]
+fn store_is_readable_again_after_a_full_disk_without_a_write() {
+    let mut random = Random(seed());
+    let disk = Disk::default();
+    let edge = Edge::on(disk.clone(), Options { cache_bytes: 0, ..Options::default() }).unwrap();
+    run(&edge, &mut random, &disk, 5);
+    let (tell, reopened) = std::sync::mpsc::channel();
+    disk.state.lock().unwrap().writes_left = Some(0);
+    assert_eq!(edge.append_one(something(&mut random, "s")).unwrap_err().kind, Kind::Storage);
+    let listener: Arc<gundb_replication::Listener> = Arc::new(move || tell.send(()).unwrap_or_default());
+    gundb_replication::NodeStore::listen(&edge, Arc::downgrade(&listener));
+    disk.state.lock().unwrap().writes_left = None;
+    reopened.recv_timeout(std::time::Duration::from_secs(60)).unwrap();
+    assert_eq!(edge.verify().unwrap(), Vec::<String>::new());
+}
+
+#[test]
 fn full_disk_is_reported_and_loses_nothing() {
     let mut random = Random(seed());
     for writes in (0..120).step_by(7) {

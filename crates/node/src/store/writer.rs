@@ -32,6 +32,8 @@ use crate::view::self_check::Schedule;
 const GROUP_MAX: usize = 1_024;
 /// Maximum age of lazy commits that are not yet on disk.
 const LAZY_FOR: Duration = Duration::from_millis(500);
+/// Minimum time from a storage failure until the file is reopened without a call.
+const REOPEN_AFTER: Duration = Duration::from_secs(3);
 
 /// Time at which an append is acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -290,8 +292,9 @@ impl Thread {
         let mut unsynced: Option<Instant> = None;
         let (started, mut retries) = (Instant::now(), RetrySchedule::default());
         let uptime_ms = || started.elapsed().as_millis() as u64;
+        let mut reopening = None;
         loop {
-            let idle = self.upkeep(&mut timers);
+            let idle = self.upkeep(&mut timers).min(self.reopen_when_due(&mut reopening));
             let lazy = unsynced.map(|since| LAZY_FOR.saturating_sub(since.elapsed()));
             let pause = Duration::from_millis(retries.next_ms().unwrap_or(0).saturating_sub(uptime_ms()));
             let due = self.state.due.map(|stamp| apply::until(stamp).max(pause));
@@ -401,6 +404,27 @@ impl Thread {
             self.has_failed = false;
         }
         Ok(())
+    }
+
+    /// Reopens the file some time after a storage failure, and returns the time until the next attempt. Reads fail until
+    /// then, so a device that only receives would never come to its next write.
+    fn reopen_when_due(&mut self, due: &mut Option<Instant>) -> Duration {
+        if !self.has_failed {
+            *due = None;
+            return Duration::MAX;
+        }
+        let begun = Instant::now();
+        let due = due.get_or_insert(begun + REOPEN_AFTER);
+        if *due <= begun {
+            // Reopening is no news for the upkeep, which may be what has failed.
+            let needs_upkeep = self.state.needs_upkeep;
+            if catch_corruption(|| self.recover()).is_ok() {
+                self.state.needs_upkeep = needs_upkeep;
+                self.shared.publish(&self.state);
+            }
+            *due = Instant::now() + REOPEN_AFTER.max(begun.elapsed() * 20);
+        }
+        due.saturating_duration_since(Instant::now())
     }
 
     /// Reloads the state from the file after a failed transaction. The run continues if the file has it; one that began
