@@ -189,8 +189,14 @@ impl Edge {
         invitations(self.directory())
     }
 
-    /// Makes the next hello of a peer that is added under this name its first.
+    /// Makes the next hello of a peer that is added under this name its first, and ends its transfers.
     pub fn reset_peer(&self, name: &str) -> Result<()> {
+        let peer = name.to_owned();
+        self.writer.call(true, move |writing| {
+            writing.change();
+            writing.state.needs_upkeep = true;
+            super::transfers::end(writing.tables, &peer)
+        })?;
         self.decide(|_| Ok(((), vec![gundb_trust::reset_peer(name)])))
     }
 

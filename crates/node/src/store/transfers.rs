@@ -42,6 +42,12 @@ pub fn all(tables: &WriteTables<'_>) -> Result<Vec<(String, Transfers)>> {
     Ok(all)
 }
 
+/// Deletes a peer's record, with its parts.
+pub fn end(tables: &mut WriteTables<'_>, peer: &str) -> Result<()> {
+    let obsolete = read(&*tables, peer)?.partials.into_iter().map(|partial| Change::Obsolete(partial.transaction));
+    obsolete.chain([Change::Sending(None), Change::Receiving(None)]).try_for_each(|one| change(tables, peer, one, 0))
+}
+
 /// Stores a part of a transaction until the last part arrives.
 pub fn stage(tables: &mut WriteTables<'_>, origin: &Origin, stage: Stage) -> Result<()> {
     change(tables, &origin.peer, stage.change(), 0)?;

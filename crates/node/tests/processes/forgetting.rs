@@ -78,7 +78,14 @@ fn order_is_not_done_while_parts_of_a_transaction_may_have_its_key() {
     let content = Clock::from_iter([first.dot]);
     let partial = Partial { transaction, ends: events[1].hlc, parts: 1, events: 1, content };
     let stage = Stage { transaction, index: 0, events: vec![first], epochs: vec![], signatures: vec![], partial };
-    open(&van.directory).stage(&Origin { peer: "till".to_owned(), accept: Accept::Any }, stage).unwrap();
+    let receive = |peer: &str| {
+        open(&van.directory).stage(&Origin { peer: peer.to_owned(), accept: Accept::Any }, stage.clone()).unwrap();
+    };
+    van.says(&["peer", "add", "relay", "grpc://127.0.0.1:1"]);
+    receive("relay");
+    van.says(&["peer", "drop", "relay"]);
+    assert_eq!(open(&van.directory).transfers("relay").unwrap(), Some(Default::default()));
+    receive("till");
 
     van.says(&["forgotten", "after", "0s"]);
     for stream in ["moves", "notes"] {
