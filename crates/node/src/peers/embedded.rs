@@ -45,14 +45,15 @@ impl Edge {
         let checked = self.self_check_if_due();
         let mut outcomes = Vec::new();
         match on_own_thread(|| sync::sync_edge(self, &config, &[], timeout, |one| outcomes.push(one.clone()))) {
-            Err(CommandError::Unsynced { .. }) => {
-                let failed = outcomes.iter().filter(|outcome| !outcome.is_done);
-                let reasons = Vec::from_iter(failed.map(|outcome| format!("{}: {}", outcome.peer, outcome.said)));
-                Err(Error::new(Kind::Differs, format!("cannot sync with {}", reasons.join("; "))))
-            }
-            Err(error) => Err(error.into()),
-            Ok(()) => checked.map(|()| outcomes),
+            Ok(()) | Err(CommandError::Unsynced { .. }) => {}
+            Err(error) => return Err(error.into()),
         }
+        let failed = outcomes.iter().filter(|outcome| !outcome.is_whole());
+        let reasons = Vec::from_iter(failed.map(|outcome| format!("{}: {}", outcome.peer, outcome.said)));
+        if !reasons.is_empty() {
+            return Err(Error::new(Kind::Differs, format!("cannot sync with {}", reasons.join("; "))));
+        }
+        checked.map(|()| outcomes)
     }
 
     /// Starts to exchange events in the background, with the peers and grants of the store's configuration file, as

@@ -39,6 +39,14 @@ pub struct Outcome {
     pub details: Value,
 }
 
+impl Outcome {
+    /// Returns true if it is done, no stream was left out, and no event that has come waits for earlier ones.
+    pub(crate) fn is_whole(&self) -> bool {
+        let has_unsent = self.details["unsent_streams"].as_array().is_some_and(|streams| !streams.is_empty());
+        self.is_done && !has_unsent && self.details["pending"].as_u64().unwrap_or(0) == 0
+    }
+}
+
 /// Syncs once with these peers, or with all that are not paused, and waits at most `timeout` for the dialled ones.
 /// Reports each peer when it is done.
 pub fn sync_once(
@@ -279,4 +287,22 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "clock_ahead_ms": state.ahead_ms,
     });
     Outcome { peer: peer.to_owned(), is_done: state.synced, said, details }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exchange_is_not_whole_while_a_stream_is_unsent_or_events_wait() {
+        let session = |unsent_streams| {
+            exchanged("hub", &PeerState { synced: true, unsent_streams, ..PeerState::default() }, Duration::ZERO)
+        };
+        assert!(session(Vec::new()).is_whole() && !session(vec!["notes".to_owned()]).is_whole());
+        let courier = |pending| {
+            let counts = gundb_replication::Counts { pending, ..Default::default() };
+            carried("hub", true, || Ok(Round { counts: counts.clone(), ..Round::default() }))
+        };
+        assert!(courier(0).is_whole() && !courier(1).is_whole());
+    }
 }
