@@ -406,8 +406,8 @@ impl Thread {
         Ok(())
     }
 
-    /// Reopens the file some time after a storage failure, and returns the time until the next attempt. Reads fail until
-    /// then, so a device that only receives would never come to its next write.
+    /// Reopens the file some time after a storage failure, and returns the time until the next attempt. Reads fail
+    /// until then, so a device that only receives would never come to its next write.
     fn reopen_when_due(&mut self, due: &mut Option<Instant>) -> Duration {
         if !self.has_failed {
             *due = None;
