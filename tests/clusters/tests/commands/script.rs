@@ -1,10 +1,12 @@
 //! A script of commands that must give the same output over both kinds of store.
 
 use super::{Store, masked};
+use gundb_clusters::proxy::until;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres};
 use gundb_core::health::Check;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// Expected result of a command.
 enum Must {
@@ -309,13 +311,18 @@ async fn health_finds_the_same_problems_in_a_file_and_in_postgresql() {
     let (directory, cluster) = (tempfile::tempdir().expect("a directory"), Cluster::start(&Postgres::fifteen(), &[]));
     cluster.connect("postgres").await.run("CREATE DATABASE shop").await;
     let file = directory.path().join("boat").display().to_string();
-    let [at_edge, at_database] = [file, url(cluster.home(), "postgres", "shop")].map(|at| {
-        let store = Store { at };
+    let stores = [file, url(cluster.home(), "postgres", "shop")].map(|at| Store { at });
+    for store in &stores {
         store.says(&["init", "--name", "boat"]);
         store.says(&["stream", "create", "moves"]);
         store.says(&["view", "create", "stock", "moves", r#"{"on_hand": {"fold": "sum", "value": "qty"}}"#]);
         store.says(&["append", "moves", "Received", "--key", "A", "--data", r#"{"qty": 1}"#]);
         store.says(&["forget", "moves", "--key", "misspelt"]);
+        // In PostgreSQL the worker carries out the order, after the call has returned.
+        let orders = || store.says(&["forgotten"]);
+        until(Duration::from_secs(60), async || orders().contains("unmatched"), orders).await;
+    }
+    let [at_edge, at_database] = stores.map(|store| {
         let lines = String::from_utf8(store.run(&["--json", "health"], "").stdout).expect("text");
         let rows = lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
         let codes = |row: serde_json::Value| {
