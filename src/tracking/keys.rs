@@ -82,6 +82,10 @@ impl Maintained {
             if !ledger.is_shared(site) {
                 return Ok(true);
             }
+            // Bounds can change without a change of the table.
+            if crate::pg::sequence::bounds(sequence.oid) != Some((sequence.bounds.first, sequence.bounds.last)) {
+                return Ok(false);
+            }
             let position = sequence.position()?;
             let situation = Situation { site, position, members: &[], may_give: false, now_ms: run::now_ms() };
             let ahead =
