@@ -163,7 +163,7 @@ def year() -> None:
         sys.exit("retention: the hub lacks events, or the tables differ")
     report(f"{events} events a day, PostgreSQL: day 365; day 60", sizes[365][0], sizes[60][0], "MB", 1.25)
     report("the same, edge node: on the disk", sizes[365][1], sizes[60][1], "MB", 1.25)
-    report("the length of its sparse file", sizes[365][3], sizes[60][3], "MB", 1.25)
+    report("the length of its file", sizes[365][3], sizes[60][3], "MB", 1.25)
     report(f"{rows} rows, {rows * 100} updates a month: month 12; month 4", sizes[360][2], sizes[120][2], "MB", 1.25)
     for site in (gateway, shop, hub):
         site.drop()
