@@ -9,7 +9,7 @@ use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::{SiteId, StreamId};
-use gundb_site::definitions::{EventType, EventTypes};
+use gundb_site::definitions::{Author, EventType, EventTypes, SITE_NAMED, SiteNames};
 use pgrx::pg_sys::Oid;
 use std::collections::{BTreeSet, HashMap};
 use uuid::Uuid;
@@ -128,12 +128,7 @@ pub fn define_event(stream: &str, kind: &str, version: i32, schema: Option<&str>
 
 /// Names a site.
 pub fn name_site(site: &SiteId, name: &str) -> Result<()> {
-    define(
-        "SiteNamed",
-        &site.0.to_string(),
-        "pg_catalog.jsonb_build_object('site', $2, 'name', $3)",
-        &[arg::text(name)],
-    )
+    define(SITE_NAMED, &site.0.to_string(), "pg_catalog.jsonb_build_object('site', $2, 'name', $3)", &[arg::text(name)])
 }
 
 /// A version of an event type. The schema is canonical text; None accepts any data.
@@ -217,8 +212,7 @@ pub struct SiteName {
     pub is_own: bool,
 }
 
-/// Returns the names of all sites, or of one. A site's name is the last that it has given itself; before that, the
-/// first that a trusted definer gave it. This site takes a first name only from its former identities.
+/// Returns the names of all sites, or of one, by the rule of [`SiteNames`].
 pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
     if system_table()?.is_none() {
         return Ok(Vec::new());
@@ -227,25 +221,34 @@ pub fn site_names(only: Option<&SiteId>) -> Result<Vec<SiteName>> {
         if super::own_table("definer")?.is_some() { "d.site IN (SELECT site FROM gundb.definer)" } else { "true" };
     let which = if only.is_some() { "d.key = $1" } else { "$1 IS NULL" };
     let statement = format!(
-        "SELECT DISTINCT ON (d.key) d.key, d.data->>'name', d.key = d.site::text
+        "SELECT d.site, d.key, d.data::text, {is_definer},
+                d.site IN (SELECT site FROM gundb.own_run), d.key IN (SELECT site::text FROM gundb.own_run)
            FROM gundb.definition d
-          WHERE d.type = 'SiteNamed' AND {which} AND d.key ~ '^[0-9a-f]{{8}}(-[0-9a-f]{{4}}){{3}}-[0-9a-f]{{12}}$'
-            AND CASE WHEN d.key = d.site::text OR d.site IN (SELECT site FROM gundb.own_run) THEN true
-                     ELSE d.key NOT IN (SELECT site::text FROM gundb.own_run) AND {is_definer} END
-          ORDER BY d.key, CASE WHEN d.key = d.site::text THEN d.hlc END DESC NULLS LAST, d.hlc, d.site, d.lane DESC, d.seq DESC"
+          WHERE d.type = 'SiteNamed' AND {which}
+          ORDER BY d.hlc, d.site, d.lane, d.seq"
     );
-    let of_row =
-        |row: Row| Some(SiteName { site: row.text(1)?.parse().ok()?, name: row.text(2)?, is_own: row.bool(3)? });
+    let mut names = SiteNames::default();
+    let mut take = |row: Row| {
+        let author = match (row.bool(5)?, row.bool(4)?) {
+            (true, _) => Author::Own,
+            (false, true) => Author::Definer,
+            (false, false) => Author::Stranger,
+        };
+        let by = SiteId(Uuid::from_bytes(row.uuid(1)?));
+        names.take(by, author, &row.text(2)?, &row.text(3)?, row.bool(6)?);
+        Some(())
+    };
     let key = only.map(SiteId::to_string);
-    let mut names: Vec<SiteName> = as_owner(|| {
+    as_owner(|| {
         spi::connect(|spi| {
-            Ok(spi
-                .run(&statement, &[arg::text_or_null(key.as_deref())], Mode::Read, 0)?
-                .iter()
-                .filter_map(of_row)
-                .collect())
+            for row in spi.run(&statement, &[arg::text_or_null(key.as_deref())], Mode::Read, 0)?.iter() {
+                take(row);
+            }
+            Ok(())
         })
     })?;
+    let mut names =
+        Vec::from_iter(names.0.into_iter().map(|(site, one)| SiteName { site, name: one.name, is_own: one.is_own }));
     let own = super::site_if_any()?.filter(|own| only.is_none_or(|only| only == own));
     if let Some(site) = own.filter(|own| names.iter().all(|named| named.site != *own))
         && super::keeps_signatures()?

@@ -1,14 +1,17 @@
-//! The definitions of a stream that are in force.
+//! The definitions that are in force: the event types of a stream, and the names of sites.
 //!
 //! Invariants: the highest version of a type counts, then the last one in total order. A stream stays closed once it
 //! was declared closed. A definition that cannot be read has no effect, and neither has an unknown property.
 
 use std::collections::BTreeMap;
 
-use gundb_core::{Json, Limits, STREAM_DECLARED};
+use gundb_core::json::Object;
+use gundb_core::{Json, Limits, STREAM_DECLARED, SiteId};
 
 /// Type of the events that define an event type.
 pub const EVENT_DEFINED: &str = "EventDefined";
+/// Type of the events that name a site. Their key is its id.
+pub const SITE_NAMED: &str = "SiteNamed";
 /// The highest version that counts. Every site can store it, and the next one, as an integer.
 const VERSION_MAX: u32 = 999_999_999;
 
@@ -36,9 +39,7 @@ impl EventTypes {
     /// Takes the type and data of the stream's next definition in total order. Its author must be this site, or one
     /// whose definitions count here.
     pub fn take(&mut self, kind: &str, data: &str) {
-        let Ok(Json::Object(data)) = Json::parse(data, Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX }) else {
-            return;
-        };
+        let Some(data) = object(data) else { return };
         match (kind, data.get("type"), data.get("version")) {
             (STREAM_DECLARED, ..) => self.is_closed |= matches!(data.get("closed"), Some(Json::Bool(true))),
             (EVENT_DEFINED, Some(Json::String(name)), Some(version)) => {
@@ -60,5 +61,50 @@ impl EventTypes {
                 known.earlier.push(std::mem::replace(&mut known.schema, schema));
             }
         }
+    }
+}
+
+/// The name of a site.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SiteName {
+    /// The name.
+    pub name: String,
+    /// False if it is the first name, which the site's former identity gave it.
+    pub is_own: bool,
+}
+
+/// The standing of a definition's author at this site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Author {
+    /// This site, or one of its former identities.
+    Own,
+    /// Another site whose definitions count here.
+    Definer,
+    /// Any other site.
+    Stranger,
+}
+
+/// The names of sites. A site's name is the last that it has given itself; before that, the first that a definer gave
+/// it, as a copy gets one from its former identity. This site takes a first name only from its former identities.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SiteNames(pub BTreeMap<SiteId, SiteName>);
+
+impl SiteNames {
+    /// Takes the author, key and data of the next [`SITE_NAMED`] in total order. `names_this_site` is true if the key
+    /// is this site or one of its former identities.
+    pub fn take(&mut self, by: SiteId, author: Author, key: &str, data: &str, names_this_site: bool) {
+        let Some(site) = key.parse().ok().filter(|site: &SiteId| site.to_string() == key) else { return };
+        let Some(Json::String(name)) = object(data).and_then(|data| data.get("name").cloned()) else { return };
+        let may_name = author == Author::Own || author == Author::Definer && !names_this_site;
+        if site == by || !self.0.contains_key(&site) && may_name {
+            self.0.insert(site, SiteName { name, is_own: site == by });
+        }
+    }
+}
+
+fn object(data: &str) -> Option<Object> {
+    match Json::parse(data, Limits { depth: Limits::DEPTH_MAX, bytes: usize::MAX }) {
+        Ok(Json::Object(data)) => Some(data),
+        _ => None,
     }
 }

@@ -1,7 +1,10 @@
-//! The event types that are in force.
+//! The event types and the names of sites that are in force.
 
-use gundb_core::STREAM_DECLARED;
-use gundb_site::definitions::{EVENT_DEFINED, EventType, EventTypes};
+use std::collections::BTreeMap;
+
+use gundb_core::{STREAM_DECLARED, SiteId};
+use gundb_site::definitions::{Author, EVENT_DEFINED, EventType, EventTypes, SiteNames};
+use uuid::Uuid;
 
 fn defined(all: &[(&str, &str)]) -> EventTypes {
     let mut types = EventTypes::default();
@@ -31,4 +34,23 @@ fn stream_stays_closed() {
         types.take(STREAM_DECLARED, data);
         assert!(types.is_closed);
     }
+}
+
+#[test]
+fn site_has_the_last_name_that_it_gave_itself_or_else_the_first_from_a_definer() {
+    let [own, definer, stranger, copy] = [1, 2, 3, 4].map(|number| SiteId(Uuid::from_u128(number)));
+    let standings = BTreeMap::from([(own, Author::Own), (definer, Author::Definer)]);
+    let mut names = SiteNames::default();
+    let mut name = |by, site: SiteId, name: &str| {
+        let author = standings.get(&by).copied().unwrap_or(Author::Stranger);
+        names.take(by, author, &site.to_string(), &format!(r#"{{"name": {name}}}"#), site == own);
+        names.0.get(&site).map(|named| named.name.clone()).unwrap_or_default()
+    };
+    assert_eq!(name(definer, own, r#""a""#), "");
+    assert_eq!(name(stranger, copy, r#""b""#), "");
+    assert_eq!(name(definer, copy, r#""c""#), "c");
+    assert_eq!(name(own, copy, r#""d""#), "c");
+    assert_eq!(name(copy, copy, r#""e""#), "e");
+    assert_eq!(name(copy, copy, r#""f""#), "f");
+    assert_eq!(name(copy, copy, "null"), "f");
 }

@@ -15,16 +15,14 @@ use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
 use gundb_core::view::shared::{SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
 use gundb_site::append::accepts_undefined;
-use gundb_site::definitions::{EventType, EventTypes};
+use gundb_site::definitions::{Author, EventType, EventTypes, SiteNames};
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::reader::Reader;
 
-pub use gundb_site::definitions::EVENT_DEFINED;
-
-pub const SITE_NAMED: &str = "SiteNamed";
+pub use gundb_site::definitions::{EVENT_DEFINED, SITE_NAMED};
 
 #[derive(Debug, Default)]
 pub struct Definitions {
@@ -103,13 +101,20 @@ impl Definitions {
             })?;
         }
         events.sort_by(|(_, a), (_, b)| Event::cmp_total(a, b));
+        let mut names = SiteNames::default();
         for (counts, event) in &events {
-            definitions.take(event, *counts, own);
+            definitions.take(event);
+            if let Some(key) = event.key.as_deref().filter(|_| event.kind == SITE_NAMED) {
+                let other = if *counts { Author::Definer } else { Author::Stranger };
+                let author = if event.dot.site == own { Author::Own } else { other };
+                names.take(event.dot.site, author, key, &event.data, key == own.to_string());
+            }
             definitions.trust_events += u64::from(event.key.as_deref() == Some(gundb_trust::DEFINITIONS_KEY));
             definitions.has_revocations |= gundb_trust::revocation::is_revocation(event);
             definitions.has_retention |= [RETENTION_SET, HISTORY_CLOSED].contains(&event.kind.as_str());
             definitions.trust_events += u64::from(event.kind == RETENTION_SET && event.dot.site == own);
         }
+        definitions.sites = names.0.into_iter().map(|(site, named)| (site, named.name)).collect();
         let mut types = BTreeMap::<&str, EventTypes>::new();
         for (_, event) in
             events.iter().filter(|(counts, one)| *counts && [STREAM_DECLARED, EVENT_DEFINED].contains(&&*one.kind))
@@ -137,12 +142,11 @@ impl Definitions {
         Ok(definitions)
     }
 
-    fn take(&mut self, event: &Event, counts: bool, own: SiteId) {
+    fn take(&mut self, event: &Event) {
         let Some(key) = event.key.as_deref() else { return };
         // Ignore unknown properties, which another version of this program may have written, and events that cannot be
         // parsed.
         let Ok(data) = serde_json::from_str::<Value>(&event.data) else { return };
-        let text = |name: &str| data.get(name).and_then(Value::as_str);
         match event.kind.as_str() {
             STREAM_DECLARED if !self.streams.contains_key(key) => {
                 let Some(name) = StreamName::declared_by(event) else { return };
@@ -153,15 +157,6 @@ impl Definitions {
                 if let (Some(stream), Ok(layout)) = (self.streams.get_mut(key), Layout::deserialize(&data)) {
                     stream.table_key = layout.key;
                     stream.table_columns.extend(layout.columns.into_values());
-                }
-            }
-            SITE_NAMED => {
-                // A copy of a PostgreSQL site gets its first name from its former identity.
-                let is_first = |site| counts && site != own && !self.sites.contains_key(&site);
-                if let (Ok(site), Some(name)) = (key.parse(), text("name"))
-                    && (site == event.dot.site || is_first(site))
-                {
-                    self.sites.insert(site, name.to_owned());
                 }
             }
             _ => {}
