@@ -1,12 +1,10 @@
-//! The SQL functions of retention, and the cuts of tables. [`gundb_site::dropping`] drops events.
+//! The SQL functions of retention. [`gundb_site::dropping`] drops events, and [`gundb_site::cutting`] makes cuts.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `setting` | `set_retention`, `close_history` and `accept_gap` |
-//! | `cutting` | making the cuts of a table, and following them |
 //! | `status` | `gundb.retention` and the health check |
 
-pub mod cutting;
 mod setting;
 pub mod status;
 

@@ -8,11 +8,12 @@ use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
-use crate::retention::cutting;
+use crate::site::Site;
 use crate::{catalog, sql_function};
 use gundb_core::health::{Finding, Tool};
 use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
 use gundb_core::{SiteId, StreamId};
+use gundb_site::cutting;
 use std::collections::BTreeMap;
 
 sql_function! {
@@ -84,7 +85,7 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
             let oversized = catalog::cut(history.stream, CutFor::Oversized)?
                 .map(|_| ("a whole row is too large for an event", remedy));
             let own = unfinished.or(oversized).map(|(reason, remedy)| Blocker::Cutting(reason.to_owned(), remedy));
-            *blocker = cutting::obstacle(history)?.or(own);
+            *blocker = cutting::obstacle(&Site, name)?.or(own);
         }
     }
     Ok(all)

@@ -5,8 +5,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `deleting` | ending the run, and deleting the events of a removal |
+//! | `tables` | the rows of tracked tables, for cuts |
 
 mod deleting;
+pub mod tables;
 
 use crate::catalog::{self, CutFor, StreamTable};
 use crate::error::{Error, Failure, Result, state};

@@ -9,6 +9,7 @@ use crate::pg::call::Call;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{as_owner, as_table_owner};
 use crate::replication::link_configuration;
+use crate::site::tables::follow_cut;
 use crate::sql_function;
 use crate::state::appending::is_appending;
 use crate::state::{drop_permission, stream, transaction};
@@ -21,7 +22,7 @@ use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
 use crate::tracking::table::Tracked;
 use crate::tracking::unfinished::{are_written, refuse_unfinished};
-use crate::tracking::{begin, blank, capture, cuts, defaults, join, keys, merge, sums, sync, table, untracked};
+use crate::tracking::{begin, blank, capture, defaults, join, keys, merge, sums, sync, table, untracked};
 use crate::types::stream_name;
 use crate::view::build::clock_of;
 use crate::view::lock;
@@ -157,7 +158,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     if origin.is_none() && (options.only_join || catalog::tracked_at(name)?.is_some()) {
         return Err(not_arrived(name).into());
     }
-    cuts::follow_now(stream_table)?;
+    follow_cut(stream_table)?;
     catalog::adopt_history(stream_table, table)?;
     index(stream_table)?;
     let origin = origin.map_or_else(run::site, Ok)?;
@@ -211,7 +212,7 @@ fn again(table: Oid, stream_table: Oid, options: &Options) -> Result<Tracked> {
     let label = catalog::quoted_table(table)?;
     lock::briefly(&[lock::writers(table), lock::appenders(stream_table)], || Ok(()))?;
     index(stream_table)?;
-    cuts::follow_now(stream_table)?;
+    follow_cut(stream_table)?;
     let mut before = table::find(table)?.ok_or_else(|| internal("a tracked table is not tracked"))?;
     if before.is_blank() && catalog::shares_tables()? && !blank::has_own_events(&before)? {
         blank::make_own(&before)?;

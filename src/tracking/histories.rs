@@ -38,7 +38,7 @@ pub struct Histories<'a> {
     pub(super) relation: pg_sys::Relation,
     pub(super) by_key: Oid,
     pub(super) at: Visibility,
-    pub(super) contexts: Contexts,
+    pub contexts: Contexts,
     /// The only sites whose events count, if the table has no origin.
     only_of: Option<BTreeSet<SiteId>>,
     /// The scan of `by_key` during [`Histories::with_open_scan`].

@@ -30,7 +30,6 @@
 //! | `clashes`, `sums` | open clashes; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `once` | migrations of data |
-//! | `cuts` | carried rows, and the change from one cut of the history to the next |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
@@ -38,12 +37,12 @@
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
 mod begin;
-mod blank;
+pub mod blank;
 pub mod capture;
 mod changes;
 pub mod check;
 mod clashes;
-mod column;
+pub mod column;
 pub mod commit;
 mod commit_trigger;
 pub mod concerned;
@@ -51,12 +50,11 @@ mod conflicts;
 mod constraints;
 mod content;
 mod conversion;
-pub mod cuts;
 pub mod ddl;
 mod declarations;
 pub mod declare;
 mod defaults;
-mod events;
+pub mod events;
 mod first;
 pub mod forget;
 pub mod health;

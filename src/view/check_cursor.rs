@@ -22,6 +22,11 @@ pub struct KeyCursor {
 }
 
 impl KeyCursor {
+    /// Returns the position after a key, or else the start.
+    pub fn after(after: Option<String>) -> KeyCursor {
+        KeyCursor { after, is_done: false }
+    }
+
     /// Returns the next keys, each with all of its events that the active snapshot shows.
     ///
     /// # Safety

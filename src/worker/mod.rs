@@ -15,7 +15,6 @@
 //! | `waiting_tables` | tables that wait to be tracked |
 //! | `views` | shared views, and rebuilds for upcasts of other sites |
 //! | `upkeep` | the duties that all sites share: revocations, orders to forget, acknowledgements, retention |
-//! | `cuts` | cuts of the histories of tracked tables |
 //! | `transaction`, `chore` | transactions whose failure the worker survives |
 //! | `peers` | all peers that this site connects to |
 //! | `connection` | one such peer |
@@ -37,7 +36,6 @@ mod chore;
 mod compare;
 mod connection;
 mod copy_detection;
-mod cuts;
 mod deferred;
 mod epochs;
 pub mod event_loop;

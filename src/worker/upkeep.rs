@@ -10,7 +10,7 @@ use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::shared;
 use crate::worker::chore::chore;
-use crate::worker::cuts::Cuts;
+use gundb_site::cutting::{Cutter, Cutting};
 use gundb_site::{Duty, Host, Outcome, Pace, Step};
 use std::time::{Duration, Instant};
 
@@ -30,14 +30,14 @@ pub struct Upkeep {
 
 struct Worker {
     started: Instant,
-    cuts: Cuts,
+    cutter: Cutter,
 }
 
 impl Upkeep {
     pub fn new(now: Instant) -> Upkeep {
         Upkeep {
             duties: gundb_site::Upkeep::new(PACE),
-            worker: Worker { started: now, cuts: Cuts::default() },
+            worker: Worker { started: now, cutter: Cutter::default() },
             forget_after_ms: settings::forget_after_ms(),
         }
     }
@@ -81,7 +81,10 @@ impl Host for Worker {
     }
 
     fn cut(&mut self, histories: &[String]) -> Result<Duration> {
-        self.cuts.step(histories)
+        let step = |stream: &str, cutting: Cutting| {
+            chore(&format!("cut the history of \"{stream}\""), || cutting.step(&mut Site, stream))
+        };
+        self.cutter.run(histories, || self.started.elapsed(), step)
     }
 }
 

@@ -6,14 +6,16 @@ use gundb_sim::cuts::{CHANGES_NO_ROW, FOLD_OF_ALL, Mutation, run};
 #[test]
 fn table_loses_history_and_never_rows() {
     let mut counts = Counts::default();
-    for seed in 1..=40 {
+    // Few runs have a cut by a second closing site.
+    for seed in (1..=40).chain([96]) {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     let writes = ["insert", "update", "amount", "total", "delete", "revert", "revert refused", "yield", "repeated id"];
     let cuts = ["cut", "cut lowered", "cut after a crash", "cut covers holes", "closing site changed", "dropped"];
+    let breaks = ["crash within a cut", "pause within a cut"];
     let sites = ["join without the table", "restore", "retired", "ends complete"];
     let checks = ["compared with all events", "compared with equal events", "read copy compared"];
-    for kind in writes.iter().chain(&cuts).chain(&sites).chain(&checks) {
+    for kind in writes.iter().chain(&cuts).chain(&breaks).chain(&sites).chain(&checks) {
         assert!(counts.hits.contains_key(kind), "never happened: {kind}");
     }
     assert_eq!(run(1, None, false), run(1, None, false));

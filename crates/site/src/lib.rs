@@ -7,10 +7,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `backend` | the interface of a site's storage |
-//! | [`definitions`] | the event types of a stream that are in force |
+//! | [`definitions`] | the event types and the names of sites that are in force |
 //! | [`append`], [`revert`] | the checks of a new event; the plan of a revert |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
+//! | [`cutting`] | making and following the cuts of a tracked table, at a site that has its rows |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
 //! | [`revocations`] | telling of revocations, and reverting late events |
 //! | `step` | the procedures that a site runs by itself, one transaction each |
@@ -22,6 +23,7 @@
 
 pub mod append;
 mod backend;
+pub mod cutting;
 pub mod definitions;
 pub mod dropping;
 pub mod orders;

@@ -33,7 +33,8 @@ pub trait Host {
     fn uptime(&self) -> Duration;
     /// Runs a step in a transaction of its own. Returns None if it has failed, or cannot run yet.
     fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Self::Error>;
-    /// Takes some steps of the cuts of these tables, if it has their rows. Returns the pause until the next.
+    /// Takes some steps of the cuts of these tables, if it has their rows: see [`Cutter`](crate::cutting::Cutter).
+    /// Returns the pause until the next.
     fn cut(&mut self, histories: &[String]) -> Result<Duration, Self::Error>;
 }
 

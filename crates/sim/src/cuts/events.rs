@@ -11,7 +11,7 @@ use gundb_core::{Dot, Event, Json, Limits};
 use uuid::Uuid;
 
 use super::{Node, TABLE};
-use crate::stored::mark;
+use crate::site::table::change;
 use crate::tables::schema::{self, Key, Values};
 
 const COLUMNS: &str = r#"{
@@ -48,14 +48,15 @@ impl Events {
         Events { by_key: BTreeMap::new(), contexts: Contexts::new(*TABLE) }
     }
 
-    /// Notes an event that a site has just appended.
-    pub fn insert(&mut self, node: &Node, dot: Dot, key: Key, data: Json, meta: Json) {
+    /// Notes an event that a site has just appended, and returns it.
+    pub fn insert(&mut self, node: &Node, dot: Dot) -> Event {
         let contents = node.site.store.contents();
-        let event = contents.events[&dot].clone();
+        let event = &contents.events[&dot];
         self.contexts.insert(event.epoch_id(), contents.epochs[&event.epoch_id()].clone());
-        let members = if let Json::Object(data) = &data { Some(data.entries().to_vec()) } else { None };
-        let change = Change::read(event.id, mark(&event), &event.kind, members, Some(&meta));
-        self.by_key.entry(key).or_default().push(Written { event, change, data, meta });
+        let key = event.key.as_ref().and_then(|key| key.parse().ok()).expect("a key");
+        let [data, meta] = [&event.data, &event.meta].map(|text| Json::parse(text, Limits::default()).expect("JSON"));
+        self.by_key.entry(key).or_default().push(Written { event: event.clone(), change: change(event), data, meta });
+        event.clone()
     }
 
     pub fn of(&self, key: Key) -> &[Written] {
@@ -84,7 +85,7 @@ impl Events {
         History::new(if let Some(cut) = cut { cut.apply(changes) } else { changes }, &[], &self.contexts)
     }
 
-    /// Returns a row of a site's table.
+    /// Returns a row of a site's table, without parsing its events again.
     pub fn row(&self, node: &Node, key: Key) -> Option<Values> {
         self.history(self.stored(node, key), node.cut()).row().map(schema::values)
     }

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `events.rs` | all events of the table, and the rows that some of them give |
 //! | `users.rs` | writes, reverts and yields |
-//! | `worker.rs` | making and following cuts, dropping |
+//! | `worker.rs` | the steps of cuts with their crashes; dropping |
 //! | `exchange.rs` | pages between two sites |
 //! | `check.rs` | the properties |
 
@@ -25,6 +25,7 @@ use gundb_core::forget::NewEvent;
 use gundb_core::retention::{Closing, Hole, uncovered};
 use gundb_core::tracked::{Cut, TABLE_TRACKED};
 use gundb_core::{Clock, Run, StreamId};
+use gundb_site::cutting::Cutter;
 use uuid::Uuid;
 
 use crate::random::Random;
@@ -64,8 +65,9 @@ pub enum Mutation {
 #[derive(Clone)]
 struct Node {
     site: Site,
-    /// The cut whose rows are being written.
-    draft: Option<Cut>,
+    cutter: Cutter,
+    /// The id of the last cut that it has taken up again from its draft.
+    resumed: Option<Uuid>,
     /// False if its filter keeps the table out.
     takes_table: bool,
     /// True once it has had all events of the hub.
@@ -167,12 +169,13 @@ impl World {
         let at = self.nodes.len();
         let mut site = Site::new(at, self.random.bits(), Release::Old);
         site.now_ms = self.now_ms;
+        site.table.mutation = self.mutation;
         self.nodes.iter().take(1).for_each(|hub| site.known = hub.site.known.clone());
         let (percent, keep_ms) =
             if at == HUB { (20, 4 * AFTER_MS) } else { (80, self.random.between(1, 4) * AFTER_MS) };
         let keeper = self.nodes.first().filter(|_| self.random.percent(75)).map(|hub| hub.site.id);
         site.retain((takes_table && self.random.percent(percent)).then_some(keep_ms), keeper).expect("a valid setting");
-        self.nodes.push(Node { site, draft: None, takes_table, has_caught_up: at == HUB });
+        self.nodes.push(Node { site, cutter: Cutter::default(), resumed: None, takes_table, has_caught_up: at == HUB });
         self.counts.nodes += 1;
     }
 
@@ -193,6 +196,7 @@ impl World {
     }
 
     fn restart(&mut self, at: usize) {
+        self.nodes[at].cutter = Cutter::default();
         self.nodes[at].site.store.contents().identity.run = Run::new(self.random.between(1, 1 << 40)).expect("a run");
     }
 

@@ -1,11 +1,11 @@
 //! Writes, reverts and yields. The table has the columns `slot` and `note`, and the sum `stock`.
 
-use gundb_core::Json;
 use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::forget::NewEvent;
 use gundb_core::json::Object;
 use gundb_core::retention::refuse_final;
 use gundb_core::tracked::{ADD, CLASH, DELETED, INSERTED, UPDATED, UniqueColumn};
+use gundb_core::{Dot, Event, Json};
 use uuid::Uuid;
 
 use super::{Mutation, TABLE, World};
@@ -13,11 +13,11 @@ use crate::retention::STREAM;
 use crate::tables::schema::{Key, SUM, from_integer, object};
 
 /// An event to append.
-pub struct Draft {
-    pub id: Uuid,
-    pub kind: &'static str,
-    pub data: Json,
-    pub meta: Json,
+struct Draft {
+    id: Uuid,
+    kind: &'static str,
+    data: Json,
+    meta: Json,
 }
 
 fn empty() -> Json {
@@ -43,7 +43,7 @@ impl World {
     }
 
     /// Appends an event, unless the site holds its id.
-    pub(super) fn append(&mut self, at: usize, key: Key, Draft { id, kind, data, meta }: Draft, what: &'static str) {
+    fn append(&mut self, at: usize, key: Key, Draft { id, kind, data, meta }: Draft, what: &'static str) {
         let node = &self.nodes[at];
         let mut copies = self.events.of(key).iter().filter(|one| one.event.id == id);
         if copies.any(|one| node.site.store.contents().events.contains_key(&one.event.dot)) {
@@ -57,10 +57,15 @@ impl World {
             meta: meta.to_string(),
         };
         let dot = node.site.append_one(*TABLE, u16::from(self.random.percent(10)), event);
+        self.note(at, dot, what);
+    }
+
+    /// Notes an event that a site has just appended.
+    pub(super) fn note(&mut self, at: usize, dot: Dot, what: &'static str) {
+        let Event { key, id, kind, data, meta, .. } = self.events.insert(&self.nodes[at], dot);
         if self.traces {
-            println!("{} site{at}: key {key}, {} {} {id} {kind} {data} {meta}", self.now_ms, dot.lane, dot.seq);
+            println!("{} site{at}: key {key:?}, {} {} {id} {kind} {data} {meta}", self.now_ms, dot.lane, dot.seq);
         }
-        self.events.insert(node, dot, key, data, meta);
         self.counts.transactions += 1;
         self.counts.events += 1;
         self.counts.hit(what);

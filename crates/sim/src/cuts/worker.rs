@@ -1,121 +1,99 @@
-//! A site's work on cuts, in the steps that PostgreSQL's worker takes (`src/retention/cutting.rs`).
+//! A site's own work, by the procedures that ship. It may crash or pause between any two steps of a cut.
 
-use gundb_core::retention::{ClosedHistory, Cuts, Settings};
-use gundb_core::tracked::{Action, CARRIED, Carry, Cut};
-use gundb_core::{Hlc, Json};
-use uuid::Uuid;
+use std::time::Duration;
 
-use super::events::Written;
-use super::users::Draft;
-use super::{AFTER_MS, CHANGES_NO_ROW, Mutation, Node, World};
+use gundb_core::Clock;
+use gundb_site::cutting::{self, Cutting};
+use gundb_site::retention;
+
+use super::{CHANGES_NO_ROW, Mutation, Node, TABLE, World};
 use crate::Failure;
 use crate::retention::{STREAM, ensure};
-use crate::tables::schema::Key;
 
 /// Chance of a crash after each carried row.
 const CRASH_PERCENT: u64 = 10;
+/// Chance of a crash after any other step of a cut, and of a pause in which events can arrive.
+const INTERRUPTION_PERCENT: u64 = 2;
+const STEPS_MAX: usize = 1_000;
 
 impl World {
     /// Acknowledges, follows the newest cut, and makes the next if this is the closing site.
     pub(super) fn work(&mut self, at: usize) -> Result<(), Failure> {
-        let settings = self.nodes[at].site.settings();
-        self.nodes[at].site.review_retention();
-        self.follow(at)?;
-        self.cut(at, &settings)?;
-        self.check_rows(at)
+        let histories = retention::review(&mut self.nodes[at].site)?.unwrap_or_default().histories;
+        let mut surveyed = None;
+        for _ in 0..STEPS_MAX {
+            let node = &self.nodes[at];
+            let (was, cut, held) = (node.cutter.of(STREAM), node.cut().cloned(), node.held());
+            let rows = matches!(was, Cutting::Following(_)).then(|| self.rows(at));
+            let was_complete = node.is_complete();
+            let pause = self.step_of_cut(at, &histories)?;
+            let has_carried = self.note_carried(at, &held);
+            match (was, self.nodes[at].cutter.of(STREAM)) {
+                (Cutting::Surveying(old, _), Cutting::Surveying(new, _)) if old.cut != new.cut => {
+                    assert!(new.cut.before < old.cut.before, "the survey of a cut does not end");
+                    self.counts.hit("cut lowered");
+                }
+                (Cutting::Surveying(..), Cutting::Writing(walk)) => surveyed = Some(walk.cut.id),
+                (Cutting::Idle { .. }, Cutting::Writing(walk)) => self.nodes[at].resumed = Some(walk.cut.id),
+                _ => {}
+            }
+            let node = &self.nodes[at];
+            if let Some(new) = node.cut().filter(|new| Some(*new) != cut.as_ref()).cloned() {
+                if new.site == node.site.id {
+                    // Old writes may have arrived since the first rows were carried.
+                    let is_excused = self.is_troubled && surveyed != Some(new.id);
+                    let after = Some(self.rows(at));
+                    ensure(rows == after || is_excused, CHANGES_NO_ROW, &node.site, (&rows, &after))?;
+                    self.hit(at, if node.resumed == Some(new.id) { "cut after a crash" } else { "cut" });
+                    if cut.is_some_and(|present| present.site != new.site) {
+                        self.hit(at, "closing site changed");
+                    }
+                }
+                self.hit(at, if was_complete { "cut followed" } else { "cut covers holes" });
+                self.check_read_copy(at, Node::cut)?;
+            }
+            if !pause.is_zero() || self.is_interrupted(at, has_carried) {
+                return self.check_rows(at);
+            }
+        }
+        ensure(false, "the work on cuts ends", &self.nodes[at].site, self.nodes[at].cutter.of(STREAM))
+    }
+
+    fn step_of_cut(&mut self, at: usize, histories: &[String]) -> Result<Duration, Failure> {
+        let others = self.nodes.iter().map(|node| node.site.id).filter(|id| *id != self.nodes[at].site.id).collect();
+        let Node { site, cutter, .. } = &mut self.nodes[at];
+        let known = site.known.clone();
+        if self.mutation == Some(Mutation::MembersNotAwaited) {
+            site.known.retired = others;
+        }
+        let pause = site.cut(cutter, histories, 1);
+        site.known = known;
+        pause
+    }
+
+    /// Notes the carried rows that a site has written since it held these events. Returns false if there are none.
+    fn note_carried(&mut self, at: usize, held: &Clock) -> bool {
+        let written = self.nodes[at].site.select(*TABLE, |event| !held.covers(&event.dot));
+        for event in &written {
+            self.note(at, event.dot, "carried row");
+        }
+        !written.is_empty()
+    }
+
+    fn is_interrupted(&mut self, at: usize, has_carried: bool) -> bool {
+        let crashes = self.random.percent(if has_carried { CRASH_PERCENT } else { INTERRUPTION_PERCENT });
+        let pauses = self.random.percent(INTERRUPTION_PERCENT);
+        if crashes {
+            self.restart(at);
+            self.hit(at, "crash within a cut");
+        } else if pauses {
+            self.hit(at, "pause within a cut");
+        }
+        crashes || pauses
     }
 
     pub(super) fn follow(&mut self, at: usize) -> Result<(), Failure> {
-        let node = &mut self.nodes[at];
-        let cuts = Cuts::read(&node.site, STREAM).expect("memory");
-        let Some(cut) = cuts.next(node.cut(), &node.held(), &node.holes()) else { return Ok(()) };
-        let what = if node.is_complete() { "cut followed" } else { "cut covers holes" };
-        (node.site.retention.rows_cut, node.draft) = (Some(cut), None);
-        self.hit(at, what);
-        self.check_read_copy(at, Node::cut)
-    }
-
-    fn cut(&mut self, at: usize, settings: &Settings) -> Result<(), Failure> {
-        let node = &self.nodes[at];
-        if settings.closed_here().next().is_none() || !node.is_complete() {
-            return Ok(());
-        }
-        let members = node.site.members();
-        let Some(closed) = ClosedHistory::of(settings, &members, STREAM) else { return Ok(()) };
-        let is_resumed = node.draft.is_some();
-        let Some(draft) = self.nodes[at].draft.take().or_else(|| self.survey(at, &closed)) else { return Ok(()) };
-        let (Ok(carried), before) = (self.carry(at, &draft), self.rows(at)) else {
-            self.hit(at, "draft given up");
-            return Ok(());
-        };
-        for (key, row) in carried {
-            self.append(at, key, row, "carried row");
-            if self.random.percent(CRASH_PERCENT) {
-                self.nodes[at].draft = Some(draft);
-                self.restart(at);
-                self.hit(at, "crash within a cut");
-                return Ok(());
-            }
-        }
-        let node = &self.nodes[at];
-        node.site.append_definition(Cuts::event(&draft, &node.held(), Uuid::nil()));
-        if node.cut().is_some_and(|present| present.site != draft.site) {
-            self.hit(at, "closing site changed");
-        }
-        self.hit(at, if is_resumed { "cut after a crash" } else { "cut" });
-        self.follow(at)?;
-        // Old writes may have arrived since the first rows were carried.
-        let (after, is_excused) = (self.rows(at), is_resumed && self.is_troubled);
-        ensure(before == after || is_excused, CHANGES_NO_ROW, &self.nodes[at].site, (&before, &after))
-    }
-
-    /// Returns the draft of a cut, if one is due, possible and worth its rows.
-    fn survey(&mut self, at: usize, closed: &ClosedHistory<'_>) -> Option<Cut> {
-        let node = &self.nodes[at];
-        let mut before = match self.mutation {
-            Some(Mutation::MembersNotAwaited) => Hlc::new(self.now_ms - AFTER_MS, 0),
-            _ => closed.due(&node.site, node.cut().map_or(Hlc::MIN, |cut| cut.before)).expect("memory"),
-        }?;
-        loop {
-            let draft = closed.draft(&node.site, node.cut(), before, self.random.uuid()).expect("memory")?;
-            match self.carry(at, &draft) {
-                Ok(rows) => return draft.is_worth(rows.len() as u64, node.cut()).then_some(draft),
-                Err(earlier) => {
-                    assert!(earlier < before, "the survey of a cut does not end");
-                    before = earlier;
-                }
-            }
-            self.counts.hit("cut lowered");
-        }
-    }
-
-    /// Returns the carried rows that are not written yet, or the stamp before which the cut must end.
-    fn carry(&self, at: usize, cut: &Cut) -> Result<Vec<(Key, Draft)>, Hlc> {
-        let (node, mut rows, mut ends) = (&self.nodes[at], Vec::new(), Vec::new());
-        for key in 0..self.keys {
-            let mut events = self.events.stored(node, key);
-            if events.iter().any(|one| one.change.carried.as_ref().is_some_and(|carried| carried.cut == cut.id)) {
-                continue;
-            }
-            events.retain(|one| !self.is_hidden(one, cut));
-            match self.events.history(events, node.cut()).carry(cut) {
-                Carry::Nothing => {}
-                Carry::Straddled(stamp) => ends.push(stamp),
-                Carry::Row { id, data, meta } => {
-                    rows.push((key, Draft { id, kind: CARRIED, data: Json::Object(data), meta }))
-                }
-            }
-        }
-        ends.into_iter().min().map_or(Ok(rows), Err)
-    }
-
-    /// Returns true if the planted fault hides an event from the making of a cut.
-    fn is_hidden(&self, Written { change, .. }: &Written, cut: &Cut) -> bool {
-        let fault = match change.action {
-            Action::Revert | Action::Yield(_) => Mutation::LaterRevertsIgnored,
-            _ => Mutation::CutNotLowered,
-        };
-        self.mutation == Some(fault) && change.carried.is_none() && !cut.covers(&change.mark)
+        cutting::follow_now(&mut self.nodes[at].site, STREAM)
     }
 
     pub(super) fn drop_old(&mut self, at: usize) -> Result<(), Failure> {

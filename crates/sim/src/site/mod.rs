@@ -6,11 +6,13 @@
 //! | `log.rs` | the site as core reads and changes it |
 //! | `keyring.rs` | its keys and proofs |
 //! | `store.rs` | the site as sessions and couriers use it |
+//! | `table.rs` | its tracked table, and the cuts of that |
 
 mod backend;
 mod keyring;
 mod log;
 mod store;
+pub(crate) mod table;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +66,7 @@ pub struct Site {
     pub mutation: Option<Mutation>,
     pub forgetting: Forgetting,
     pub retention: Retention,
+    pub table: table::Table,
     pub state: RefCell<State>,
 }
 
@@ -100,6 +103,7 @@ impl Site {
             mutation: None,
             forgetting: Forgetting::default(),
             retention: Retention::default(),
+            table: table::Table::default(),
             state,
         }
     }
