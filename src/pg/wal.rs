@@ -22,6 +22,12 @@ unsafe extern "C-unwind" {
     fn GetXLogInsertRecPtr() -> Lsn;
 }
 
+/// Returns true if `fsync` or `full_page_writes` is off, so that a power failure can damage the database.
+pub fn has_fsync_off() -> bool {
+    // SAFETY: reads two settings, which only this process changes.
+    unsafe { !pg_sys::enableFsync || !pg_sys::fullPageWrites }
+}
+
 /// Puts everything that was committed so far on this server's disk. Returns the position after it.
 pub fn flush() -> Result<Lsn> {
     // SAFETY: flushes what has been written so far.

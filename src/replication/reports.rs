@@ -9,7 +9,7 @@ use crate::error::{Error, Failure, Result, state};
 use crate::log::run;
 use crate::pg::attempt;
 use crate::pg::call::ret;
-use crate::pg::spi;
+use crate::pg::{spi, wal};
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
 use crate::replication::{alerts, keyring};
@@ -166,7 +166,7 @@ pub fn check_peers() -> Result<Finding> {
 
 /// Runs the health check `reports`.
 pub fn check_reports() -> Result<Finding> {
-    Ok(reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, Tool::Sql))
+    Ok(reports_finding(&held()?, &spi::as_owner(status::gone_sites)?, wal::has_fsync_off(), Tool::Sql))
 }
 
 /// Runs the health check `transfers`.

@@ -103,12 +103,18 @@ fn of_distant(SiteStatus { name, through, state, reason, .. }: &SiteStatus, tool
 }
 
 /// Runs the check `reports`, which warns of sites that call their own state critical. Sites that are `gone` are left
-/// out, and so is a site whose name a later one has taken.
-pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, tool: Tool) -> Finding {
+/// out, and so is a site whose name a later one has taken. While this site has `fsync` off itself, others that have it
+/// off too are only named: servers of tests share that setting, and this site is CRITICAL for it already.
+pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, has_fsync_off: bool, tool: Tool) -> Finding {
     let mut present: Vec<&HeldReport> = held.iter().filter(|one| !gone.contains(&one.site)).collect();
     present.sort_by_key(|one| one.made_ms);
     let decoded = present.into_iter().filter_map(|one| Some((Report::decode(&one.bytes)?, one.made_ms)));
-    let newest: BTreeMap<_, _> = decoded.map(|(report, made_ms)| (report.name.clone(), (report, made_ms))).collect();
+    let mut newest = BTreeMap::from_iter(decoded.map(|(report, made_ms)| (report.name.clone(), (report, made_ms))));
+    let mut alike = Vec::new();
+    for (name, (report, _)) in newest.iter_mut().filter(|_| has_fsync_off) {
+        let shared = report.alerts.extract_if(.., |alert| alert.code == Some(Code::FsyncOff)).count();
+        alike.extend((shared > 0).then_some(name.clone()));
+    }
     let problem = |(report, made_ms): &(Report, u64)| {
         let critical = report.problems().filter(|(status, _)| *status == Status::Critical);
         let causes: Vec<String> = critical.map(|(_, text)| text).collect();
@@ -120,7 +126,9 @@ pub fn reports_finding(held: &[HeldReport], gone: &BTreeSet<SiteId>, tool: Tool)
             .command("To list all sites, run", tool.list("site_status", "sites --status"));
         (!causes.is_empty()).then_some(problem)
     };
-    let problems = newest.values().filter_map(problem).collect();
+    let note = (!alike.is_empty())
+        .then(|| Problem::note(format!("As here, fsync or full_page_writes is off at {}.", alike.join(", "))));
+    let problems = newest.values().filter_map(problem).chain(note).collect();
     Finding::abridged(Check::Reports, problems, "No other site has reported a critical problem.", "site")
 }
 

@@ -195,7 +195,7 @@ fn a_critical_report_is_a_warning_here_until_the_site_is_mended_replaced_or_gone
         Report { alerts: vec![alert], ..report("clinic", Vec::new()) }
     };
     let finding = |held: &[HeldReport], gone: &[&str]| {
-        reports_finding(held, &gone.iter().map(|name| site(name)).collect(), Tool::Sql)
+        reports_finding(held, &gone.iter().map(|name| site(name)).collect(), false, Tool::Sql)
     };
     let alarm = held(&saying("CRITICAL"), 86_400_000);
     let warning = finding(std::slice::from_ref(&alarm), &[]);
@@ -246,9 +246,20 @@ fn each_critical_check_reaches_the_hub() {
     for (check, code) in health::Check::ALL.iter().flat_map(|check| own_codes.clone().map(move |code| (check, code))) {
         let clinic = reporting(*check, Problem::critical(*code, "Trouble."));
         assert_eq!(row_at_hub(&clinic).status, Status::Critical, "{check:?} {code:?}");
-        let at_hub = reports_finding(&[held(&clinic, 0)], &BTreeSet::new(), Tool::Sql);
+        let at_hub = reports_finding(&[held(&clinic, 0)], &BTreeSet::new(), false, Tool::Sql);
         assert_eq!(at_hub.status, Status::Warning, "{check:?} {code:?}");
     }
+}
+
+#[test]
+fn hub_with_fsync_off_names_the_sites_that_share_the_setting_and_warns_of_all_else() {
+    let at_hub = |code| {
+        let clinic = reporting(health::Check::Durability, Problem::critical(code, "Trouble."));
+        reports_finding(&[held(&clinic, 0)], &BTreeSet::new(), true, Tool::Sql)
+    };
+    let shared = at_hub(Code::FsyncOff);
+    assert_eq!((shared.status, &*shared.message), (Status::Ok, "As here, fsync or full_page_writes is off at clinic."));
+    assert_eq!(at_hub(Code::RetentionGap).status, Status::Warning);
 }
 
 #[test]

@@ -72,7 +72,7 @@ impl Edge {
 
     /// Runs the health check `reports`.
     pub(super) fn judge_reports(&self) -> crate::error::Result<Finding> {
-        Ok(reports_finding(&self.reports(None), &self.gone_sites()?, Tool::Shell))
+        Ok(reports_finding(&self.reports(None), &self.gone_sites()?, false, Tool::Shell))
     }
 
     /// Returns the sites that are retired or revoked.
