@@ -3,10 +3,11 @@
 //! Unsafe: a lookup without a statement.
 
 use super::argument::{dots, hlc_arg, lane_arg};
-use crate::catalog::{StreamTable, lookup, own_table, table_label};
+use crate::catalog::{StreamTable, lookup, own_table, read_unlogged, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::retention::{Cause, Hole, Removal};
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Chain, Dot, Hlc, Lane, LaneKey, SiteId, StreamId};
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
@@ -122,6 +123,13 @@ pub fn filters_of(site: SiteId) -> Result<Vec<Vec<String>>> {
     let statement = "SELECT filter FROM gundb.peer_state, LATERAL (VALUES (their_push), (their_pull)) f (filter)
                       WHERE site = $1 AND filter IS NOT NULL";
     read(statement, &[arg::uuid(site.0.as_bytes())], |row| row.text_array(1))
+}
+
+/// Returns the filters by which a site has last said what it takes.
+pub fn pulls_of(site: SiteId) -> Result<Vec<Filter>> {
+    let statement = "SELECT their_pull FROM gundb.peer_state WHERE site = $1 AND their_pull IS NOT NULL";
+    let pulls = read_unlogged(|| read(statement, &[arg::uuid(site.0.as_bytes())], |row| row.text_array(1)))?;
+    Ok(pulls.iter().filter_map(|patterns| Filter::parse(patterns).ok()).collect())
 }
 
 /// Returns the consumers that will read a stream once it has arrived.

@@ -228,6 +228,12 @@ impl RetainedLog for Database {
         keyring::read(|keys| gundb_site::retention::unanswered_peers(keys, catalog::configured_links()?, stream))
     }
 
+    fn receivers(&self, stream: &str) -> Result<BTreeSet<SiteId>> {
+        keyring::read(|keys| {
+            gundb_site::retention::receivers(keys, catalog::configured_links()?, stream, catalog::pulls_of)
+        })
+    }
+
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {
         let recorded = catalog::order_records(None)?.into_iter().map(|record| record.dot);
         Ok(recorded.filter(|dot| dot.stream == stream).chain(catalog::due_orders(stream)?).collect())

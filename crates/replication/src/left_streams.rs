@@ -24,6 +24,12 @@ pub fn restrict(filter: Filter, left: &[String]) -> Result<Filter, FilterError> 
     Filter::parse(&filter.patterns().chain([MARKER]).chain(excluded.iter().map(String::as_str)).collect::<Vec<_>>())
 }
 
+/// Returns true if a peer is configured to take a stream, given the filter in its hello.
+pub fn would_take(pull: &Filter, stream: &str) -> bool {
+    let configured = row_security::configured(pull).take_while(|pattern| *pattern != MARKER);
+    Filter::parse(&Vec::from_iter(configured)).ok().is_none_or(|filter| filter.matches(stream))
+}
+
 /// Returns the streams that this site would push, and that the peer has left. `holds` is called only if there are any;
 /// streams of which it has nothing that the peer lacks are omitted.
 pub fn unsent<E>(push: &Filter, theirs: &Hello, holds: impl FnOnce() -> Result<Clock, E>) -> Result<Vec<String>, E> {

@@ -23,7 +23,7 @@ pub fn restrict(filter: Filter, bound: &[String]) -> Result<Filter, FilterError>
 
 /// Returns the patterns of a filter as they were before [`restrict`].
 pub fn configured(filter: &Filter) -> impl Iterator<Item = &str> {
-    filter.patterns().take_while(|pattern| *pattern != MARKER).filter(|pattern| *pattern != crate::left_streams::MARKER)
+    filter.patterns().take_while(|pattern| *pattern != MARKER)
 }
 
 /// Returns the reason why the sites with these hellos cannot exchange everything, if row security stops a stream.

@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use gundb_core::forget::{Log, NewEvent, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{self, ClosedHistory, Keeper, RetainedLog, RetentionError, Setting, Settings};
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Dot, Hlc, SiteId, StreamId};
-use gundb_replication::ConfiguredLink;
+use gundb_replication::{ConfiguredLink, left_streams};
 use gundb_trust::signatures::new_hellos;
 use gundb_trust::{Keyring, site_of_peer};
 use uuid::Uuid;
@@ -108,6 +109,25 @@ pub fn unanswered_peers<K: Keyring>(
         }
     }
     Ok(names)
+}
+
+/// Returns the sites of the peers that are to get a stream. `pulls_of` returns the filters by which a site has last
+/// said what it takes. One that has said nothing may take all.
+pub fn receivers<K: Keyring>(
+    keys: &K,
+    links: Vec<ConfiguredLink>,
+    stream: &str,
+    pulls_of: impl Fn(SiteId) -> Result<Vec<Filter>, K::Error>,
+) -> Result<BTreeSet<SiteId>, K::Error> {
+    let mut sites = BTreeSet::new();
+    for link in links.into_iter().filter(|link| link.is_peer && link.push.matches(stream)) {
+        let Some(site) = site_of_peer(keys, &link.name)? else { continue };
+        let pulls = pulls_of(site)?;
+        if pulls.is_empty() || pulls.iter().any(|pull| left_streams::would_take(pull, stream)) {
+            sites.insert(site);
+        }
+    }
+    Ok(sites)
 }
 
 /// The work that a [`review`] has found.

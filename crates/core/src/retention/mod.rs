@@ -65,6 +65,10 @@ pub trait RetainedLog: Log {
     fn unanswered_peers(&self, _stream: &str) -> Result<Vec<String>, Self::Error> {
         Ok(Vec::new())
     }
+    /// Returns the sites of the peers that are to get a stream by the filters of both ends, whether or not they have it.
+    fn receivers(&self, _stream: &str) -> Result<BTreeSet<SiteId>, Self::Error> {
+        Ok(BTreeSet::new())
+    }
     /// Returns the orders to forget of a stream, also those that are not carried out yet.
     fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Self::Error> {
         Ok(self.records()?.iter().map(|record| record.dot).filter(|dot| dot.stream == stream).collect())

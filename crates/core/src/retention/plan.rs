@@ -163,9 +163,12 @@ impl Plan {
         if let Some(keeper) = keeper {
             return Ok(vec![(Blocker::Keeper(keeper.name.clone()), Testimony::of_keeper(members, settings, stream))]);
         }
-        // Events that this site had at its setting have gone wherever the setting has, unless a filter stops them.
+        // Events that this site had at its setting have gone wherever the setting has, unless a filter stops them. A
+        // peer that is to get them may only have no table for them yet.
+        let receivers = log.receivers(stream)?;
         let lacks_stream = |last: &Acknowledgement| {
             *has_events
+                && !receivers.contains(&last.event.dot.site)
                 && last.has_seen(stated)
                 && last.context.origins().all(|(_, other)| other != id)
                 && self.held.of_site(last.event.dot.site).is_empty()

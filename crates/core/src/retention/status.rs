@@ -54,7 +54,9 @@ impl Blocker {
             Blocker::Problem(problem) => problem.hint().unwrap_or("End the retention of that stream."),
             Blocker::Consumer(_) => "Let the consumer read and retry its parked events, or drop it.",
             Blocker::Keeper(_) => "Connect the keeper. It must take all events of the stream that this site has.",
-            Blocker::Member(_) => "Connect that site, or retire it.",
+            Blocker::Member(_) => {
+                "Connect that site, and create the stream there if it lacks it. If it is gone, retire it."
+            }
             Blocker::AwaitedCut => {
                 "Let this site catch up with its peers. Events of a third site come only from a peer with accept = any."
             }
@@ -64,7 +66,7 @@ impl Blocker {
             }
             Blocker::Order => "Approve that order, or restore its content.",
             Blocker::Cutting(_, remedy) => remedy,
-            Blocker::Peer(_) => "Connect that peer, or drop it.",
+            Blocker::Peer(_) => "Connect that peer. If you drop it, old events go that it has never got.",
             Blocker::Deleting => "If deleting does not finish, see \"Retention\" in the manual.",
         }
     }

@@ -6,11 +6,13 @@ use crate::peers::connection::{Connection, ConnectionEvent};
 use crate::peers::inbox::{Event, Inbox, Slot};
 use crate::peers::now_ms;
 use crate::peers::state::{Phase, States, refusal};
+use gundb_core::Clock;
 use gundb_core::bundle::WireLimits;
+use gundb_core::sync::message::{Abridgement, Hello};
 use gundb_replication::session::bridge::End;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{
-    ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError, SharedStore,
+    ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError, SharedStore, StoreError,
 };
 use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, PeerMessage};
@@ -190,7 +192,22 @@ impl Peer {
                 state.error = None;
                 state.times += 1;
             });
+            if let Err(error) = self.note_filters(hello) {
+                self.worker.states.note(&self.worker.name, |state| state.error = Some(error.to_string()));
+            }
         }
+    }
+
+    /// Stores a hello without its clock, if its filters are new. Retention waits for a peer that takes a stream.
+    fn note_filters(&self, hello: &Hello) -> Result<(), StoreError> {
+        // A courier of the same name would take this hello for its own.
+        let (store, name) = (&self.worker.store, format!("{}/session", self.worker.name));
+        let is_same = |last: Hello| (last.site, &last.push, &last.pull) == (hello.site, &hello.push, &hello.pull);
+        if store.last_hello(&name)?.is_some_and(is_same) {
+            return Ok(());
+        }
+        let filters = Hello { clock: Clock::new(), abridgement: Abridgement::None, transfers: None, ..hello.clone() };
+        store.store_hello(&name, &filters)
     }
 
     /// Makes calls until the session needs none. Returns the time when it may need one again.

@@ -75,3 +75,32 @@ async fn device_joins_a_table_at_its_cut_and_shows_all_rows() {
     till.says(&["sync", "--once"]);
     until(&hub, "SELECT (place, n) = ('cellar', 77) FROM readings").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sites_keep_a_stream_that_their_hub_has_not_created_and_drop_one_that_it_does_not_take() {
+    let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
+    let (hub, _branch) = (cluster.database("shop").await, cluster.database("branch").await);
+    hub.run("CREATE ROLE device LOGIN; CREATE ROLE meter LOGIN; SELECT gundb.set_site_name('hub')").await;
+    hub.run("SELECT gundb.grant_peer('device'), gundb.grant_peer('meter', push => '{sales}')").await;
+    let [till, meter] = ["till", "meter"].map(|name| Store { at: directory.path().join(name).display().to_string() });
+    let branch = Store { at: url(cluster.home(), "postgres", "branch") };
+    for (name, role, store) in [("till", "device", &till), ("branch", "device", &branch), ("meter", "meter", &meter)] {
+        let invite = format!("SELECT gundb.invite('{name}', '{}')", url(cluster.home(), role, "shop"));
+        store.says(&["join", &hub.value(&invite).await]);
+        store.says(&["stream", "create", "readings"]);
+        let appended = store.run(&["append", "readings", "--lines", "-"], &"{\"type\": \"Read\"}\n".repeat(5));
+        assert!(appended.status.success());
+        store.says(&["stream", "retain", "readings", "1s"]);
+    }
+    until_holds(&meter, 1, || drop(meter.says(&["sync", "--once"])));
+    let begun = Instant::now();
+    while ![&till, &branch].iter().all(|store| store.says(&["stream", "retention"]).contains("site hub")) {
+        assert!(holds(&till, 5) && holds(&branch, 5) && begun.elapsed() < Duration::from_secs(60));
+        till.says(&["sync", "--once"]);
+    }
+    assert!(holds(&till, 5) && holds(&branch, 5));
+
+    hub.run("SELECT gundb.create_stream('readings')").await;
+    until_holds(&till, 2, || drop(till.says(&["sync", "--once"])));
+    until(&hub, "SELECT count(*) = 10 FROM readings").await;
+}

@@ -169,6 +169,13 @@ macro_rules! log {
                 gundb_site::retention::unanswered_peers(&Keys::of(self), links, stream)
             }
 
+            fn receivers(&self, stream: &str) -> Result<BTreeSet<SiteId>> {
+                let (reader, keys) = (self.parts().0, Keys::of(self));
+                gundb_site::retention::receivers(&keys, links::all(reader, self.directory())?, stream, |site| {
+                    Ok(hellos(reader)?.into_iter().filter(|hello| hello.site == site).map(|hello| hello.pull).collect())
+                })
+            }
+
             /// An order gets its record in the commit that stores it.
             fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>> {
                 let orders = records(self.parts().0, &format!("{}{stream}", meta_keys::ORDERS))?;
