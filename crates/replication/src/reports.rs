@@ -1,8 +1,8 @@
 //! The exchange of [reports](gundb_core::report) with one peer.
 //!
 //! Invariants: only a peer with accept = any is told anything, and only such a peer may bring reports of other sites.
-//! A report that it passes on is dropped if its author's key is known and has not signed it. A report that cannot
-//! be used is skipped, and ends no session.
+//! A report that it passes on is dropped if its author's key is known, and has neither signed it nor vouches for the
+//! key that has. A report that cannot be used is skipped, and ends no session.
 
 use std::collections::BTreeMap;
 
@@ -155,11 +155,11 @@ impl SentReports {
         let keys = if are_relayed && !reports.is_empty() { reporter.known_keys()? } else { BTreeMap::new() };
         let verified = |(report, one): (Report, SignedReport)| {
             let age_ms = Some(one.age_ms.saturating_add(way_ms.unwrap_or(0))).filter(|age_ms| *age_ms < KEPT_MS)?;
-            let signer = gundb_trust::report::signer(&one.bytes, &one.credentials)?;
+            let signers = gundb_trust::report::signers(report.site, &one.bytes, &one.credentials)?;
             // The peer has proven its own key.
             let is_verified = match keys.get(&report.site) {
                 _ if report.site == peer => true,
-                Some(key) if *key != signer => return None,
+                Some(key) if !signers.contains(key) => return None,
                 key => key.is_some(),
             };
             let (bytes, credentials, made_ms) = (one.bytes, one.credentials, now_ms.saturating_sub(age_ms));

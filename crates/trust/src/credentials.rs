@@ -168,6 +168,13 @@ pub(crate) fn sign_offer(own: &OwnKeys, digest: &[u8; 32], ephemeral: [u8; 32], 
     Purpose::Offer.sign_body(own, digest, body)
 }
 
+/// Returns the credentials for the report with this hash. Its readers may know only an earlier key, and must not see
+/// requests to join.
+pub(crate) fn sign_report(own: &OwnKeys, digest: &[u8; 32]) -> Vec<u8> {
+    let vouchers = own.vouchers.iter().filter(|voucher| voucher.is_succession()).cloned().collect();
+    Purpose::Report.sign_body(own, digest, Body { vouchers, ..Body::default() })
+}
+
 impl Signer {
     /// Verifies the vouchers for the site that the message names. Returns None if the site has lost its key.
     pub fn proof(&self, site: SiteId) -> Result<Option<Proof>, Denial> {
