@@ -1,7 +1,7 @@
 //! The peers and grants of the site, as far as the store can know them.
 //!
 //! The configuration file in the store's directory is read each time, so a peer counts from the moment it is added.
-//! Of any other configuration, the store has a note from the last time it was used.
+//! Any other configuration is noted in the store whenever it is used.
 
 use std::path::Path;
 
