@@ -124,14 +124,18 @@ test-core: ## The algebra: unit, property and golden-file tests, no PostgreSQL
 	else cargo test $(GUNDB_PACKAGES) --exclude gundb-clusters --tests -- --skip planted_fault_is_caught; fi
 	@cargo test --doc $(GUNDB_PACKAGES)
 
-sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), tables, forget, signatures, retention or cuts (SEEDS=1000 for fewer)
+sim: sim-$(or $(KIND),protocol) ## The simulator on all cores: KIND=protocol (the default), fleet, tables, forget, signatures, retention or cuts (SEEDS=1000 for fewer)
 
 sim-%:
-	@echo "unknown KIND=$*; choose protocol, tables, forget, signatures, retention or cuts" >&2; exit 2
+	@echo "unknown KIND=$*; choose protocol, fleet, tables, forget, signatures, retention or cuts" >&2; exit 2
 
 .PHONY: sim-protocol
 sim-protocol: ## Seeds of the simulator on all cores, and which faults struck in which states (SEEDS=20000: some ten minutes on two)
 	@cargo run --release -p gundb-sim -- --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going --matrix
+
+.PHONY: sim-fleet
+sim-fleet: ## Seeds of the simulator for a hub with its devices and all features together, on all cores (SEEDS=20000 FROM=1)
+	@cargo run --release -p gundb-sim -- --fleet --from-seed $(or $(FROM),1) --seeds $(or $(SEEDS),20000) --jobs "$$(nproc)" --keep-going
 
 sim-tables: ## Seeds of the simulator for tracked tables, on all cores (SEEDS=10000)
 	@cargo run --release -p gundb-sim -- --tables --seeds $(or $(SEEDS),10000) --jobs "$$(nproc)" --keep-going

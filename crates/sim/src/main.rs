@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::{ArgGroup, Parser};
 use gundb_sim::{
-    Counts, Cut, Failed, Filters, Mutation, TraceLevel, cuts, forget, retention, run, run_quietly, shrink, signatures,
-    tables,
+    Counts, Cut, Failed, Filters, Mutation, TraceLevel, cuts, fleet, forget, retention, run, run_quietly, shrink,
+    signatures, tables,
 };
 
 /// A run mostly copies small clocks, names and events. With the system's allocator, a third of its time goes into
@@ -19,6 +19,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Many gundb nodes on a hostile network, with hostile clocks and disks. One seed is one exact run.
 #[derive(Parser)]
+#[command(group(ArgGroup::new("kind").conflicts_with_all(["filters_by_link", "plant", "cut", "matrix"])))]
 struct Arguments {
     /// Seed to run, or the first of several
     #[arg(long, visible_alias = "seed", value_name = "S", default_value_t = 1)]
@@ -51,32 +52,37 @@ struct Arguments {
     #[arg(long)]
     matrix: bool,
     /// Simulate users of a tracked table instead
-    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix"])]
+    #[arg(long, group = "kind")]
     tables: bool,
     /// Plant a fault in the tracked table, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "tables")]
     plant_in_table: Option<tables::Mutation>,
+    /// Simulate a hub with its devices instead, with all features drawn together
+    #[arg(long, group = "kind")]
+    fleet: bool,
+    /// Plant a fault in the fleet, to see whether it is caught
+    #[arg(long, value_name = "FAULT", requires = "fleet")]
+    plant_in_fleet: Option<fleet::Mutation>,
     /// Simulate orders to forget instead
-    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables"])]
+    #[arg(long, group = "kind")]
     forget: bool,
     /// Plant a fault in forgetting, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "forget")]
     plant_in_forgetting: Option<forget::Mutation>,
     /// Simulate signed events, and relays that lie, instead
-    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables", "forget", "trace"])]
+    #[arg(long, group = "kind", conflicts_with = "trace")]
     signatures: bool,
     /// Switch a check of signatures off, to see whether a lie then passes
     #[arg(long, value_name = "FAULT", requires = "signatures")]
     plant_in_signatures: Option<signatures::Mutation>,
     /// Simulate sites that drop old events instead
-    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix", "tables", "forget", "signatures"])]
+    #[arg(long, group = "kind")]
     retention: bool,
     /// Plant a fault in retention, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "retention")]
     plant_in_retention: Option<retention::Mutation>,
     /// Simulate cuts of a tracked table's history instead
-    #[arg(long, conflicts_with_all = ["filters_by_link", "plant", "cut", "matrix"])]
-    #[arg(conflicts_with_all = ["tables", "forget", "signatures", "retention"])]
+    #[arg(long, group = "kind")]
     cuts: bool,
     /// Plant a fault in cuts, to see whether it is caught
     #[arg(long, value_name = "FAULT", requires = "cuts")]
@@ -125,6 +131,9 @@ impl Arguments {
 
     fn run_seed(&self, seed: u64) -> Result<Counts, Box<Failed>> {
         let failed = |failure| Box::new(Failed { seed, cut: Cut::default(), failure, last_steps: Vec::new() });
+        if self.fleet {
+            return fleet::run(seed, self.plant_in_fleet, self.trace).map_err(failed);
+        }
         if self.signatures {
             return signatures::run(seed, self.plant_in_signatures, None).map_err(failed);
         }
@@ -149,7 +158,7 @@ impl Arguments {
     }
 
     fn tell_smaller(&self, failed: Failed) {
-        let is_protocol = !(self.tables || self.forget || self.signatures || self.retention || self.cuts);
+        let is_protocol = !(self.tables || self.fleet || self.forget || self.signatures || self.retention || self.cuts);
         if is_protocol && !self.trace && self.cut.is_none() {
             println!("{}", shrink(self.filters(), self.plant.unwrap_or_default(), failed));
         }

@@ -1,8 +1,10 @@
 //! The tests of the simulators. They are one program, so that they are compiled and linked once.
 
 mod cuts;
+mod fleet;
 mod forget;
 mod retention;
 mod seeds;
 mod signatures;
 mod tables;
+mod timers;

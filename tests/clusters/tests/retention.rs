@@ -142,43 +142,6 @@ async fn new_site_joins_without_old_events_but_with_their_orders_and_signatures(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn site_without_a_keeper_waits_for_each_member_until_that_is_retired() {
-    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
-    let (hub, gateway) = hub_and_gateway(&server, &server).await;
-    hub.run("SELECT gundb.set_retention('readings', '1 s')").await;
-    write(&hub, "a", 5).await;
-    has(&hub, 1).await;
-    has(&gateway, 5).await;
-    assert_eq!(gateway.refusal("SELECT gundb.set_retention('readings', '1 day', 'hub')").await, "55000");
-    gateway.run("SELECT gundb.drop_peer('hub')").await;
-    write(&hub, "b", 5).await;
-    is_held_up(&hub, "site gateway").await;
-    has(&hub, 6).await;
-    hub.run("SELECT gundb.retire_site('gateway')").await;
-    has(&hub, 2).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn sites_that_name_each_other_while_apart_drop_nothing() {
-    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
-    let (hub, gateway) = hub_and_gateway(&server, &server).await;
-    write(&hub, "a", 5).await;
-    has(&gateway, 5).await;
-    hub.run("BEGIN; SELECT gundb.set_retention('readings', '1 s', 'gateway')").await;
-    gateway.run(&format!("BEGIN; {KEPT_BY_HUB}")).await;
-    for site in [&hub, &gateway] {
-        site.run("COMMIT").await;
-    }
-    let witnessed = "SELECT count(DISTINCT site) = 2 FROM gundb.definition
-                      WHERE type = 'Acknowledged' AND hlc::timestamptz - '1 s'::interval > ALL (SELECT hlc::timestamptz FROM readings)";
-    for site in [&hub, &gateway] {
-        until(site, witnessed).await;
-        until(site, &format!("SELECT {HEALTH} LIKE 'WARNING%each other%'")).await;
-        has(site, 5).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn retry_after_the_window_is_a_duplicate_at_the_keeper() {
     let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
     let (hub, gateway) = hub_and_gateway(&server, &server).await;
@@ -190,21 +153,6 @@ async fn retry_after_the_window_is_a_duplicate_at_the_keeper() {
     has(&hub, 4).await;
     hub.run(VIEW).await;
     assert_eq!(hub.value("SELECT n FROM totals").await, "3");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn events_stay_that_the_keeper_has_dropped_itself() {
-    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
-    let (hub, gateway) = hub_and_gateway(&server, &server).await;
-    write(&hub, "a", 10).await;
-    gateway.run(KEPT_BY_HUB).await;
-    has(&gateway, 1).await;
-    gateway.run("SELECT gundb.set_retention('readings', NULL)").await;
-    until(&gateway, "SELECT gundb.sync_now('hub')").await;
-    write(&hub, "b", 5).await;
-    hub.run("SELECT gundb.set_retention('readings', '1 s', 'gateway')").await;
-    has(&hub, 11).await;
-    assert_eq!(hub.value("SELECT count(*) FROM readings WHERE key = 'a'").await, "10");
 }
 
 #[tokio::test(flavor = "multi_thread")]

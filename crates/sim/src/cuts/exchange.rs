@@ -1,18 +1,15 @@
 //! Pages between two sites. The engine reads and judges them; sessions and signatures are left out for speed.
 
-use std::collections::BTreeSet;
-
 use gundb_core::apply::Verdict;
-use gundb_core::retention::{Cause, Cuts, Hole, Window};
+use gundb_core::retention::{Cause, Window};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
-use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 use gundb_replication::replication_set::{Page, Query, ReplicationSet};
 use gundb_replication::session::receiver::Delivery;
 use gundb_replication::signatures::Writes;
-use gundb_replication::{LinkConfiguration, Origin, Snapshot, Store, StoreError, read};
+use gundb_replication::{LinkConfiguration, Origin, Store, read};
 
-use super::{HUB, Node, World};
+use super::{HUB, World};
 use crate::Failure;
 use crate::retention::{ARRIVES, ensure};
 
@@ -28,7 +25,7 @@ impl World {
             LinkConfiguration { pull, ..LinkConfiguration::all() }.hello(&node.site, self.now_ms).expect("memory")
         });
         let scope = ReplicationSet::new(&mine, &theirs);
-        let page = read(sender, &Query::Next { after: receiver.site.holds(), scope, bytes_max: 1 << 24 });
+        let page = read(&sender.site, &Query::Next { after: receiver.site.holds(), scope, bytes_max: 1 << 24 });
         let Page::Transactions { mut transactions, epochs, mut holes, .. } = page.expect("memory") else {
             unreachable!("each transaction has one event")
         };
@@ -49,46 +46,5 @@ impl World {
         self.counts.connections += 1;
         self.hit(to, "page");
         Ok(())
-    }
-}
-
-/// The store in memory knows no cuts, so a keeper would skip events that none covers.
-impl Snapshot for Node {
-    type Error = StoreError;
-
-    fn heads(&self) -> Result<Vec<(LaneKey, Seq)>, StoreError> {
-        self.site.store.contents().heads()
-    }
-
-    fn clock(&self) -> Result<Clock, StoreError> {
-        Ok(self.site.holds())
-    }
-
-    fn stream_name(&self, stream: StreamId) -> Result<Option<String>, StoreError> {
-        self.site.store.contents().stream_name(stream)
-    }
-
-    fn events(&self, lane: &LaneKey, from: Seq, to: Seq, bytes_max: u64) -> Result<Vec<Event>, StoreError> {
-        self.site.store.contents().events(lane, from, to, bytes_max)
-    }
-
-    fn spans(&self, site: SiteId, run: Run, transactions: &BTreeSet<Hlc>) -> Result<Vec<(Hlc, Hlc)>, StoreError> {
-        self.site.store.contents().spans(site, run, transactions)
-    }
-
-    fn holes(&self, lane: &LaneKey) -> Result<Vec<Hole>, StoreError> {
-        self.site.store.contents().holes(lane)
-    }
-
-    fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
-        self.site.store.contents().orders(stream)
-    }
-
-    fn cuts(&self, stream: &str) -> Result<Option<Cuts>, StoreError> {
-        Ok(Some(Cuts::read(&self.site, stream).expect("memory")))
-    }
-
-    fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {
-        self.site.store.contents().epochs(epochs)
     }
 }

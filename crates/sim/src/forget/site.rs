@@ -13,31 +13,27 @@ use gundb_core::{Dot, Event, Run, SiteId, StreamId};
 use gundb_replication::memory::MemoryStore;
 use gundb_replication::session::receiver::Delivery;
 use gundb_replication::{Identity, Origin, StoreError};
-use gundb_site::{Backend, Duty, Host, Outcome, Pace, Step, Upkeep};
+use gundb_site::{Backend, Duty, Host, Outcome, Step, Upkeep};
 use uuid::Uuid;
 
 use super::{Mutation, RESTS};
 use crate::Failure;
 use crate::random::Random;
-use crate::site::{Release, Site};
+use crate::site::{PACE, Release, Site};
 
 pub const STREAM_NAME: &str = "patients";
 pub static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::of_name(STREAM_NAME));
 const SKEW_MS_MAX: u64 = 20_000;
 /// Rounds within which all that is due must be done.
 const ROUNDS_MAX: usize = 300;
-const PACE: Pace = Pace {
-    events_at_once: 1_000,
-    rest_after_deleting: 0,
-    pause_after_failure: Duration::ZERO,
-    catching_up: Duration::ZERO,
-};
 
 /// The state of a site that only forgetting reads.
 #[derive(Clone, Default)]
 pub struct Forgetting {
     /// False if the site stores orders like other events.
     pub is_on: bool,
+    /// The waiting time of orders, if it is not the default.
+    pub after_ms: Option<u64>,
     /// The ids of the site's own definitions are derived from this one.
     pub id_namespace: Uuid,
     pub originals: BTreeMap<Dot, Event>,
@@ -152,8 +148,9 @@ impl Site {
         let verdicts = self.take(origin, delivery)?;
         arrivals.extend(self.store.contents().events.values().filter(is_new).map(arrival));
         match verdicts.iter().find(|verdict| !matches!(verdict, Verdict::Take(_) | Verdict::Held)) {
-            Some(verdict) => Err(StoreError::Broken(format!("{verdict:?}").into())),
-            None => Ok([verdicts, vec![Verdict::Wait(Wait::Rules); waiting]].concat()),
+            // In a fleet, events wait for their time, and forged ones are refused.
+            Some(verdict) if self.peering.is_none() => Err(StoreError::Broken(format!("{verdict:?}").into())),
+            _ => Ok([verdicts, vec![Verdict::Wait(Wait::Rules); waiting]].concat()),
         }
     }
 
@@ -175,7 +172,7 @@ impl Site {
             self.note_news(event.dot.stream);
             ids.insert(event.id);
             if is_new && is_order(&event) {
-                let is_trusted = is_trusted || self.has(Mutation::EverybodyTrusted);
+                let is_trusted = is_trusted || event.dot.site == self.id || self.has(Mutation::EverybodyTrusted);
                 ids.extend(forget::learn(self, &event, is_trusted, now_ms)?);
             } else if !is_new {
                 filled += forget::fill_in(self, *STREAM, &[&event])?.len();
@@ -189,7 +186,7 @@ impl Site {
         self.known.clone_from(roll);
         self.forgetting.id_namespace = id_namespace;
         let written = self.forgetting.written.len();
-        let mut worker = Worker { site: self, seen: None };
+        let mut worker = Watched { site: self, seen: None };
         for _ in 0..ROUNDS_MAX {
             let pause = Upkeep::new(PACE).run(Duty::Orders, &mut worker)?;
             if let Some(seen) = worker.seen.take().filter(|_| pause != Some(Duration::ZERO)) {
@@ -211,13 +208,13 @@ impl Site {
     }
 }
 
-/// A site as the host of its duties. Steps take no time, and a failure ends the run.
-struct Worker<'a> {
+/// A host that notes what the site sees before it acknowledges, and lets the faults of the upkeep strike.
+struct Watched<'a> {
     site: &'a mut Site,
     seen: Option<(Members, Vec<Request>)>,
 }
 
-impl Host for Worker<'_> {
+impl Host for Watched<'_> {
     type Error = Failure;
 
     fn uptime(&self) -> Duration {

@@ -1,6 +1,6 @@
 //! The retention of a signing site, by the procedures that ship. Faults are planted here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::members::Members;
 use gundb_core::retention::{Keeper, Plan, Setting, Settings, Window, gaps};
@@ -30,7 +30,8 @@ pub struct Retention {
     pub(crate) deleted: Vec<Event>,
     /// True if events have arrived after their hole was noted, and only the later ones were dropped.
     pub(crate) has_split_hole: bool,
-    pub(crate) since: Option<Hlc>,
+    /// The stamp from which the views of each stream show events.
+    pub(crate) since: BTreeMap<String, Option<Hlc>>,
 }
 
 impl Retention {
@@ -112,6 +113,6 @@ impl Site {
     }
 
     pub(crate) fn members(&self) -> Members {
-        Members::read(self, self.known.clone()).expect("memory")
+        <Site as Backend>::members(self).expect("memory")
     }
 }

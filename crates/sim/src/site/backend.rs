@@ -1,9 +1,9 @@
-//! A site as the [`Backend`] of the procedures that ship. It has no views, no locks and no configuration.
+//! A site as the [`Backend`] of the procedures that ship. It has no views and no locks.
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
-use gundb_core::forget::{FORGET_AFTER_MS, NewEvent, Request, UpkeepInput};
+use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Readers, Statement};
 use gundb_core::retention::Removal;
 use gundb_core::sync::filter::{Filter, system_stream};
@@ -18,10 +18,10 @@ use gundb_trust::signatures::has_lost_secret;
 use uuid::Uuid;
 
 use super::Site;
-use crate::Failure;
 use crate::forget::Mutation;
 use crate::forget::STREAM_NAME;
 use crate::random::Random;
+use crate::{Failure, fleet, retention};
 
 impl Backend for Site {
     type Error = Failure;
@@ -40,7 +40,13 @@ impl Backend for Site {
     }
 
     fn members(log: &Site) -> Result<Members, Failure> {
-        log.as_upkeep(|| Members::read(log, log.known.clone()))
+        let held = log.holds();
+        if let Some((_, members)) = log.state.borrow().members.as_ref().filter(|(clock, _)| *clock == held) {
+            return Ok(members.clone());
+        }
+        let members = log.as_upkeep(|| Members::read(log, log.roll()?))?;
+        log.state.borrow_mut().members = log.peering.as_ref().map(|_| (held, members.clone()));
+        Ok(members)
     }
 
     fn requests(log: &Site, members: &Members) -> Result<Vec<Request>, Failure> {
@@ -52,7 +58,8 @@ impl Backend for Site {
     }
 
     fn links(&self) -> Result<Vec<ConfiguredLink>, Failure> {
-        Ok(Vec::new())
+        let link = |name| ConfiguredLink { name, is_peer: true, push: Filter::all(), pull: Filter::all() };
+        Ok(self.peering.iter().filter_map(|peering| Some(link(peering.peer.clone()?.0))).collect())
     }
 
     fn filters_of(&self, _: SiteId) -> Result<Vec<Filter>, Failure> {
@@ -67,7 +74,7 @@ impl Backend for Site {
         let open = self.forgetting.open.as_ref().filter(|_| !self.has(Mutation::OpenTransactionsIgnored));
         Ok(UpkeepInput {
             now_ms: Backend::now_ms(self),
-            forget_after_ms: FORGET_AFTER_MS,
+            forget_after_ms: self.forgetting.after_ms.unwrap_or(FORGET_AFTER_MS),
             open_since_ms: open.map(|(since_ms, _)| *since_ms),
             ..UpkeepInput::default()
         })
@@ -100,7 +107,13 @@ impl Backend for Site {
     }
 
     fn change_keys(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
-        self.make(Writes { changes, ..Writes::default() });
+        for change in changes {
+            match change {
+                Change::Revert(..) if self.has_fault(fleet::Mutation::LateEventsStay) => {}
+                Change::Revert(stream, reverts) => self.append(stream, reverts)?,
+                change => self.make(Writes { changes: vec![change], ..Writes::default() }),
+            }
+        }
         Ok(())
     }
 
@@ -124,9 +137,11 @@ impl Backend for Site {
         Ok(Vec::new())
     }
 
-    fn set_window(&mut self, _: &str, window: &ViewWindow) -> Result<(), Failure> {
-        self.retention.since = window.since;
-        self.retention.window_cut.clone_from(&window.cut);
+    fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<(), Failure> {
+        self.retention.since.insert(stream.to_owned(), window.since);
+        if stream == retention::STREAM {
+            self.retention.window_cut.clone_from(&window.cut);
+        }
         Ok(())
     }
 
@@ -138,8 +153,8 @@ impl Backend for Site {
         Ok(())
     }
 
-    fn cut_of_rows(&self, _: &str) -> Result<Option<Cut>, Failure> {
-        Ok(self.retention.rows_cut.clone())
+    fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>, Failure> {
+        Ok(self.retention.rows_cut.clone().filter(|_| stream == retention::STREAM))
     }
 
     fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>, Failure> {
@@ -171,6 +186,8 @@ impl Backend for Site {
                 noted.is_some_and(|noted| noted.is_taken() && noted.first < removal.hole.first);
         }
         self.make(writes);
+        self.state.get_mut().members = None;
+        self.forgetting.originals.retain(|dot, _| !(removal.first.dot..removal.anchor.dot).contains(dot));
         let mut contents = self.store.contents();
         let events = contents.events.extract_if(removal.first.dot..removal.anchor.dot, |_, _| true);
         self.retention.deleted.extend(events.map(|(_, event)| event));

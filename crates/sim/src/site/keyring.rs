@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use gundb_core::retention::Window;
-use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::sync::filter::system_stream;
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 use gundb_replication::signatures::{Mark, SignedLog};
 use gundb_replication::{BundleBuffer, Snapshot, Store};
-use gundb_trust::{Denial, Fingerprint, Invitation, Keyring};
+use gundb_trust::{DEFINITIONS_KEY, Denial, Fingerprint, Invitation, Keyring};
 use uuid::Uuid;
 
 use super::{Release, Site, name_of};
@@ -48,12 +48,12 @@ impl Keyring for Site {
         Ok(notes.iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, note)| note.clone()).collect())
     }
 
-    fn invitation(&self, _: Fingerprint) -> Result<Option<Invitation>, Failure> {
-        Ok(None)
+    fn invitation(&self, fingerprint: Fingerprint) -> Result<Option<Invitation>, Failure> {
+        Ok(self.state.borrow().invitations.values().find(|one| one.key.fingerprint() == fingerprint).cloned())
     }
 
-    fn invitation_for(&self, _: &str) -> Result<Option<Invitation>, Failure> {
-        Ok(None)
+    fn invitation_for(&self, name: &str) -> Result<Option<Invitation>, Failure> {
+        Ok(self.state.borrow().invitations.get(name).cloned())
     }
 
     fn name_of(&self, site: SiteId) -> Result<Option<String>, Failure> {
@@ -77,8 +77,7 @@ impl Keyring for Site {
     }
 
     fn definitions(&self) -> Result<Vec<Event>, Failure> {
-        let system = StreamId::of_name(SYSTEM_STREAM);
-        Ok(self.store.contents().events.values().filter(|event| event.dot.stream == system).cloned().collect())
+        Ok(self.select(system_stream(), |event| event.key.as_deref() == Some(DEFINITIONS_KEY)))
     }
 
     fn event(&self, dot: &Dot) -> Result<Option<Event>, Failure> {

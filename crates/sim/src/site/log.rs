@@ -6,12 +6,13 @@ use gundb_core::forget::{ForgetError, Log, LogMut, NewEvent, Order, Record, is_o
 use gundb_core::retention::{Final, Hole, RetainedLog, RetentionError};
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Seq, SiteId, StreamId};
-use gundb_replication::Snapshot;
+use gundb_site::Backend;
+use gundb_trust::revocation;
 use uuid::Uuid;
 
 use super::Site;
 use crate::forget::{Mutation, STREAM};
-use crate::{Failure, retention};
+use crate::{Failure, fleet, retention};
 
 /// Property of the failure that says that an order's content is no longer at a site, or is to stay hidden.
 pub const GONE: &str = "the content is still there";
@@ -32,6 +33,12 @@ impl From<RetentionError> for Failure {
 impl From<Final> for Failure {
     fn from(error: Final) -> Failure {
         Failure::new("a revert of open history is taken", error.to_string())
+    }
+}
+
+impl Site {
+    fn distrusting(&self, mut records: Vec<Record>) -> Result<Vec<Record>, Failure> {
+        self.peering.iter().try_for_each(|_| revocation::distrust(self, &mut records)).map(|()| records)
     }
 }
 
@@ -73,11 +80,11 @@ impl Log for Site {
     }
 
     fn records(&self) -> Result<Vec<Record>, Failure> {
-        Ok(self.forgetting.records.values().cloned().collect())
+        self.distrusting(self.forgetting.records.values().cloned().collect())
     }
 
     fn records_of(&self, _: StreamId, orders: &BTreeSet<Uuid>) -> Result<Vec<Record>, Failure> {
-        Ok(self.forgetting.records.values().filter(|record| orders.contains(&record.id)).cloned().collect())
+        self.distrusting(self.forgetting.records.values().filter(|one| orders.contains(&one.id)).cloned().collect())
     }
 
     fn names(&self, _: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Failure> {
@@ -147,33 +154,50 @@ impl LogMut for Site {
     }
 }
 
-/// Only one stream has a retention, so the arguments that name a stream are ignored.
+/// Only [`retention::STREAM`] can be the history of a table. A consumer reads all streams.
+#[deny(clippy::missing_trait_methods)]
 impl RetainedLog for Site {
     fn event_from(&self, dot: &Dot) -> Result<Option<Event>, Failure> {
         Ok(self.store.contents().events.range(*dot..=Dot { seq: Seq::MAX, ..*dot }).next().map(|(_, one)| one.clone()))
     }
 
-    fn holes(&self, _: Option<StreamId>) -> Result<Vec<Hole>, Failure> {
-        Ok(self.store.contents().holes.values().copied().collect())
+    fn holes(&self, stream: Option<StreamId>) -> Result<Vec<Hole>, Failure> {
+        let is_wanted = |hole: &&Hole| stream.is_none_or(|stream| hole.anchor.stream == stream);
+        Ok(self.store.contents().holes.values().filter(is_wanted).copied().collect())
     }
 
-    fn since(&self, _: &str) -> Result<Option<Hlc>, Failure> {
-        Ok(self.retention.since)
+    fn since(&self, stream: &str) -> Result<Option<Hlc>, Failure> {
+        Ok(self.retention.since.get(stream).copied().flatten())
     }
 
-    fn cut(&self, _: &str) -> Result<Option<Cut>, Failure> {
-        Ok(self.retention.window_cut.clone())
+    fn cut(&self, stream: &str) -> Result<Option<Cut>, Failure> {
+        Ok(self.retention.window_cut.clone().filter(|_| stream == retention::STREAM))
     }
 
-    fn is_definer(&self, _: &SiteId) -> Result<bool, Failure> {
-        Ok(true)
+    fn is_definer(&self, site: &SiteId) -> Result<bool, Failure> {
+        Ok(self.peering.is_none() || self.state.borrow().definers.contains(site))
+    }
+
+    fn standing(&self, events: Vec<Event>) -> Result<Vec<Event>, Failure> {
+        revocation::standing(self, events)
     }
 
     fn consumers(&self, _: &str) -> Result<Vec<(String, Clock)>, Failure> {
         Ok(self.retention.consumer.iter().map(|done| ("reader".to_owned(), done.clone())).collect())
     }
 
-    fn orders(&self, _: StreamId) -> Result<BTreeSet<Dot>, Failure> {
-        Ok(self.store.contents().orders(retention::STREAM).expect("memory").unwrap_or_default())
+    fn unanswered_peers(&self, stream: &str) -> Result<Vec<String>, Failure> {
+        if self.has_fault(fleet::Mutation::SilentPeerNotAwaited) {
+            return Ok(Vec::new());
+        }
+        gundb_site::retention::unanswered_peers(self, self.links()?, stream)
+    }
+
+    fn receivers(&self, stream: &str) -> Result<BTreeSet<SiteId>, Failure> {
+        gundb_site::retention::receivers(self, self.links()?, stream, |_| Ok(Vec::new()))
+    }
+
+    fn orders(&self, stream: StreamId) -> Result<BTreeSet<Dot>, Failure> {
+        Ok(self.select(stream, is_order).iter().map(|order| order.dot).collect())
     }
 }

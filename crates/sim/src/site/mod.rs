@@ -1,4 +1,4 @@
-//! The site in memory that the simulations of forgetting, signatures, retention and cuts share.
+//! The site in memory that the simulations of a fleet, forgetting, signatures, retention and cuts share.
 //!
 //! | file | contents |
 //! |---|---|
@@ -7,26 +7,31 @@
 //! | `keyring.rs` | its keys and proofs |
 //! | `store.rs` | the site as sessions and couriers use it |
 //! | `table.rs` | its tracked table, and the cuts of that |
+//! | `peering.rs` | its configured peer, its health and its reports |
+//! | `worker.rs` | the host of its duties |
 
 mod backend;
 mod keyring;
 mod log;
+mod peering;
 mod store;
 pub(crate) mod table;
+mod worker;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::Refusal;
 use gundb_core::forget::NewEvent;
-use gundb_core::members::KnownSites;
+use gundb_core::members::{KnownSites, Members};
+use gundb_core::report::HeldReport;
 use gundb_core::retention::Hole;
-use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::sync::filter::system_stream;
 use gundb_core::{Chain, Clock, Dot, Event, Lane, LaneKey, Limits, Run, SiteId, StreamId, canonical_text};
 use gundb_replication::memory::{self, MemoryStore};
 use gundb_replication::signatures::Writes;
 use gundb_replication::{Identity, Store};
-use gundb_trust::{Change, Code, Decided, Terms, Tool};
+use gundb_trust::{Change, Code, DEFINITIONS_KEY, Decided, Invitation, Terms, Tool};
 use uuid::Uuid;
 
 use crate::Failure;
@@ -35,6 +40,8 @@ use crate::random::Random;
 use crate::retention::Retention;
 use crate::signatures::Mutation;
 pub use log::GONE;
+pub use peering::Peering;
+pub use worker::{PACE, Worker};
 
 pub const STREAMS: [&str; 2] = ["orders", "audit"];
 
@@ -60,8 +67,10 @@ pub struct Site {
     pub now_ms: u64,
     /// The error of the site's clock in all other respects.
     pub ahead_ms: u64,
-    /// The facts about other sites, which the world tells the site.
+    /// The facts about other sites, which the world tells a site without `peering`.
     pub known: KnownSites,
+    /// Set if the site proves its key, admits its peers, and exchanges reports.
+    pub peering: Option<Peering>,
     /// The fault that is planted in the check of signatures.
     pub mutation: Option<Mutation>,
     pub forgetting: Forgetting,
@@ -82,6 +91,12 @@ pub struct State {
     pub definers: BTreeSet<SiteId>,
     pub random: Random,
     notes: BTreeMap<String, String>,
+    /// The last invitation for each name.
+    invitations: BTreeMap<String, Invitation>,
+    reports: BTreeMap<SiteId, HeldReport>,
+    session_reviews: u64,
+    /// The members, with the clock at which they were read. Any other change that they may depend on clears it.
+    members: Option<(Clock, Members)>,
 }
 
 impl Site {
@@ -91,7 +106,20 @@ impl Site {
         let run = Run::new(random.between(1, 1 << 40)).expect("a run");
         let store = MemoryStore::new(Identity { site: id, run, name: name_of(id) }, &STREAMS);
         let (secrets, blocks, evidence, alarms, definers, notes) = Default::default();
-        let state = RefCell::new(State { secrets, blocks, evidence, alarms, definers, random, notes });
+        let (invitations, reports, session_reviews) = Default::default();
+        let state = RefCell::new(State {
+            secrets,
+            blocks,
+            evidence,
+            alarms,
+            definers,
+            random,
+            notes,
+            invitations,
+            reports,
+            session_reviews,
+            members: None,
+        });
         Site {
             id,
             store,
@@ -100,6 +128,7 @@ impl Site {
             now_ms: 0,
             ahead_ms: 0,
             known: KnownSites::default(),
+            peering: None,
             mutation: None,
             forgetting: Forgetting::default(),
             retention: Retention::default(),
@@ -146,16 +175,27 @@ impl Site {
             }
         }
         state.evidence.extend(writes.evidence.into_iter().map(|evidence| evidence.reason));
+        state.members.take_if(|_| !writes.changes.is_empty());
         for change in writes.changes {
             match change {
                 Change::Secrets(secrets) => state.secrets = Some(secrets),
                 Change::Note(name, Some(note)) => drop(state.notes.insert(name, note)),
                 Change::Note(name, None) => drop(state.notes.remove(&name)),
+                Change::Invite(new) => drop(state.invitations.insert(new.terms.name.clone(), new)),
                 Change::Define(kind, data) => {
-                    let data = gundb_core::Json::parse(&data, Default::default()).expect("JSON").to_string();
-                    self.store.append_at(0, [memory::NewEvent { stream: SYSTEM_STREAM, lane: 0, kind, data }]);
+                    let key = Some(DEFINITIONS_KEY.to_owned());
+                    self.append_definition(NewEvent {
+                        id: Uuid::nil(),
+                        kind: kind.into(),
+                        key,
+                        data,
+                        meta: "{}".into(),
+                    });
                 }
-                _ => {}
+                Change::ReviewSessions => state.session_reviews += 1,
+                Change::Revert(..) => unreachable!("reverts come by Backend::change_keys"),
+                // A site has its name from its number, and no roles.
+                Change::Name(_) | Change::Password { .. } | Change::Login { .. } => {}
             }
         }
     }
@@ -203,6 +243,6 @@ impl Site {
     }
 }
 
-fn name_of(site: SiteId) -> String {
+pub fn name_of(site: SiteId) -> String {
     format!("site{}", site.0.as_u128().wrapping_sub(1))
 }

@@ -1,23 +1,26 @@
-//! A site as the engine's [`Store`]. Its sessions are in clear, so that a relay can alter them.
+//! A site as the engine's [`Store`]. Without peering its sessions are in clear, so that a relay can alter them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::{Problem, Refusal, Verdict};
 use gundb_core::bundle::Part;
 use gundb_core::forget::{Content, Log, for_sending, is_order};
-use gundb_core::retention::{Hole, Window};
+use gundb_core::retention::{Cuts, Hole, Window, is_tracked};
+use gundb_core::sync::message::Accept;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction};
 use gundb_replication::replication_set::{Page, Query};
+use gundb_replication::reports::Reporter;
 use gundb_replication::session::receiver::{Delivery, Stage};
 use gundb_replication::signatures::{Signatures, Signer, Verifier};
 use gundb_replication::{Buffered, BundleBuffer, BundleId, Identity, Origin, Snapshot, Store, StoreError};
 use gundb_trust::signatures::{Announcement, SigningKey, signing_key};
+use gundb_trust::{Admitted, Denial, Keyring, OwnKeys, PeerIdentity, Recovery};
 
-use super::{Release, Site};
-use crate::Failure;
+use super::{Release, Site, name_of};
 use crate::forget::STREAM;
 use crate::signatures::Mutation;
+use crate::{Failure, fleet};
 
 impl Site {
     /// Applies a delivery together with the parts that it completes.
@@ -67,6 +70,7 @@ impl Site {
             }
             _ => {}
         }
+        self.state.borrow_mut().members = None;
         self.state.borrow_mut().definers.extend(delivery.signatures.definers(&delivery.transactions));
         let (verdicts, writes) = verifier.finish(self, self.store.apply(origin, delivery).expect("memory"))?;
         self.make(writes);
@@ -85,7 +89,7 @@ impl Site {
     }
 }
 
-fn broken(failure: Failure) -> StoreError {
+pub(super) fn broken(failure: Failure) -> StoreError {
     StoreError::Broken(failure.detail.into())
 }
 
@@ -126,6 +130,35 @@ impl Store for Site {
 
     fn next_bundle_number(&self) -> Result<u64, StoreError> {
         self.store.next_bundle_number()
+    }
+
+    fn own_keys(&self) -> Result<Option<OwnKeys>, StoreError> {
+        self.peering.as_ref().map(|_| self.decide(gundb_trust::own_keys)).transpose().map_err(broken)
+    }
+
+    fn admit(&self, visitor: &PeerIdentity) -> Result<Result<Admitted, Denial>, StoreError> {
+        if self.peering.is_none() {
+            return Ok(Ok(Admitted::default()));
+        }
+        match self.decide(|keys| gundb_trust::admit(keys, visitor)).map_err(broken)? {
+            Err(_) if self.has_fault(fleet::Mutation::RevokedSiteAdmitted) => {
+                let terms = gundb_trust::usual_terms(self, &name_of(visitor.site), true).map_err(broken)?.0;
+                Ok(Ok(Admitted { terms: Some(terms), ..Admitted::default() }))
+            }
+            admitted => Ok(admitted),
+        }
+    }
+
+    fn recovery(&self, peer: &str, accept: Accept) -> Result<Recovery, StoreError> {
+        gundb_trust::lost::recovery(self, peer, accept == Accept::Any).map_err(broken)
+    }
+
+    fn trust_generation(&self) -> Result<u64, StoreError> {
+        Ok(Keyring::definitions(self).map_err(broken)?.len() as u64 + self.state.borrow().session_reviews)
+    }
+
+    fn reporter(&self) -> Option<&dyn Reporter<StoreError>> {
+        self.peering.as_ref().map(|_| self as _)
     }
 
     fn announcement(&self) -> Result<Option<Announcement>, StoreError> {
@@ -199,6 +232,10 @@ impl Snapshot for Site {
 
     fn orders(&self, stream: &str) -> Result<Option<BTreeSet<Dot>>, StoreError> {
         self.store.contents().orders(stream)
+    }
+
+    fn cuts(&self, stream: &str) -> Result<Option<Cuts>, StoreError> {
+        is_tracked(self, stream).map_err(broken)?.then(|| Cuts::read(self, stream).map_err(broken)).transpose()
     }
 
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>, StoreError> {

@@ -1,0 +1,59 @@
+//! Runs the seeds of CI for a fleet with all features. `make sim KIND=fleet` runs more.
+
+use gundb_core::forget::DAY_MS;
+use gundb_core::health::Status;
+use gundb_sim::Counts;
+use gundb_sim::fleet::{
+    CRITICAL_SHOWS, Feature, Fleet, HUB, LATE_EVENTS_REVERTED, Mutation, SENT_BEFORE_DROPPED, SHUT_OUT, STREAM, run,
+};
+
+#[test]
+fn fleet_with_all_features_comes_to_rest() {
+    let mut counts = Counts::default();
+    for seed in 1..=10 {
+        counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
+    }
+    let actions = ["order to forget", "revocation", "restore", "key changed", "stick with a lie", "clock ahead"];
+    let outcomes = ["dropped", "reported destroyed", "revoked site refused", "critical site reported", "cut"];
+    for kind in Feature::ALL.map(|(_, name)| name).iter().chain(&actions).chain(&outcomes) {
+        assert!(counts.hits.contains_key(kind), "never happened: {kind}");
+    }
+}
+
+#[test]
+fn same_seed_reproduces_the_same_run() {
+    assert_eq!(run(2, None, false), run(2, None, false));
+}
+
+#[test]
+fn hub_takes_the_reports_of_a_device_behind_a_shop_after_its_key_has_changed() {
+    let mut fleet = Fleet::new(1, None, false);
+    let shop = fleet.add(HUB, true).unwrap();
+    fleet.sync(shop).unwrap();
+    assert!(fleet.retain(shop, STREAM, Some(DAY_MS), Some(HUB)).unwrap());
+    (0..3).for_each(|_| drop(fleet.write(shop, "anna", 1).unwrap()));
+    (0..5).for_each(|_| fleet.pass_days(1, true).unwrap());
+    let device = fleet.add(shop, false).unwrap();
+    let at_hub = |fleet: &mut Fleet| {
+        (0..2).for_each(|_| fleet.pass_days(1, true).unwrap());
+        fleet.nodes[HUB].site.reports_finding().unwrap().status
+    };
+    assert_eq!(at_hub(&mut fleet), Status::Warning, "the device lacks the events that the shop has dropped");
+    fleet.change_key(device);
+    fleet.attend(device).unwrap();
+    assert_eq!(at_hub(&mut fleet), Status::Ok);
+}
+
+#[test]
+fn each_planted_fault_breaks_its_property() {
+    // The search begins at the first seed that is known to catch each.
+    for (mutation, property, first) in [
+        (Mutation::SilentPeerNotAwaited, SENT_BEFORE_DROPPED, 10),
+        (Mutation::ReportLacksChecks, CRITICAL_SHOWS, 2),
+        (Mutation::RevokedSiteAdmitted, SHUT_OUT, 2),
+        (Mutation::LateEventsStay, LATE_EVENTS_REVERTED, 41),
+    ] {
+        let failure = (first..first + 200).find_map(|seed| run(seed, Some(mutation), false).err());
+        assert_eq!(failure.map(|failure| failure.property), Some(property), "{mutation:?}");
+    }
+}

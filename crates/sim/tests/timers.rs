@@ -1,0 +1,112 @@
+//! Rules that wait for a timer, over simulated days. The cluster tests have one real case of each duty.
+
+use gundb_core::StreamId;
+use gundb_core::forget::DAY_MS;
+use gundb_core::health::Check;
+use gundb_sim::fleet::{Fleet, HUB, STREAM};
+
+const GATEWAY: usize = 1;
+const A_DAY: Option<u64> = Some(DAY_MS);
+
+fn hub_and_gateway() -> Fleet {
+    let mut fleet = Fleet::new(1, None, false);
+    fleet.add(HUB, true).unwrap();
+    assert!(fleet.sync(GATEWAY).unwrap());
+    fleet
+}
+
+/// Writes events, each in a transaction of its own.
+fn write(fleet: &mut Fleet, at: usize, key: &str, count: usize) {
+    (0..count).for_each(|_| drop(fleet.write(at, key, 1).unwrap()));
+}
+
+fn pass_a_week(fleet: &mut Fleet, has_lines: bool) {
+    (0..7).for_each(|_| fleet.pass_days(1, has_lines).unwrap());
+}
+
+fn held(fleet: &Fleet, at: usize, key: &str) -> usize {
+    fleet.nodes[at].site.select(StreamId::of_name(STREAM), |event| event.key.as_deref() == Some(key)).len()
+}
+
+#[track_caller]
+fn retention_says(fleet: &Fleet, at: usize, part: &str) {
+    let findings = fleet.nodes[at].site.findings().unwrap();
+    let finding = findings.iter().find(|finding| finding.check == Check::Retention.name()).unwrap();
+    let text = format!("{} {}", finding.status.name(), finding.message);
+    assert!(text.contains(part), "{text:?} lacks {part:?}");
+}
+
+#[test]
+fn site_without_a_keeper_waits_for_each_member_until_that_is_retired() {
+    let mut fleet = hub_and_gateway();
+    assert!(fleet.retain(HUB, STREAM, A_DAY, None).unwrap());
+    write(&mut fleet, HUB, "a", 5);
+    pass_a_week(&mut fleet, true);
+    assert_eq!([held(&fleet, HUB, "a"), held(&fleet, GATEWAY, "a")], [1, 5]);
+    assert!(!fleet.retain(GATEWAY, STREAM, Some(2 * DAY_MS), Some(HUB)).unwrap());
+
+    write(&mut fleet, HUB, "b", 5);
+    pass_a_week(&mut fleet, false);
+    retention_says(&fleet, HUB, "WARNING Dropping old events of stream patients is held up: site site1.");
+    assert_eq!(held(&fleet, HUB, "b"), 5);
+    fleet.retire(HUB, GATEWAY).unwrap();
+    pass_a_week(&mut fleet, false);
+    assert_eq!(held(&fleet, HUB, "b"), 1);
+}
+
+#[test]
+fn sites_that_name_each_other_while_apart_drop_nothing() {
+    let mut fleet = hub_and_gateway();
+    write(&mut fleet, HUB, "a", 5);
+    fleet.sync(GATEWAY).unwrap();
+    assert!(fleet.retain(HUB, STREAM, A_DAY, Some(GATEWAY)).unwrap());
+    assert!(fleet.retain(GATEWAY, STREAM, A_DAY, Some(HUB)).unwrap());
+    pass_a_week(&mut fleet, true);
+    for at in [HUB, GATEWAY] {
+        retention_says(&fleet, at, "cannot be each other's keeper");
+        assert_eq!(held(&fleet, at, "a"), 5);
+    }
+}
+
+#[test]
+fn events_stay_that_the_keeper_has_dropped_itself() {
+    let mut fleet = hub_and_gateway();
+    write(&mut fleet, HUB, "a", 10);
+    assert!(fleet.retain(GATEWAY, STREAM, A_DAY, Some(HUB)).unwrap());
+    pass_a_week(&mut fleet, true);
+    assert_eq!(held(&fleet, GATEWAY, "a"), 1);
+
+    assert!(fleet.retain(GATEWAY, STREAM, None, None).unwrap());
+    fleet.sync(GATEWAY).unwrap();
+    write(&mut fleet, HUB, "b", 5);
+    assert!(fleet.retain(HUB, STREAM, A_DAY, Some(GATEWAY)).unwrap());
+    pass_a_week(&mut fleet, true);
+    assert_eq!([held(&fleet, HUB, "a"), held(&fleet, HUB, "b")], [10, 1]);
+}
+
+#[test]
+fn device_drops_nothing_until_its_peer_has_answered() {
+    let mut fleet = Fleet::new(1, None, false);
+    let device = fleet.add(HUB, false).unwrap();
+    assert!(fleet.retain(device, STREAM, A_DAY, None).unwrap());
+    write(&mut fleet, device, "a", 5);
+    pass_a_week(&mut fleet, false);
+    retention_says(&fleet, device, "held up: peer site0.");
+    assert_eq!(held(&fleet, device, "a"), 5);
+    pass_a_week(&mut fleet, true);
+    assert_eq!([held(&fleet, HUB, "a"), held(&fleet, device, "a")], [5, 1]);
+}
+
+#[test]
+fn forgotten_content_is_hidden_at_once_and_destroyed_after_the_waiting_time() {
+    let mut fleet = hub_and_gateway();
+    write(&mut fleet, GATEWAY, "anna", 3);
+    fleet.sync(GATEWAY).unwrap();
+    fleet.forget(HUB, "anna").unwrap();
+    fleet.sync(GATEWAY).unwrap();
+    let originals = |fleet: &Fleet| [HUB, GATEWAY].map(|at| fleet.nodes[at].site.forgetting.originals.len());
+    fleet.pass_days(1, true).unwrap();
+    assert_eq!((held(&fleet, HUB, "anna"), held(&fleet, GATEWAY, "anna"), originals(&fleet)), (0, 0, [3, 3]));
+    pass_a_week(&mut fleet, true);
+    assert_eq!(originals(&fleet), [0, 0]);
+}
