@@ -65,7 +65,7 @@ pub trait RetainedLog: Log {
     fn unanswered_peers(&self, _stream: &str) -> Result<Vec<String>, Self::Error> {
         Ok(Vec::new())
     }
-    /// Returns the sites of the peers that are to get a stream by the filters of both ends, whether or not they have it.
+    /// Returns the peers that are to get a stream by the filters of both ends, whether or not they have it.
     fn receivers(&self, _stream: &str) -> Result<BTreeSet<SiteId>, Self::Error> {
         Ok(BTreeSet::new())
     }

@@ -3,11 +3,9 @@
 //! redb doubles its file when that is full. A file system without sparse files, such as FAT, then needs room for the
 //! whole length, and fills it with zeros. So redb is shown a *logical* length, and the file follows its writes.
 //!
-//! The file stays short only if redb fills the new half from its beginning. It takes the smallest free block first, and a length
-//! that is no power of two ends in small blocks. So the logical length begins as a power of two, and doubling keeps it
-//! one. redb would cut it to any length once the upper half is free, so an [anchor](Anchor) stays there.
-//!
-//! Invariant: the file is valid for redb without this module. If redb allocates otherwise, it only gets longer.
+//! The file stays short only if redb fills the new half from its beginning. It takes the smallest free block first, and
+//! a length that is no power of two ends in small blocks. So the logical length begins as a power of two, and doubling
+//! keeps it one. redb would cut it to any length once the upper half is free, so an [anchor](Anchor) stays there.
 
 use std::io;
 use std::ops::Bound;

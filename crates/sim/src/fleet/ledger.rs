@@ -1,4 +1,4 @@
-//! What really happened, which no site learns.
+//! The record of what really happened, which no site learns.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! A hub, a shop and their devices over some weeks, with all features drawn together.
 //!
 //! Each site is invited by the one that it dials, and knows of others only what it is sent. [`gundb_site::Upkeep`]
-//! runs its duties by their timers. A seed draws the [`Feature`]s, and what people do with them. In the end operators do
-//! what health tells them, and the fleet must come to rest.
+//! runs its duties by their timers. A seed draws the [`Feature`]s, and what people do with them. In the end operators
+//! do what health tells them, and the fleet must come to rest.
 //!
 //! | file | contents |
 //! |---|---|
@@ -76,7 +76,7 @@ pub struct Node {
     is_trusted: bool,
     /// The error of its clock.
     skew_ms: i64,
-    /// It meets nobody before this time.
+    /// Time before which it meets nobody.
     away_until_ms: u64,
     backup: Option<Site>,
 }
