@@ -53,7 +53,8 @@ impl Fleet {
         for event in events_between(site, &self.ledger.written, &site.holds().of_site(site.id)) {
             self.tell(at, format_args!("writes {}", describe(&event)));
             if event.kind == ACKNOWLEDGED {
-                let seen = site.store.contents().epochs[&event.epoch_id()].join(&site.holds().of_site(site.id));
+                let own = site.holds().of_site(site.id);
+                let seen = site.store.contents().epochs[&event.epoch_id()].join(&own);
                 self.ledger.acknowledged.insert((site.id, event.hlc), seen);
             }
             self.ledger.written.advance(&event.dot);
