@@ -80,13 +80,15 @@ async fn device_joins_a_table_at_its_cut_and_shows_all_rows() {
 async fn sites_keep_a_stream_that_their_hub_has_not_created_and_drop_one_that_it_does_not_take() {
     let (cluster, directory) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
     let (hub, _branch) = (cluster.database("shop").await, cluster.database("branch").await);
-    hub.run("CREATE ROLE device LOGIN; CREATE ROLE meter LOGIN; SELECT gundb.set_site_name('hub')").await;
-    hub.run("SELECT gundb.grant_peer('device'), gundb.grant_peer('meter', push => '{sales}')").await;
+    hub.run("CREATE ROLE device LOGIN; SELECT gundb.grant_peer('device'), gundb.set_site_name('hub')").await;
+    let depot = cluster.database("depot").await;
+    depot.run("SELECT gundb.grant_peer('device', push => '{sales}')").await;
     let [till, meter] = ["till", "meter"].map(|name| Store { at: directory.path().join(name).display().to_string() });
     let branch = Store { at: url(cluster.home(), "postgres", "branch") };
-    for (name, role, store) in [("till", "device", &till), ("branch", "device", &branch), ("meter", "meter", &meter)] {
-        let invite = format!("SELECT gundb.invite('{name}', '{}')", url(cluster.home(), role, "shop"));
-        store.says(&["join", &hub.value(&invite).await]);
+    let guests = [("till", &till, &hub, "shop"), ("branch", &branch, &hub, "shop"), ("meter", &meter, &depot, "depot")];
+    for (name, store, host, database) in guests {
+        let invite = format!("SELECT gundb.invite('{name}', '{}')", url(cluster.home(), "device", database));
+        store.says(&["join", &host.value(&invite).await]);
         store.says(&["stream", "create", "readings"]);
         let appended = store.run(&["append", "readings", "--lines", "-"], &"{\"type\": \"Read\"}\n".repeat(5));
         assert!(appended.status.success());
