@@ -123,6 +123,7 @@ impl Fleet {
             .stick(relay, receiver);
         carried.map_err(|error| Failure::new("a stick is read", format!("site{to}: {error}")))?;
         self.nodes[to].site.absorb()?;
+        self.ledger.lied_to.extend(has_lied.then_some(to));
         self.hit(to, if has_lied { "stick with a lie" } else { "stick" });
         self.observe(to)
     }

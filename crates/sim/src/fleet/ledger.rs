@@ -26,6 +26,8 @@ pub struct Ledger {
     pub restored_ms: BTreeMap<SiteId, u64>,
     /// Index of the site whose clock was wrong at some time.
     pub wrong_clock: Option<usize>,
+    /// Indexes of the sites that a relay has lied to.
+    pub lied_to: BTreeSet<usize>,
     /// Indexes of the sites whose operators have accepted a gap.
     pub with_gaps: BTreeSet<usize>,
 }

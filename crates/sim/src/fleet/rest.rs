@@ -1,7 +1,7 @@
 //! The end of a run: lines are sound, clocks are right, and operators do what health tells them.
 
 use gundb_core::forget::DAY_MS;
-use gundb_core::health::Status;
+use gundb_core::health::{Code, Problem, Status};
 use gundb_core::{Clock, Dot, StreamId};
 
 use super::check::{can_read, describe};
@@ -93,8 +93,11 @@ impl Fleet {
 
     fn check_at_rest(&mut self, at: usize) -> Result<(), Failure> {
         let site = &self.nodes[at].site;
-        let findings = site.findings()?;
-        let alarm = findings.iter().find(|finding| finding.status >= Status::Warning).map(|finding| &finding.message);
+        // The warning of an invented event stays for weeks, since no true one takes its place.
+        let is_of_lie = |problem: &Problem| problem.code == Code::EventsUnsigned && self.ledger.lied_to.contains(&at);
+        let warnings = site.findings()?.into_iter().filter(|finding| finding.status >= Status::Warning);
+        let mut problems = warnings.flat_map(|finding| finding.problems);
+        let alarm = problems.find(|one| one.status >= Status::Warning && !is_of_lie(one)).map(|one| one.message);
         ensure(alarm.is_none(), "health is OK at rest", site, alarm)?;
         let (held, all) = (site.holds(), self.surviving());
         ensure(all <= held, "all events arrive", site, all.difference(&held))?;
