@@ -71,7 +71,7 @@ fn sites_that_name_each_other_while_apart_drop_nothing() {
 #[test]
 fn events_stay_that_the_keeper_has_dropped_itself() {
     let mut fleet = hub_and_gateway();
-    write(&mut fleet, HUB, "a", 10);
+    fleet.write(HUB, "a", 10).unwrap();
     assert!(fleet.retain(GATEWAY, STREAM, A_DAY, Some(HUB)).unwrap());
     pass_a_week(&mut fleet, true);
     assert_eq!(held(&fleet, GATEWAY, "a"), 1);
