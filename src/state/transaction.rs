@@ -340,12 +340,6 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
             }
             // This wakes the launcher, which restarts the worker if the database still exists.
             ended.held_off.iter().for_each(|&database| shared::let_go(database));
-            if let Some(database) = ended.extension_changed {
-                shared::want(database);
-                if let Some(mine) = shared::database_if_any() {
-                    mine.set_extension_changed();
-                }
-            }
             if let Some(database) = ended.has_written().then(shared::database_if_any).flatten() {
                 if let Some(run) = ended.recorded {
                     database.set_recorded(run);
@@ -366,6 +360,13 @@ unsafe extern "C-unwind" fn at_transaction_event(event: pg_sys::XactEvent::Type,
                 database.peers_changed();
             }
             no_longer_open(&ended);
+            // Last: after a DROP EXTENSION the worker gives the slot up, and the steps above would claim it again.
+            if let Some(database) = ended.extension_changed {
+                shared::want(database);
+                if let Some(mine) = shared::database_if_any() {
+                    mine.set_extension_changed();
+                }
+            }
         }
         XACT_EVENT_ABORT | XACT_EVENT_PREPARE => {
             let ended = with(core::mem::take);

@@ -142,6 +142,11 @@ fn run(database: Oid) -> Result<()> {
             Err(_) if event_loop::is_stopped() => return Ok(()),
             // pg_cancel_backend ends one transaction, as in a session. The loop starts again with fresh state.
             Err(failure) if failure.sqlstate().as_bytes() == state::CANCELED => failure.free(),
+            // DROP EXTENSION has taken a table away. Its slot must not wait for the launcher's next attempt.
+            Err(failure) if matches!(is_wanted(database), Ok(false)) => {
+                failure.free();
+                return Ok(());
+            }
             Err(failure) => return Err(failure),
         }
     }
