@@ -6,6 +6,8 @@
 //! The file stays short only if redb fills the new half from its beginning. It takes the smallest free block first, and
 //! a length that is no power of two ends in small blocks. So the logical length begins as a power of two, and doubling
 //! keeps it one. redb would cut it to any length once the upper half is free, so an [anchor](Anchor) stays there.
+//!
+//! Invariant: the file is valid for redb without this module. If redb allocates otherwise, it only gets longer.
 
 use std::io;
 use std::ops::Bound;
