@@ -141,7 +141,8 @@ impl Acknowledgement {
     }
 
     /// Returns true if the site holds the first order of a request. A site that takes only its peers' own events may
-    /// never get that. It then needs an order of each author concerned whose events it may hold.
+    /// never get that. It then needs the orders of each author concerned whose events it may hold: all of them, since
+    /// each names other events.
     fn has_heard_enough(&self, Request { first, records, .. }: &Request) -> bool {
         let is_heard = |record: &Record| self.statement.heard.covers(&record.dot);
         // The answer to a recall names only what was recalled.
@@ -151,9 +152,11 @@ impl Acknowledgement {
                 || self.context.iter().any(|head| (head.site, head.stream) == (**author, first.dot.stream))
         };
         let mut authors = records.iter().flat_map(|record| &record.authors).filter(may_hold);
-        is_heard(first)
-            || records.iter().any(is_repeated)
-                && authors.all(|author| records.iter().any(|record| record.dot.site == *author && is_repeated(record)))
+        let has_orders_of = |author: &SiteId| {
+            let of_author = |record: &&Record| record.dot.site == *author && record.recalled_by.is_none();
+            records.iter().filter(of_author).map(is_heard).min() == Some(true)
+        };
+        is_heard(first) || records.iter().any(is_repeated) && authors.all(has_orders_of)
     }
 }
 
