@@ -53,6 +53,8 @@ pub struct Sender {
     presumed: Clock,
     /// The same, without the bundles in flight.
     received: Clock,
+    /// Events in the receiver's hello.
+    initial: Clock,
     on_the_way: VecDeque<Sent>,
     /// Events that the receiver holds, by its hello, its receipts and the bundles that it sent.
     holds: Clock,
@@ -123,6 +125,7 @@ impl Sender {
             first: 1,
             presumed: told.clone(),
             received: told.clone(),
+            initial: told.clone(),
             on_the_way: VecDeque::new(),
             holds: told,
             awaits_holds: matches!(theirs.abridgement, Abridgement::Summary(_)),
@@ -333,6 +336,11 @@ impl Sender {
                 self.scope.runs_with_base = None;
                 // The receiver's parts may no longer be those of its hello.
                 self.partials.iter_mut().filter(|_| self.has_resumed).for_each(Vec::clear);
+                // Only a receipt of another session lacks these. Bundles that follow it fit a receiver without them,
+                // so they must not be skipped.
+                if !self.initial.difference(received).is_empty() {
+                    self.holds = self.holds.meet(received);
+                }
                 self.begin_at(received.clone());
             }
             Outcome::Early(_) => self.begin_at(self.received.clone()),

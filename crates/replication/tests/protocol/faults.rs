@@ -112,6 +112,23 @@ proptest! {
     }
 }
 
+#[test]
+fn receipt_of_an_earlier_session_makes_no_bundle_skip_a_cause() {
+    let truth = Truth::default();
+    let (mut from, mut to) = (Site::new(1, &truth), Site::new(2, &truth));
+    let mut restored = to.clone();
+    from.writes(&places(0, 0, 1));
+    Direction::new(&from, &to).flows(&from, &mut to);
+    from.writes(&places(0, 1, 1));
+    let (mut old, mut new) = (Direction::new(&from, &to), Direction::new(&from, &restored));
+    for _ in 0..2 {
+        for bundle in old.sends(&from) {
+            old.sender.receipt(&new.receives(&mut restored, bundle), from.now_ms);
+        }
+    }
+    assert_eq!(clock(&restored), clock(&from));
+}
+
 /// A step in a network.
 #[derive(Debug, Clone)]
 enum Event {
