@@ -122,7 +122,6 @@ def year() -> None:
     hub, gateway, shop = Site("hub"), Site("gateway"), Site("shop")
     hub.ask("SELECT gundb.create_stream('readings')")
     hub.track_stock(rows)
-    # Each cut reads all events that the hub holds, which would take most of the run.
     hub.ask("SELECT gundb.close_history('stock', '30 days'), gundb.set_retention('stock', '45 days')")
     for site, stream in ((gateway, "readings"), (shop, "stock")):
         site.ask(f"SELECT gundb.add_peer('hub', '{hub.url()}', pull => '{{{stream}}}')")
@@ -246,6 +245,7 @@ def edge_round() -> Round:
             next(line for line in daemon.stderr or [] if f":{port}" in line)
             without = latencies_by_http(port, token)
             device("stream", "retain", "readings", "30d")
+            device("stream", "approve-deletion", "readings")
             beside = latencies_by_http(port, token)
             if device("read", "readings", "--limit", "1") == oldest:
                 sys.exit("retention: the device has dropped nothing")
@@ -282,9 +282,9 @@ def appends() -> None:
         ):
             site.ask("CHECKPOINT")
             without = latencies(site, script)
-            beside = latencies(
-                site, script, "SELECT gundb." + start.format("'30 days'"), f"SELECT count(*) FROM {result}"
-            )
+            approve = "SELECT gundb.approve_deletion(stream) FROM gundb.retention WHERE keep IS NOT NULL"
+            begin = "SELECT gundb." + start.format("'30 days'")
+            beside = latencies(site, script, f"{begin}; {approve}", f"SELECT count(*) FROM {result}")
             site.ask("SELECT gundb." + start.format("NULL"))
             rounds[name].append((beside, without))
         site.drop()

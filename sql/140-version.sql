@@ -14,9 +14,10 @@ BEGIN
     END IF;
     EXECUTE format('SELECT count(DISTINCT id) FROM ONLY %s WHERE key = $1', gundb.open_table(gundb.stream_regclass(stream)))
        INTO version USING key;
-    RETURN version;
+    RETURN version + coalesce(gundb.dropped_events(stream, key), 0);
 END
 $$;
 COMMENT ON FUNCTION gundb.version(text, text) IS
-    'Returns the version of a key, to pass as expected_version: the number of rows of gundb.history. Needs SELECT on '
+    'Returns the version of a key, to pass as expected_version: the number of rows of gundb.history, plus the '
+    'events of the key that this site has dropped. Needs SELECT on '
     'the stream''s table. expected_version also counts events that row security hides.';

@@ -2,6 +2,10 @@
 -- gundb: the list of views
 -- ====================================================================================================================
 
+CREATE FUNCTION gundb.partial_before(stream text) RETURNS timestamptz
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_partial_before';
+COMMENT ON FUNCTION gundb.partial_before(text) IS 'Returns the column partial_before of gundb.view for a stream.';
+
 CREATE VIEW gundb.view AS
     SELECT d.relation AS view, d.stream, d.key, d.columns, d.types, d.filter, d.deletes AS delete, d.strict,
            gundb.view_rows(d.relation) AS rows,
@@ -9,7 +13,8 @@ CREATE VIEW gundb.view AS
            gundb.view_microseconds(d.relation) AS microseconds,
            CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem,
            coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin,
-           CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query
+           CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query,
+           gundb.partial_before(d.stream) AS partial_before
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
 
@@ -34,3 +39,5 @@ COMMENT ON COLUMN gundb.view.problem IS 'Why figures are NULL: the session that 
 COMMENT ON COLUMN gundb.view.begin IS 'Event types that begin a row (gundb.set_view_begin); empty if any event does.';
 COMMENT ON COLUMN gundb.view.query IS
     'SELECT that defines the view (gundb.define_view), which columns then holds as a JSON string; NULL for other views.';
+COMMENT ON COLUMN gundb.view.partial_before IS
+    'The view lacks events from before this time, which this site does not keep or never got; NULL if it has all.';

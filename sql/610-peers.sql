@@ -442,7 +442,8 @@ CREATE FUNCTION gundb.compare(peer text, timeout interval DEFAULT '10 s')
 COMMENT ON FUNCTION gundb.compare(text, interval) IS
     'Compares this site with a connected peer that it dials. Returns a row for each stream (kind stream), and for '
     'each view of an exchanged stream, whose definitions are compared (kind view). result: equal, differs, only here, '
-    'only there, or not exchanged. Only events that both sites have are compared: common is their number, digest_here '
+    'only there, not exchanged, or dropped if one site has dropped events that the other holds. '
+    'Only events that both sites have are compared: common is their number, digest_here '
     'and digest_there are their hashes. only_here and only_there count the others, such as those on their way; '
     'first_only_here and first_only_there are the first of them. differs_at: the first event that is different there, '
     'or that one site has lost.';

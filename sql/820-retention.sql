@@ -48,6 +48,13 @@ COMMENT ON FUNCTION gundb.set_retention(text, interval, text, boolean) IS
     'error 55000 for a stream with views, unless shrink_views is true. The stream need not have arrived yet. A '
     'tracked table needs gundb.close_history first.';
 
+CREATE FUNCTION gundb.approve_deletion(stream text) RETURNS bigint
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_approve_deletion';
+COMMENT ON FUNCTION gundb.approve_deletion(text) IS
+    'Ends the wait of the old events that the check retention of gundb.health announces, and confirms that the system '
+    'clock is right. Returns their number. They still wait for consumers and for other sites. To keep them instead, '
+    'call gundb.set_retention(stream, NULL). Error 55000 if the stream has no retention.';
+
 CREATE FUNCTION gundb.close_history("table" regclass, after interval) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_close_history';
 COMMENT ON FUNCTION gundb.close_history(regclass, interval) IS

@@ -36,7 +36,7 @@ BEGIN
              gundb.set_site_name(text), gundb.create_view(text, text, json, text, text[], text, text[], boolean),
              gundb.create_reducer_view(text, text, regprocedure, jsonb, text),
              gundb.set_retention(text, interval, text, boolean), gundb.accept_gap(text),
-             gundb.close_history(regclass, interval),
+             gundb.approve_deletion(text), gundb.close_history(regclass, interval),
              gundb.track_table(regclass, text), gundb.untrack_table(regclass),
              gundb.track_table_with(regclass, text[], text[], boolean, text), gundb.once(text, text),
              gundb.track_schema(text, text[], boolean, boolean, boolean, boolean, text[], jsonb)

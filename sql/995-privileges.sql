@@ -11,7 +11,7 @@
 DO $$
 DECLARE
     owner_functions CONSTANT name[] := '{
-        accept_gap, accept_key, accept_pending, accept_pending_until, acknowledge, add_peer, alter_peer,
+        accept_gap, accept_key, accept_pending, accept_pending_until, acknowledge, add_peer, alter_peer, approve_deletion,
         begin_restore, close_history, compare, courier_export, courier_import, create_reducer_view, create_stream,
         create_view, define_event, detach_stream, dismiss_pending, drop_peer, drop_stream, end_restore,
         expect_contact, export_bundle, export_sealed_bundle, give_up_events, grant_admin, grant_daemon, grant_peer,

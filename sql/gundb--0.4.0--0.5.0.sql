@@ -15,6 +15,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 140-version.sql
 
+-- replace 330-view-list.sql
+
 -- replace 410-shared-tables.sql table_sequences
 
 -- replace 460-orphans.sql table_foreign_keys
@@ -27,6 +29,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- include 520-recent.sql
 
+-- replace 610-peers.sql compare
+
 -- include 620-contacts.sql sign_of_life
 COMMENT ON TABLE gundb.contact IS
     'The part of gundb.peer_state that survives a crash and a dump. last_contact may be 25 minutes behind. To read it, '
@@ -35,6 +39,12 @@ COMMENT ON TABLE gundb.contact IS
 -- replace 630-flush.sql
 
 -- include 650-transfers.sql
+
+-- include 820-retention.sql approve_deletion
+
+-- include 825-dropped-keys.sql
+
+-- replace 900-administration.sql grant_admin
 
 -- replace 920-site-checks.sql
 

@@ -9,6 +9,7 @@ use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
 use crate::state::stream::Stream;
+use crate::tracking::closed::HeldHistory;
 use crate::tracking::histories::with_histories;
 use crate::tracking::table;
 use crate::view::conflict::judge;
@@ -84,7 +85,11 @@ impl Review {
         }
         let Some(tracked) = table::find(relation)? else { return Ok(false) };
         with_histories(&tracked, Visibility::Snapshot, |histories| {
+            let held = HeldHistory::of(histories)?;
             let note = |key: &str| {
+                if held.each_clash(key, |_| ())? {
+                    return Ok(Some(None));
+                }
                 let changes = histories.contested_changes(key, catalog::contested_since(relation, key)?)?;
                 let since = histories.history_of_all(changes).contested_since();
                 histories.check().map(|()| since.map(Some))

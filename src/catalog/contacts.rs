@@ -67,7 +67,7 @@ pub fn note_carried_hello(peer: &str, hello: &Hello, now_ms: u64) -> Result<Opti
     }
     let statement = "INSERT INTO gundb.contact AS c VALUES ($1, '', $2, $3, $4, to_timestamp($5 / 1000.0), $6)
                          ON CONFLICT (name, role) DO UPDATE SET site = $2, site_name = $3, software = $4, hello_ms = $6,
-                            last_contact = greatest(c.last_contact, excluded.last_contact)
+                            last_contact = greatest(least(c.last_contact, clock_timestamp()), excluded.last_contact)
                       WHERE c.hello_ms IS DISTINCT FROM $6";
     let [name, site_name, software] = [peer, &hello.name, &hello.software].map(arg::text);
     let [written, said] = [written_ms, hello.now_ms].map(|ms| arg::int8(ms.cast_signed()));

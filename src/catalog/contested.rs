@@ -107,6 +107,26 @@ pub fn clashed_keys(table: Oid, history: Oid, bytes_max: i64) -> Result<Option<V
     as_table_owner(history, || spi::connect(keys)).map(Some)
 }
 
+/// Returns true if a key has an event that has settled a clash.
+pub fn has_clashed(history: Oid, key: &str) -> Result<bool> {
+    let label = table_label(history)?;
+    let statement = format!("SELECT FROM ONLY {label} WHERE key = $1 AND type <> '{UPDATED}' AND meta ? '{CLASH}'");
+    as_table_owner(history, || {
+        spi::connect(|spi| Ok(!spi.run(&statement, &[arg::text(key)], Mode::Read, 1)?.is_empty()))
+    })
+}
+
+/// Returns the keys that have several events with one id. Reads the whole index on ids.
+pub fn keys_with_repeated_ids(history: Oid) -> Result<Vec<String>> {
+    let label = table_label(history)?;
+    let statement = format!(
+        "SELECT DISTINCT key FROM ONLY {label} WHERE id IN (SELECT id FROM ONLY {label} GROUP BY id HAVING count(*) > 1)"
+    );
+    let keys =
+        |spi: &spi::Spi| Ok(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
+    as_table_owner(history, || spi::connect(keys))
+}
+
 fn bytes_of(table: Oid) -> Result<i64> {
     spi::connect(|spi| {
         let rows = spi.run("SELECT pg_relation_size($1)", &[arg::oid(table)], Mode::Read, 1)?;

@@ -85,3 +85,10 @@ pub fn awaiting_cuts() -> Result<Vec<(StreamTable, Hole)>> {
     }
     Ok(found)
 }
+
+/// Returns the data of a stream's cuts by this site and by those whose definitions count, in the active snapshot.
+pub fn cut_definitions(stream: StreamId) -> Result<Vec<String>> {
+    let statement = "SELECT data::text FROM gundb.definition
+                      WHERE key = $1 AND site IN (SELECT site FROM gundb.definer UNION ALL SELECT site FROM gundb.own_run)";
+    read(statement, &[arg::text(&gundb_core::retention::Cuts::key(stream))], |row| row.text(1))
+}

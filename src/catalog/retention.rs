@@ -2,13 +2,14 @@
 //!
 //! Unsafe: a lookup without a statement.
 
-use super::argument::{dots, hlc_arg, lane_arg};
+use super::argument::{dots, hlc_arg, lane_arg, text_array_arg};
 use crate::catalog::{StreamTable, lookup, own_table, read_unlogged, table_label};
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::retention::{Cause, Hole, Removal};
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Chain, Dot, Hlc, Lane, LaneKey, SiteId, StreamId};
+use gundb_site::versions::{self, Counts, UnknownVersion};
 use pgrx::pg_sys;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -81,7 +82,46 @@ pub fn delete_holes(anchors: &[Dot], only_missing: bool) -> Result<()> {
 pub fn clear_holes(stream: &str) -> Result<()> {
     let statement =
         "WITH cuts AS (DELETE FROM gundb.stream_cut WHERE stream = $1) DELETE FROM gundb.hole WHERE stream = $1";
-    write(statement, &[arg::uuid(StreamId::of_name(stream).0.as_bytes())])
+    let stream = [arg::uuid(StreamId::of_name(stream).0.as_bytes())];
+    if counts_dropped()? {
+        write("DELETE FROM gundb.dropped_key WHERE stream = $1", &stream)?;
+    }
+    write(statement, &stream)
+}
+
+/// Returns false for an extension before 0.5.0.
+fn counts_dropped() -> Result<bool> {
+    Ok(own_table("dropped_key")?.is_some())
+}
+
+/// Returns the counts of some entries of a stream, in the active snapshot.
+pub fn dropped_counts(stream: StreamId, entries: &[i64]) -> Result<Counts> {
+    if entries.is_empty() || !counts_dropped()? {
+        return Ok(Counts::new());
+    }
+    let statement = "SELECT entry, count FROM gundb.dropped_key WHERE stream = $1 AND entry = ANY ($2::bigint[])";
+    let args = [arg::uuid(stream.0.as_bytes()), numbers(entries.iter())];
+    read(statement, &args, |row| Some((row.int8(1)?, row.int8(2)?.cast_unsigned()))).map(Counts::from_iter)
+}
+
+/// Stores counts, and deletes those that are 0.
+pub fn set_dropped_counts(stream: StreamId, counts: &Counts) -> Result<()> {
+    let statement = "
+        WITH new AS (SELECT * FROM unnest($2::bigint[], $3::bigint[]) n (entry, count)),
+             gone AS (DELETE FROM gundb.dropped_key WHERE stream = $1 AND entry = ANY (ARRAY(SELECT entry FROM new WHERE count = 0)))
+        INSERT INTO gundb.dropped_key SELECT $1, entry, count FROM new WHERE count > 0
+            ON CONFLICT (stream, entry) DO UPDATE SET count = excluded.count";
+    let args = [arg::uuid(stream.0.as_bytes()), numbers(counts.keys()), numbers(counts.values())];
+    if counts_dropped()? { write(statement, &args) } else { Ok(()) }
+}
+
+/// Returns the number of a key's events that were dropped, in the active snapshot.
+pub fn dropped_of_key(stream: StreamId, key: &str) -> Result<core::result::Result<u64, UnknownVersion>> {
+    versions::dropped(&holes(Some(stream))?, key, |entries| dropped_counts(stream, entries))
+}
+
+fn numbers(numbers: impl Iterator<Item: ToString>) -> Arg {
+    text_array_arg(Some(&Vec::from_iter(numbers.map(|number| number.to_string()))))
 }
 
 /// Returns the stamp from which views show the events of a stream, in the active snapshot.

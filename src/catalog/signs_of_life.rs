@@ -34,6 +34,7 @@ impl Written {
         let of_hello = note.site.is_some() || note.filters.is_some() || note.carried_contact_ms.is_some();
         !of_hello
             && note.state.is_none()
+            && (self.note.is_contact || self.note.state.is_none())
             && (note.events_sent, note.events_received) == (0, 0)
             && note.error.is_none()
             && (!note.is_synced

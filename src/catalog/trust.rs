@@ -57,18 +57,24 @@ pub fn note_removal(events: &Clock) -> Result<()> {
 }
 
 pub fn invitation(fingerprint: Fingerprint) -> Result<Option<Invitation>> {
-    find_invitation(Some(&fingerprint.to_string()), None)
+    find_invitation("fingerprint", &fingerprint.to_string())
 }
 
 pub fn invitation_for(name: &str) -> Result<Option<Invitation>> {
-    find_invitation(None, Some(name))
+    find_invitation("name", name)
 }
 
-fn find_invitation(fingerprint: Option<&str>, name: Option<&str>) -> Result<Option<Invitation>> {
-    let statement =
+/// Returns the invitation for which a role was made.
+pub fn invitation_with_role(role: &str) -> Result<Option<Invitation>> {
+    if keeps_keys()? { find_invitation("role", role) } else { Ok(None) }
+}
+
+fn find_invitation(column: &str, value: &str) -> Result<Option<Invitation>> {
+    let statement = &format!(
         "SELECT key, name, push, pull, accept = 'any', (pg_catalog.date_part('epoch', expires) * 1000)::bigint,
                             role::text
-                       FROM gundb.invitation WHERE fingerprint = $1 OR name = $2";
+                       FROM gundb.invitation WHERE {column} = $1"
+    );
     let of_row = |row: Row| {
         let (push, pull) = (row.text_array(3)?, row.text_array(4)?);
         let terms = Terms { name: row.text(2)?, push, pull, accepts_any: row.bool(5)? };
@@ -76,7 +82,7 @@ fn find_invitation(fingerprint: Option<&str>, name: Option<&str>) -> Result<Opti
         Some(Invitation { key: row.text(1)?.parse().ok()?, terms, expires_ms, role: row.text(7) })
     };
     ask(|spi| {
-        let rows = spi.run(statement, &[fingerprint, name].map(arg::text_or_null), Mode::Read, 1)?;
+        let rows = spi.run(statement, &[arg::text(value)], Mode::Read, 1)?;
         rows.first().map(|row| of_row(row).ok_or_else(|| internal("gundb.invitation holds a damaged row"))).transpose()
     })
 }

@@ -172,6 +172,10 @@ impl Log for Database {
         self.reading(|| catalog::forgotten_names(stream, ids))
     }
 
+    fn anchors(&self, stream: StreamId) -> Result<Vec<Dot>> {
+        Ok(self.holes(Some(stream))?.iter().map(|hole| hole.anchor).collect())
+    }
+
     fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>> {
         self.reading(|| catalog::originals(dots))
     }
@@ -194,6 +198,10 @@ impl RetainedLog for Database {
 
     fn cut(&self, stream: &str) -> Result<Option<Cut>> {
         self.reading(|| catalog::cut(StreamId::of_name(stream), CutFor::Window))
+    }
+
+    fn gate_note(&self, name: &str) -> Result<Option<String>> {
+        catalog::trust_note(name)
     }
 
     fn is_definer(&self, site: &SiteId) -> Result<bool> {

@@ -96,16 +96,6 @@ sql_function! {
 }
 
 sql_function! {
-    /// `retire_site(name)`
-    fn gundb_retire_site(call) {
-        let name = call.required(call.text(0), "name")?;
-        let found = read(&Database::for_reading()?)?.retirement(name, &catalog::sites_named(name)?, Uuid::nil());
-        catalog::append_definition(&found.map_err(|why| Error::new(state::INVALID_PARAMETER, why))?)?;
-        Ok(call.void())
-    }
-}
-
-sql_function! {
     /// `forgotten_rows()`
     fn gundb_forgotten_rows(call) {
         ensure_readable(&["forget_order", "own_run"])?;

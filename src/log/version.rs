@@ -60,18 +60,22 @@ impl Expectation<'_> {
     /// # Safety
     /// `relation` is the stream's open table.
     pub unsafe fn check(&self, relation: pg_sys::Relation, stream: &Stream) -> Result<Option<Error>> {
-        let conflict = unsafe { self.conflict(relation, stream)? };
-        if spi::with_latest_snapshot(|| catalog::holes(Some(stream.id)))?.iter().any(|hole| hole.is_taken()) {
-            let message = format!("cannot check expected_version in stream \"{}\"", stream.name);
-            return Err(Error::new(state::WRONG_STATE, message)
-                .detail("The version is the number of a key's events, and this site does not keep them all.")
-                .hint("Append at a site that keeps all events, or omit expected_version.")
-                .into());
+        // Most streams have no holes. Otherwise the events are counted again, until none was dropped meanwhile.
+        let mut dropped = 0;
+        loop {
+            let conflict = unsafe { self.conflict(relation, stream, dropped)? };
+            let now = spi::with_latest_snapshot(|| catalog::dropped_of_key(stream.id, self.key))?.map_err(|why| {
+                Error::new(state::WRONG_STATE, format!("cannot check expected_version in stream \"{}\"", stream.name))
+                    .because(why)
+                    .hint("Append at a site that keeps all events, or omit expected_version.")
+            })?;
+            if core::mem::replace(&mut dropped, now) == now {
+                return Ok(conflict);
+            }
         }
-        Ok(conflict)
     }
 
-    unsafe fn conflict(&self, relation: pg_sys::Relation, stream: &Stream) -> Result<Option<Error>> {
+    unsafe fn conflict(&self, relation: pg_sys::Relation, stream: &Stream, dropped: u64) -> Result<Option<Error>> {
         let Expectation { key, version: expected, .. } = *self;
         let conflict = |what: String, detail: String| {
             Error::new(state::VERSION_CONFLICT, format!("key \"{key}\" of stream \"{}\" {what}", stream.name))
@@ -94,7 +98,7 @@ impl Expectation<'_> {
             // SAFETY: the caller's promise.
             (count, open) = unsafe { self.count(relation, stream) };
             if open.is_empty() {
-                break count;
+                break count + dropped.cast_signed();
             }
         };
         Ok((actual != expected).then(|| {

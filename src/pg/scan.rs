@@ -83,8 +83,8 @@ pub enum EventScan<'a> {
     Key { index: pg_sys::Oid, key: &'a str },
     /// All events with a key, by the same index, key by key.
     Keys { index: pg_sys::Oid },
-    /// Events of the keys after this one, by the same index, key by key.
-    KeysAfter { index: pg_sys::Oid, key: &'a str },
+    /// Events with a stamp of at least `from` of the keys after this one, or of all, by the same index, key by key.
+    KeysAfter { index: pg_sys::Oid, key: Option<&'a str>, from: Hlc },
     /// Events of a key with a stamp of at least `from`, by the same index, in order of stamps.
     KeyFrom { index: pg_sys::Oid, key: &'a str, from: Hlc },
     /// Events of a key with a stamp less than `before`, by the same index, the latest first.
@@ -149,10 +149,13 @@ unsafe fn walk_dyn(
                 (index, vec![equals_text(text)], Some(text))
             }
             EventScan::Keys { index } => (index, Vec::new(), None),
-            EventScan::KeysAfter { index, key: text } => {
-                let text = varlena(text.as_bytes());
-                let after = key(0, Strategy::Greater.number(), pg_sys::F_TEXT_GT, text);
-                (index, vec![pg_sys::ScanKeyData { sk_collation: pg_sys::DEFAULT_COLLATION_OID, ..after }], Some(text))
+            EventScan::KeysAfter { index, key: text, from } => {
+                let text = text.map(|text| varlena(text.as_bytes()));
+                let after = text.map(|text| key(0, Strategy::Greater.number(), pg_sys::F_TEXT_GT, text));
+                let after =
+                    after.map(|after| pg_sys::ScanKeyData { sk_collation: pg_sys::DEFAULT_COLLATION_OID, ..after });
+                let from = (from > Hlc::MIN).then(|| compares(1, Strategy::AtLeast, to_stored(from.to_bits())));
+                (index, after.into_iter().chain(from).collect(), text)
             }
             EventScan::KeyFrom { index, key: text, from } => {
                 let text = varlena(text.as_bytes());

@@ -60,7 +60,11 @@ pub fn inventory(configuration: &LinkConfiguration) -> Result<Inventory> {
                 }
             }
         }
-        Ok(Inventory { clock: heads::clock_from_indexes()?, streams, views })
+        let mut holes = Vec::new();
+        for (name, _) in streams.iter().filter(|(_, is_exchanged)| **is_exchanged) {
+            holes.extend(catalog::holes(Some(StreamId::of_name(name)))?);
+        }
+        Ok(Inventory { clock: heads::clock_from_indexes()?, streams, views, holes: Some(holes) })
     })
 }
 

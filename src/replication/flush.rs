@@ -21,6 +21,7 @@ use crate::replication::{compare, copy_detection, peer, url};
 use crate::sql_function;
 use crate::state::shared;
 use gundb_core::retention::Hole;
+use gundb_core::retention::Settings;
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Keyring;
@@ -94,14 +95,31 @@ fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
     }
     compare::check_dialled(&peer::named(name)?)?;
     let inquiry = Inquiry::begin(name);
-    wait_until(timeout_ms, || match inquiry.answer(clock)? {
+    let is_flushed = wait_until(timeout_ms, || match inquiry.answer(clock)? {
         Some((Flushed { is_on_disk: false, .. }, _)) => {
             Err(Error::new(state::FEATURE_NOT_SUPPORTED, format!("peer \"{name}\" cannot be asked to flush events"))
                 .hint("Update gundb there to 0.4.0 or later.")
                 .into())
         }
         answer => Ok(answer.is_some_and(|(_, is_enough)| is_enough)),
-    })
+    })?;
+    if is_flushed && catalog::retains()? {
+        warn_of_dropped(name, clock)?;
+    }
+    Ok(is_flushed)
+}
+
+/// Warns if the retention of a peer lets it drop events of a clock that this site holds.
+fn warn_of_dropped(peer: &str, clock: &Clock) -> Result<()> {
+    let streams = keyring::read(|keys| {
+        let Some(site) = gundb_trust::site_of_peer(keys, peer)? else { return Ok(String::new()) };
+        Ok(Settings::read(keys.log()?)?.dropped_at(keys.log()?, site, clock, run::now_ms())?.join(", "))
+    })?;
+    if streams.is_empty() {
+        return Ok(());
+    }
+    let message = format!("peer \"{peer}\" has had the events, but may have dropped old ones of: {streams}");
+    boundary::warning_with_hint(message, "Before you wipe this site, see what only it holds with gundb.compare.")
 }
 
 sql_function! {

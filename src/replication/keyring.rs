@@ -16,7 +16,7 @@ use crate::state::{stream, transaction};
 use crate::tracking;
 use gundb_core::forget::{Log, NewEvent, Progress, Record};
 use gundb_core::retention::refuse_final;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, revocation};
 use pgrx::pg_sys;
@@ -124,6 +124,18 @@ impl Keyring for Keys {
         crate::apply::waiting_clock()
     }
 
+    fn pull_of(&self, name: &str, is_peer: bool) -> Result<Option<Filter>> {
+        let patterns = match is_peer {
+            true => catalog::find_peer(name)?.map(|peer| peer.pull),
+            false => catalog::grants()?.into_iter().find(|(role, _)| role == name).map(|(_, grant)| grant.push),
+        };
+        Ok(patterns.and_then(|patterns| Filter::parse(&patterns).ok()))
+    }
+
+    fn retired(&self) -> Result<BTreeSet<SiteId>> {
+        gundb_core::members::retired(&self.definitions_log()?, catalog::is_definer)
+    }
+
     fn is_updated(&self) -> Result<bool> {
         catalog::has_unsigned_runs()
     }
@@ -162,12 +174,16 @@ pub fn decide<T>(operation: impl Fn(&Keys) -> Decided<T, Keys>) -> Result<T> {
 }
 
 pub fn apply(changes: Vec<Change>) -> Result<()> {
-    if !changes.is_empty() {
+    if changes.iter().any(|change| !matches!(change, Change::Observation(..))) {
         durability::promise()?;
     }
     changes.into_iter().try_for_each(|change| match change {
         Change::Secrets(secrets) => catalog::set_site_secrets(&secrets),
         Change::Note(name, note) => catalog::set_trust_note(&name, note.as_deref()),
+        // Two sessions with one site may write it at once, and neither must wait or fail for that.
+        Change::Observation(name, note) => {
+            attempt(LockTimeout::Short, || catalog::set_trust_note(&name, Some(&note))).map(drop)
+        }
         Change::Invite(invitation) => catalog::put_invitation(&invitation),
         Change::Define(kind, data) => {
             let (kind, key) = (kind.to_owned(), Some(DEFINITIONS_KEY.to_owned()));

@@ -377,16 +377,36 @@ sql_function! {
     /// `grant_peer(role, push, pull, accept)`
     fn gundb_grant_peer(call) {
         let role = call.required(call.c_string(0), "role")?;
-        catalog::role_of(role)?;
+        let former = catalog::grant_of(catalog::role_of(role)?)?;
         let grant = Grant {
             push: call.required(patterns(call, 1, "push")?, "push")?,
             pull: call.required(patterns(call, 2, "pull")?, "pull")?,
             accepts_any: call.required(accepts_any(call, 3)?, "accept")?,
         };
+        warn_if_wider(role, former, &grant)?;
         catalog::set_grant(role, &grant)?;
         begin_peering()?;
         Ok(call.void())
     }
+}
+
+/// Warns of each right that a grant gives to the role of an invitation beyond those that the role has now.
+fn warn_if_wider(role: &str, former: Option<Grant>, new: &Grant) -> Result<()> {
+    let Some(code) = catalog::invitation_with_role(role)?.map(|invitation| invitation.terms) else { return Ok(()) };
+    let former = former.unwrap_or(Grant { push: code.push, pull: code.pull, accepts_any: code.accepts_any });
+    let wider = |verb: &str, old: &[String], new: &[String]| {
+        let is_within = Filter::parse(new).ok()?.is_within(&Filter::parse(old).ok()?);
+        (!is_within).then(|| format!("{verb} {{{}}}, not only {{{}}}", new.join(","), old.join(",")))
+    };
+    let relays = (new.accepts_any && !former.accepts_any).then(|| "send the events of other sites".to_owned());
+    for right in
+        [wider("push", &former.push, &new.push), wider("pull", &former.pull, &new.pull), relays].iter().flatten()
+    {
+        let hint =
+            "A grant replaces all terms of the invitation. To keep a limit, call gundb.grant_peer again with it.";
+        boundary::warning_with_hint(format!("site \"{}\" may now {right}", code.name), hint)?;
+    }
+    Ok(())
 }
 
 const INVITED: &str = "An invited site needs no grant. To shut it out: SELECT gundb.revoke_site('name');";

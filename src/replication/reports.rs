@@ -8,6 +8,7 @@
 use crate::error::{Error, Failure, Result, state};
 use crate::log::run;
 use crate::pg::attempt;
+use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::call::ret;
 use crate::pg::{spi, wal};
 use crate::replication::link_configuration;
@@ -85,7 +86,17 @@ fn site_and_name() -> Result<Option<(SiteId, String)>> {
 /// Returns this site's report without alerts and checks.
 fn own((site, name): (SiteId, String)) -> Result<Report> {
     monitoring::ensure_readable(catalog::LINK_TABLES)?;
-    let (software, peers) = (format!("gundb {}", env!("CARGO_PKG_VERSION")), catalog::links()?);
+    let software = format!("gundb {}", env!("CARGO_PKG_VERSION"));
+    let mut peers = catalog::links()?;
+    // A lock that hides the site's clock has given the links a problem already.
+    if catalog::keeps_keys()? && peers.iter().all(|link| link.problem.is_none()) {
+        let with_arrears = || keyring::read(|keys| gundb_trust::arrears::add_to(keys, &mut peers));
+        if attempt(LockTimeout::Short, with_arrears)?.is_err() {
+            peers
+                .iter_mut()
+                .for_each(|link| link.problem = Some("the events that it has shown cannot be counted now".to_owned()));
+        }
+    }
     let disk = [c"base", c"pg_wal"].into_iter().filter_map(disk).min_by_key(|disk| disk.free);
     Ok(Report {
         site,

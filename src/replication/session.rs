@@ -214,7 +214,12 @@ impl PeerSession {
             catalog::add_definers(&[self.theirs])?;
         }
         catalog::delete_unlisted_parts(&self.buffer_owner)?;
-        self.note(true)
+        self.write_status()?;
+        if matches!(self.kind, PeerKind::Inbound(..)) {
+            // Its next call is the first sign of life, and may be the last.
+            self.noted_ms = 0;
+        }
+        Ok(())
     }
 
     fn begin(greeting: Greeting, kind: PeerKind, bound: Vec<String>, theirs: &Hello) -> Result<PeerSession> {
@@ -240,7 +245,8 @@ impl PeerSession {
             site_name: Some(theirs.name.clone()),
             software: Some(theirs.software.clone()),
             state: Some("connected"),
-            is_contact: true,
+            // A site that has dialled may still refuse the answer.
+            is_contact: matches!(kind, PeerKind::Gateway(_)),
             error: is_copy.then(|| "the peer is another copy of this site".to_owned()),
             skew_ms: Some(theirs.now_ms as i64 - run::now_ms() as i64),
             holds: server.peer_has(),
@@ -354,19 +360,22 @@ impl PeerSession {
 
     /// Records the session's status, at most once per interval unless `at_once` is set.
     fn note(&mut self, at_once: bool) -> Result<()> {
-        let now_ms = run::now_ms();
-        if !at_once && now_ms < self.noted_ms + NOTE_EVERY_MS {
+        if !at_once && run::now_ms().abs_diff(self.noted_ms) < NOTE_EVERY_MS {
             return Ok(());
         }
-        // Right after the hello, `holds` is already set from it.
-        self.note.holds = self.note.holds.take().or_else(|| self.server.peer_has());
         // `gundb run` also calls for itself, which is no sign of life of its peer.
         self.note.is_contact |= matches!(self.kind, PeerKind::Inbound(..));
+        self.write_status()
+    }
+
+    fn write_status(&mut self) -> Result<()> {
+        // Right after the hello, `holds` is already set from it.
+        self.note.holds = self.note.holds.take().or_else(|| self.server.peer_has());
         if let Some(why) = self.server.withheld() {
             (self.note.error, self.note.is_synced) = (Some(why), false);
         }
         catalog::update_peer_status(&self.note)?;
-        self.noted_ms = now_ms;
+        self.noted_ms = run::now_ms();
         self.note = PeerStatusUpdate {
             name: self.note.name.clone(),
             role: self.note.role.clone(),

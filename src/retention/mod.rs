@@ -2,7 +2,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `setting` | `set_retention`, `close_history` and `accept_gap` |
+//! | `setting` | `set_retention`, `approve_deletion`, `close_history`, `accept_gap` and `retire_site` |
 //! | `status` | `gundb.retention` and the health check |
 
 mod setting;

@@ -1,4 +1,4 @@
-//! `set_retention`, `close_history` and `accept_gap`.
+//! `set_retention`, `approve_deletion`, `close_history`, `accept_gap` and `retire_site`.
 //!
 //! Must hold: a setting changes under the lock that dropping holds, so nothing is dropped by an earlier one afterwards.
 
@@ -14,11 +14,11 @@ use crate::tracking::table;
 use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
 use gundb_core::forget::Log;
-use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings};
+use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{StreamId, StreamName};
-use gundb_site::Backend;
 use gundb_site::retention::{self, NewSetting};
+use gundb_site::{Backend, dropping};
 use pgrx::pg_sys;
 use uuid::Uuid;
 
@@ -31,10 +31,27 @@ sql_function! {
         let is_here = lock(name)?;
         let keeper = kept_by.map(|kept_by| retention::find_keeper(&Site, name, kept_by, false)).transpose()?;
         Site.in_snapshot(|| retention::set(&mut Site, NewSetting { stream: name, keep_ms, keeper, shrinks_views }))?;
+        if let Some(warning) = keep_ms.and_then(|keep_ms| short_keep_warning(name, keep_ms)) {
+            let hint = "An interval without a unit means seconds. If this is a slip, call gundb.set_retention again.";
+            boundary::warning_with_hint(warning, hint)?;
+        }
         if !is_here && keep_ms.is_some() {
             boundary::notice(format!("stream \"{name}\" does not exist here; the retention applies once it does"))?;
         }
         Ok(call.void())
+    }
+}
+
+sql_function! {
+    /// `approve_deletion(stream)`
+    fn gundb_approve_deletion(call) {
+        let name = call.required(call.text(0), "stream")?;
+        lock(name)?;
+        let Some(events) = Site.in_snapshot(|| dropping::approve(&mut Site, name))? else {
+            let hint = "gundb.retention lists the streams that have one.";
+            return Err(Error::new(state::WRONG_STATE, format!("stream \"{name}\" has no retention")).hint(hint).into());
+        };
+        Ok(ret::int8(events.cast_signed()))
     }
 }
 
@@ -63,6 +80,19 @@ sql_function! {
             return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
         };
         Ok(ret::int8(clock_at::time_of(before)))
+    }
+}
+
+sql_function! {
+    /// `retire_site(name)`
+    fn gundb_retire_site(call) {
+        let name = call.required(call.text(0), "name")?;
+        let found = members::read(&Database::for_reading()?)?.retirement(name, &catalog::sites_named(name)?, Uuid::nil());
+        let retirement = found.map_err(|why| Error::new(state::INVALID_PARAMETER, why))?;
+        for warning in if catalog::retains()? { retention::only_held_by(&Site, name)? } else { Vec::new() } {
+            boundary::warning_with_hint(warning, "Keep its disk, or a backup of it.")?;
+        }
+        catalog::append_definition(&retirement).map(|()| call.void())
     }
 }
 

@@ -4,16 +4,17 @@ use crate::catalog::CutFor;
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
-use crate::log::run;
+use crate::log::{clock_at, run};
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::call::ret;
-use crate::site::Site;
+use crate::site::{Site, tables};
 use crate::{catalog, sql_function};
 use gundb_core::health::{Finding, Tool};
+use gundb_core::report::Intervals;
 use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
 use gundb_core::{SiteId, StreamId};
-use gundb_site::cutting;
+use gundb_site::{Backend, cutting};
 use std::collections::BTreeMap;
 
 sql_function! {
@@ -44,6 +45,29 @@ sql_function! {
 }
 
 sql_function! {
+    /// `partial_before(stream)`
+    fn gundb_partial_before(call) {
+        let stream = call.required(call.text(0), "stream")?;
+        ensure_readable(&["hole", "stream_window"])?;
+        let holes = catalog::holes(Some(StreamId::of_name(stream)))?;
+        let before = retention::partial_before(catalog::window(stream)?, &holes);
+        Ok(before.map_or_else(|| call.null(), |before| ret::int8(clock_at::time_of(before))))
+    }
+}
+
+sql_function! {
+    /// `dropped_events(stream, key)`
+    fn gundb_dropped_events(call) {
+        let stream = StreamId::of_name(call.required(call.text(0), "stream")?);
+        let key = call.required(call.text(1), "key")?;
+        let table = catalog::current_streams()?.by_id(stream).map(|table| table.table);
+        let may_read = table.map_or(Ok(false), |table| catalog::has_privilege(table, "SELECT"))?;
+        let dropped = if may_read { catalog::dropped_of_key(stream, key)?.ok() } else { None };
+        Ok(dropped.map_or_else(|| call.null(), |dropped| ret::int8(dropped.cast_signed())))
+    }
+}
+
+sql_function! {
     /// `judge_retention()`
     fn gundb_judge_retention(call) { finding_row(call, &check()?) }
 }
@@ -57,7 +81,8 @@ pub fn check() -> Result<Finding> {
     let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
     let names = names.collect::<Result<BTreeMap<_, _>>>()?;
     let name_of = |site| names.get(&site).cloned().unwrap_or_default();
-    Ok(retention::finding(&gaps, &settings, &blockers, name_of, Tool::Sql))
+    let of_views = retention::unagreed_views(&log, &settings, |stream| Site.view_names(stream), Tool::Sql)?;
+    Ok(retention::finding(&gaps, &settings, &blockers, of_views, name_of, Tool::Sql))
 }
 
 fn open() -> Result<(Database, Settings)> {
@@ -72,7 +97,13 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
         return Ok(BTreeMap::new());
     }
     let (_limited, members, now_ms) = (short_lock_timeout(), members::read(log)?, run::now_ms());
-    let mut all = retention::blockers(log, &members, settings, now_ms)?;
+    let intervals = || Ok(Intervals::of(&catalog::links()?, &catalog::reports(None)?));
+    let mut all = retention::blockers(log, &members, settings, now_ms, intervals)?;
+    for (name, blocker) in all.iter_mut().filter(|(_, blocker)| **blocker == Some(Blocker::Deleting)) {
+        if tables::cut_before_clashes(name)?.is_some() {
+            *blocker = Some(Blocker::Clash);
+        }
+    }
     for name in settings.closed_here() {
         if let Some((history, closed)) =
             log.table(StreamId::of_name(name)).zip(ClosedHistory::of(settings, &members, name))

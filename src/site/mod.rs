@@ -20,10 +20,11 @@ use crate::pg::attempt::LockTimeout;
 use crate::pg::{advisory, spi};
 use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
-use crate::state::place::{Standing, standing};
+use crate::state::place::{self, Standing, standing};
 use crate::state::shared;
 use crate::view::upcast::rebuild_outdated;
 use core::ops::Deref;
+use gundb_core::copy_detection::Location;
 use gundb_core::forget::{NewEvent, Request, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{Removal, RetentionError};
@@ -35,6 +36,7 @@ use gundb_core::upcast::Upcasts;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
 use gundb_trust::signatures::has_lost_secret;
@@ -121,6 +123,12 @@ impl Backend for Site {
         Ok(catalog::is_being_restored()? || standing()? != Standing::Settled)
     }
 
+    /// A container gets another host name at each start.
+    fn place(&self) -> Result<String> {
+        let Location { system, timeline, database, directory, host: _ } = place::here();
+        Ok(format!("{system}/{timeline}/{database}/{}", directory.unwrap_or_default()))
+    }
+
     fn has_lost_key(&self) -> Result<bool> {
         Ok(catalog::keeps_signatures()? && keyring::read(has_lost_secret)?)
     }
@@ -172,7 +180,8 @@ impl Backend for Site {
     }
 
     fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>> {
-        catalog::cut(StreamId::of_name(stream), CutFor::Rows)
+        let Some(present) = catalog::cut(StreamId::of_name(stream), CutFor::Rows)? else { return Ok(None) };
+        Ok(tables::cut_before_clashes(stream)?.unwrap_or(Some(present)))
     }
 
     fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>> {
@@ -191,6 +200,18 @@ impl Backend for Site {
 
     fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<()> {
         advisory::lock_origins(authors.iter().copied())
+    }
+
+    fn set_gate_note(&mut self, name: &str, note: &str) -> Result<()> {
+        catalog::set_trust_note(name, Some(note))
+    }
+
+    fn dropped_counts(&self, stream: StreamId, entries: &[i64]) -> Result<Counts> {
+        catalog::dropped_counts(stream, entries)
+    }
+
+    fn set_dropped_counts(&mut self, stream: StreamId, counts: &Counts) -> Result<()> {
+        catalog::set_dropped_counts(stream, counts)
     }
 
     fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>> {

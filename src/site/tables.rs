@@ -10,6 +10,7 @@ use crate::log::run;
 use crate::pg::scan::{EventScan, Stored, Visibility};
 use crate::pg::{advisory, spi};
 use crate::settings;
+use crate::tracking::closed::HeldHistory;
 use crate::tracking::column::is_crdt;
 use crate::tracking::events::Appender;
 use crate::tracking::forget::tracked_by;
@@ -22,7 +23,7 @@ use crate::view::contexts::Contexts;
 use crate::view::online_build::with_stream;
 use core::ops::Deref;
 use gundb_core::forget::NewEvent;
-use gundb_core::retention::Blocker;
+use gundb_core::retention::{Blocker, Settings};
 use gundb_core::tracked::{CARRIED, Change, Cut};
 use gundb_core::{Clock, Dot, Hlc, SiteId, StreamId};
 use gundb_site::cutting::{self, CutFor, KeyChanges, Postponed, Rewrite, Tables};
@@ -44,6 +45,16 @@ pub fn follow_cut(history: Oid) -> Result<()> {
     }
     cutting::follow_now(&mut Site, &stream)?;
     if cutting::awaits_cut(&Site, &stream)? { Err(incomplete(&stream).into()) } else { Ok(()) }
+}
+
+/// Returns the cut up to which a table's events may be dropped, if an open clash after it needs the later ones. A
+/// keeper lists the clash by itself.
+pub fn cut_before_clashes(stream: &str) -> Result<Option<Option<Cut>>> {
+    let Some(tracked) = tracked_by(stream)? else { return Ok(None) };
+    if Settings::read(&Database::of_definitions()?)?.of(stream).keeper.is_some() {
+        return Ok(None);
+    }
+    with_histories(&tracked, Visibility::Snapshot, |histories| HeldHistory::of(histories)?.cut_before_clashes())
 }
 
 fn history(stream: &str) -> Result<Oid> {
@@ -95,7 +106,8 @@ impl Tables for Site {
     fn layout_obstacle(&self, stream: &str, is_gone: impl Fn(SiteId) -> Result<bool>) -> Result<Option<Blocker>> {
         let tracked = tracked(stream)?;
         let declarations = &tracked.declarations;
-        if declarations.origin.is_none() || declarations.origins().any(|origin| Some(origin) != declarations.origin) {
+        let apart = declarations.sites_apart().map(&is_gone).collect::<Result<Vec<_>>>()?;
+        if declarations.origin.is_none() || apart.contains(&false) {
             let reason = "the sites do not all share one table yet".to_owned();
             return Ok(Some(Blocker::Cutting(reason, "See the check tables.")));
         }
@@ -122,8 +134,11 @@ impl Tables for Site {
         mut found: impl FnMut(KeyChanges<'_, Contexts>),
     ) -> Result<bool> {
         let tracked = tracked(stream)?;
-        let mut cursor = KeyCursor::after(after);
         let step = |histories: &Histories| {
+            let open = clock_of(histories.stream, Visibility::Snapshot)?.difference(skipped);
+            let first = |head: Dot| Dot { seq: skipped.get(head.site, head.stream, head.lane) + 1, ..head };
+            let from = histories.least_stamp(&open.iter().map(first).collect())?;
+            let mut cursor = KeyCursor::after(after, from.unwrap_or(Hlc::MIN));
             let index = histories.stream.by_key.ok_or_else(|| internal("a history has no index over its keys"))?;
             let id = histories.stream.id;
             let read = |event: &Stored| (!skipped.covers(&event.mark.dot(id))).then(|| change(event));

@@ -6,6 +6,7 @@ use crate::error::Result;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::scan::Visibility;
 use crate::pg::{datum, spi};
+use crate::tracking::closed::HeldHistory;
 use crate::tracking::histories::{Histories, History, with_histories};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::{key_texts, text_for};
@@ -39,8 +40,9 @@ pub fn problems(histories: &Histories, found: &mut Vec<Problem>) -> Result<()> {
         return Ok(());
     };
     let (mut deleted, mut changed, mut properties) = (0, 0, BTreeSet::new());
+    let held = HeldHistory::of(histories)?;
     for key in &keys {
-        let history = histories.of(key)?;
+        let history = held.whole(key)?;
         let Some(lost) = lost_values(&history) else { continue };
         *(if history.row().is_none() { &mut deleted } else { &mut changed }) += 1;
         properties.extend(lost.into_keys());
@@ -115,8 +117,9 @@ fn clashed_values(histories: &Histories, names: &[String]) -> Result<BTreeSet<Ve
         return Ok(found);
     }
     let access = catalog::row_access(tracked.table)?;
+    let held = HeldHistory::of(histories)?;
     for key in catalog::clashed_keys(tracked.table, histories.stream.table, i64::MAX)?.unwrap_or_default() {
-        let history = histories.of(&key)?;
+        let history = held.whole(&key)?;
         let Some(lost) = lost_values(&history) else { continue };
         if !numbers.iter().any(|number| lost.contains_key(&tracked.columns[*number].property)) {
             continue;

@@ -8,6 +8,7 @@ use crate::pg::{advisory, spi};
 use crate::settings;
 use crate::sql_function;
 use crate::tracking::capture::write_all;
+use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
 use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::table::{self, Tracked};
@@ -62,6 +63,7 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
         each_conflict(histories, key, |key, _| keys.push(key.to_owned()))
     })?;
     let count = keys.len() as i64;
+    keys.sort();
     keys.dedup();
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
@@ -73,14 +75,23 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
     })
 }
 
-/// Passes each conflict of a key, or of all keys, to `found`, key by key.
+/// Passes each conflict of a key, or of all keys, to `found`.
 fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut(&str, &RowConflict)) -> Result<()> {
     let tracked = histories.tracked;
     let is_time = |property: &str| tracked.columns.iter().any(|column| column.property == property && column.is_time);
+    let held = HeldHistory::of(histories)?;
+    let with_repeated_ids = match key {
+        _ if held.base == histories.cut => Vec::new(),
+        Some(key) => vec![key.to_owned()],
+        None => catalog::keys_with_repeated_ids(histories.stream.table)?,
+    };
+    for key in with_repeated_ids {
+        held.whole(&key)?.repeated_across(&held.cuts).iter().for_each(|conflict| found(&key, conflict));
+    }
     let mut list = |key: &str, changes| {
         let history = histories.history(changes);
         history.conflicts(is_time).iter().for_each(|conflict| found(key, conflict));
-        Ok(())
+        held.each_clash(key, |clash| found(key, clash)).map(drop)
     };
     let keys =
         if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.table, 0)? };

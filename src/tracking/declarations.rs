@@ -107,6 +107,11 @@ impl Declarations {
         self.layouts.iter().filter_map(|(site, _)| self.lineage.origin_of(site))
     }
 
+    /// Returns the sites whose tables have another origin than this site's.
+    pub fn sites_apart(&self) -> impl Iterator<Item = SiteId> {
+        self.layouts.iter().map(|(site, _)| *site).filter(|site| self.is_apart(site))
+    }
+
     /// Returns true if a site's table has another origin than this site's.
     pub fn is_apart(&self, site: &SiteId) -> bool {
         self.lineage.origin_of(site).is_some_and(|origin| Some(origin) != self.origin)

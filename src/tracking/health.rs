@@ -76,7 +76,17 @@ fn problems(histories: &Histories, own: &BTreeSet<SiteId>, found: &mut Vec<Probl
         let problem = Problem::warning(Code::TableChoicesDiffer, message);
         found.push(problem.advise("Call gundb.track_table_with() with the same choice at both sites."));
     }
-    if let Some(head) = clock.iter().find(|head| histories.is_apart(&head.site)) {
+    let mut apart = Vec::from_iter(clock.iter().filter(|head| histories.is_apart(&head.site)));
+    if !apart.is_empty() && !tracked.is_blank() {
+        let retired = crate::replication::keyring::read(gundb_trust::Keyring::retired)?;
+        if let Some(head) = apart.extract_if(.., |head| retired.contains(&head.site)).last() {
+            let other = catalog::name_of_site(&head.site)?;
+            found.push(Problem::note(format!(
+                "Table {label} lacks the rows of {other}, which began it separately and is retired."
+            )));
+        }
+    }
+    if let Some(head) = apart.first() {
         let (other, origin) = (catalog::name_of_site(&head.site)?, tracked.declarations.origin);
         let is_first = origin.is_some() && tracked.declarations.origins().next() == origin;
         let place = if is_first { format!("At {other}") } else { "Here".to_owned() };

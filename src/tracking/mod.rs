@@ -27,7 +27,7 @@
 //! | `sync` | differences between a table and its history |
 //! | `keys`, `used_keys` | blocks of keys for sequences; keys that were given out after a backup |
 //! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
-//! | `clashes`, `sums` | open clashes; sums under a CHECK |
+//! | `clashes`, `closed`, `sums` | open clashes; conflicts in closed history; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
 //! | `once` | migrations of data |
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
@@ -42,6 +42,7 @@ pub mod capture;
 mod changes;
 pub mod check;
 mod clashes;
+pub mod closed;
 pub mod column;
 pub mod commit;
 mod commit_trigger;

@@ -9,8 +9,8 @@ use crate::replication::peer::Options;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
 use gundb_core::health::Finding;
-use gundb_core::members::retired;
 use gundb_transport::url::PeerUrl;
+use gundb_trust::Keyring;
 use gundb_trust::{Tool, revocation};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,14 +21,10 @@ fn open() -> Result<Keys> {
     Keys::open()
 }
 
-fn retired_sites(keys: &Keys) -> Result<BTreeSet<SiteId>> {
-    retired(keys.log()?, catalog::is_definer)
-}
-
 /// Returns the sites that are retired or revoked.
 pub fn gone_sites() -> Result<BTreeSet<SiteId>> {
     let keys = open()?;
-    revocation::gone(&keys, retired_sites(&keys)?)
+    revocation::gone(&keys, keys.retired()?)
 }
 
 sql_function! {
@@ -48,7 +44,7 @@ sql_function! {
     /// `revocations()`
     fn gundb_revocations(call) {
         let (rows, keys) = (call.rows(), open()?);
-        for listed in revocation::list(&keys, &retired_sites(&keys)?)? {
+        for listed in revocation::list(&keys, &keys.retired()?)? {
             let [name, revoked_by] = [&listed.name, &listed.revoked_by].map(|name| ret::text(name));
             let (site, not_heard) = (ret::uuid(listed.site.0.as_bytes()), datum::text_array(&listed.not_heard));
             rows.push(&[site, name, revoked_by, ret::hlc(listed.revoked), ret::bool(listed.counts), not_heard].map(Some));
@@ -71,5 +67,5 @@ pub fn check() -> Result<Finding> {
             couriers.push((peer.name, Options::parse(&peer.options)?.key));
         }
     }
-    gundb_trust::finding(&keys, &couriers, &retired_sites(&keys)?, Tool::Sql)
+    gundb_trust::finding(&keys, &couriers, &keys.retired()?, Tool::Sql)
 }

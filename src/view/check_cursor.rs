@@ -5,6 +5,7 @@
 
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
+use gundb_core::Hlc;
 use gundb_core::forget::NO_SALT;
 use gundb_core::self_check::EventMark;
 use pgrx::pg_sys::{self, Oid};
@@ -18,16 +19,18 @@ const BLOCKS_AT_ONCE: u32 = 16;
 #[derive(Default, Clone)]
 pub struct KeyCursor {
     after: Option<String>,
+    /// The stamp before which events are not read.
+    from: Option<Hlc>,
     pub is_done: bool,
 }
 
 impl KeyCursor {
     /// Returns the position after a key, or else the start.
-    pub fn after(after: Option<String>) -> KeyCursor {
-        KeyCursor { after, is_done: false }
+    pub fn after(after: Option<String>, from: Hlc) -> KeyCursor {
+        KeyCursor { after, from: Some(from), is_done: false }
     }
 
-    /// Returns the next keys, each with all of its events that the active snapshot shows.
+    /// Returns the next keys, each with its events that the active snapshot shows.
     ///
     /// # Safety
     /// `relation` is a stream's open table, and `index` its index over (key, hlc).
@@ -48,10 +51,14 @@ impl KeyCursor {
             count += 1;
             Ok(ControlFlow::Continue(()))
         };
-        let which = self.after.as_deref().map_or(EventScan::Keys { index }, |key| EventScan::KeysAfter { index, key });
+        let which = EventScan::KeysAfter { index, key: self.after.as_deref(), from: self.from.unwrap_or(Hlc::MIN) };
         // SAFETY: the caller's promise.
         unsafe { scan::walk(relation, which, Visibility::Snapshot, found)? };
-        *self = KeyCursor { after: keys.last().map(|(key, _)| key.clone()), is_done: count < EVENTS_AT_ONCE };
+        *self = KeyCursor {
+            after: keys.last().map(|(key, _)| key.clone()),
+            from: self.from,
+            is_done: count < EVENTS_AT_ONCE,
+        };
         Ok(keys)
     }
 }

@@ -3,7 +3,8 @@
 //! Must hold: no step runs before the extension's version has its tables.
 
 use crate::catalog;
-use crate::error::{Failure, Result};
+use crate::error::{Error, Failure, Result, state};
+use crate::pg::boundary;
 use crate::replication::keyring;
 use crate::settings;
 use crate::site::Site;
@@ -78,6 +79,10 @@ impl Host for Worker {
         }
         let run = || is_ready_for(step.duty())?.then(|| step.run(&mut Site)).transpose();
         Ok(chore(&step.to_string(), run)?.flatten())
+    }
+
+    fn log(&mut self, line: &str) -> Result<()> {
+        boundary::report(pgrx::PgLogLevel::LOG, Error::new(state::COMPLETED, format!("gundb: {line}")))
     }
 
     fn cut(&mut self, histories: &[String]) -> Result<Duration> {

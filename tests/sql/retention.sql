@@ -16,6 +16,7 @@ SELECT gundb.set_retention('readings', '1 day', 'nobody');
 SELECT gundb.set_retention('readings', '1 day', 'alone');
 SELECT gundb.set_retention('readings', '1 day');
 SELECT gundb.accept_gap('readings');
+SELECT gundb.approve_deletion('readings');
 SELECT gundb.close_history(NULL, '1 day');
 SELECT gundb.close_history('readings', '1 day');
 SELECT gundb.close_history('stock', '0');
@@ -63,6 +64,11 @@ SELECT gundb.define_view('again', $$SELECT key, count(*) AS n FROM readings GROU
 SELECT * FROM again;
 SELECT * FROM gundb.view_at(NULL::totals, clock => gundb.site_clock());
 SELECT FROM gundb.append('readings', 'Read', key => 'old', expected_version => 0);
+SELECT key, gundb.version('readings', key) FROM unnest('{old, last, new, newer}'::text[]) key;
+SELECT FROM gundb.append('readings', 'Read', key => 'old', expected_version => gundb.version('readings', 'old'));
+SELECT FROM gundb.append('readings', 'Read', key => 'newer', expected_version => 0);
+SELECT view, partial_before <= now() AS is_partial FROM gundb.view ORDER BY view::text;
+SELECT gundb.approve_deletion('readings');
 SELECT gundb.digest('readings', :'clock');
 \set VERBOSITY terse
 SELECT * FROM gundb.view_at(NULL::totals, :'earlier'::timestamptz);

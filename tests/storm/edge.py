@@ -3,16 +3,23 @@
 import json
 import subprocess
 from pathlib import Path
+from typing import Any
 
 from storm.server import TIMEOUT, run_program
 from storm.site import Site
 
 
-def retention_alarm(command: list[str]) -> str:
-    """Returns the message of an edge node's check retention, unless that is OK."""
+def retention_check(command: list[str]) -> Any:
+    """Returns the row of an edge node's check retention."""
     # The exit status speaks of all checks.
     done = subprocess.run([*command, "--json", "health"], capture_output=True, text=True, timeout=TIMEOUT, check=False)
     [check] = [row for row in map(json.loads, done.stdout.splitlines()) if row["check"] == "retention"]
+    return check
+
+
+def retention_alarm(command: list[str]) -> str:
+    """Returns the message of that check, unless it is OK."""
+    check = retention_check(command)
     return "" if check["status"] == "OK" else str(check["message"])
 
 

@@ -21,6 +21,8 @@ def test_retention_is_set_and_ended(paris: Engine, session: Session, declared: D
     for age in (timedelta(days=7), None):
         gundb.set_retention(session, Readings, age)
         assert session.scalar(keep) == age
+    gundb.set_retention(session, Readings, timedelta(days=7))
+    assert gundb.approve_deletion(session, Readings) == 0
     with pytest.raises(Exception, match='"nowhere" is not known'):
         gundb.set_retention(session, Readings, timedelta(days=7), kept_by="nowhere")
     session.rollback()

@@ -16,6 +16,7 @@ use uuid::Uuid;
 use crate::clock::Clock;
 use crate::digest::{RowsDigest, digest};
 use crate::id::{Dot, Seq, StreamId};
+use crate::retention::{Hole, dropped_by};
 
 /// Number of parts into which a range that differs is split.
 const PARTS: usize = 16;
@@ -58,6 +59,8 @@ pub struct Inventory {
     pub streams: BTreeMap<String, bool>,
     /// The site's views over streams that it exchanges, by name.
     pub views: BTreeMap<String, ViewDefinition>,
+    /// The events that `clock` covers although the site has dropped them. None if its release does not tell.
+    pub holes: Option<Vec<Hole>>,
 }
 
 /// A view's definition, reduced to what is compared.
@@ -141,6 +144,8 @@ pub enum Outcome {
     Equal,
     /// Different.
     Differs,
+    /// One site has dropped events that the other holds.
+    Dropped,
     /// The other site does not have it.
     OnlyHere,
     /// This site does not have it.
@@ -155,6 +160,7 @@ impl Outcome {
         match self {
             Outcome::Equal => "equal",
             Outcome::Differs => "differs",
+            Outcome::Dropped => "dropped",
             Outcome::OnlyHere => "only here",
             Outcome::OnlyThere => "only there",
             Outcome::NotExchanged => "not exchanged",
@@ -257,8 +263,9 @@ impl Comparison {
             let stream = StreamId::of_name(name);
             let here = beyond(&beyond_here.remove(&stream).unwrap_or_default(), &self.theirs.clock);
             let there = beyond(&beyond_there.remove(&stream).unwrap_or_default(), &self.mine.clock);
-            let common = common.remove(&stream).unwrap_or_default().iter().map(|dot| dot.seq).sum();
-            (name.clone(), self.stream(name, common, here, there))
+            let common = common.remove(&stream).unwrap_or_default();
+            let report = self.stream(name, common.iter().map(|dot| dot.seq).sum(), here, there);
+            (name.clone(), if self.searches.contains_key(name) { self.with_holes(report, &common) } else { report })
         });
         let streams = streams.collect();
         let names = self.mine.views.keys().chain(self.theirs.views.keys()).collect::<BTreeSet<_>>();
@@ -309,6 +316,25 @@ impl Comparison {
             Found::Changed => (Outcome::Differs, None, Some("the stream changed during the comparison; compare again")),
         };
         report
+    }
+
+    /// Corrects the report of a stream by the events that both clocks cover, and that a site has dropped.
+    fn with_holes(&self, mut report: StreamReport, common: &Clock) -> StreamReport {
+        let [here, there] = [&self.mine, &self.theirs].map(|site| site.holes.as_deref().unwrap_or_default());
+        let by_either = dropped_by(here.iter().chain(there), common);
+        let only_here = by_either - dropped_by(here, common);
+        let only_there = by_either - dropped_by(there, common);
+        report.common = report.common.saturating_sub(by_either);
+        report.beyond = (report.beyond.0.saturating_add(only_here), report.beyond.1.saturating_add(only_there));
+        let (outcome, detail) = match (only_here, only_there) {
+            _ if report.outcome != Outcome::Equal => return report,
+            (0, 0) if self.theirs.holes.is_some() => return report,
+            (0, 0) => (Outcome::Equal, "the peer's version does not tell whether it has dropped events"),
+            (0, _) => (Outcome::Dropped, "this site has dropped events that the peer holds"),
+            (_, 0) => (Outcome::Dropped, "the peer has dropped events that this site holds"),
+            _ => (Outcome::Dropped, "each site has dropped events that the other holds"),
+        };
+        StreamReport { outcome, detail: Some(detail), ..report }
     }
 
     fn view(&self, name: &str) -> Option<ViewReport> {

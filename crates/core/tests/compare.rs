@@ -40,7 +40,12 @@ impl Site {
 
     fn inventory(&self) -> Inventory {
         let heads = self.lanes.iter().filter_map(|(place, chains)| dot(place, chains.len() as u64));
-        Inventory { clock: heads.collect(), streams: self.streams.clone(), views: self.views.clone() }
+        Inventory {
+            holes: Some(Vec::new()),
+            clock: heads.collect(),
+            streams: self.streams.clone(),
+            views: self.views.clone(),
+        }
     }
 
     fn digest(&self, clock: &Clock) -> HeldDigest {

@@ -3,15 +3,20 @@
 //! The protocol has no message for it, so that devices of every release take part. To take its events back, the site
 //! says in its hello that it accepts all streams of all sites, and leaves out whatever comes and is not its own. The
 //! peer sends that again after the next hello, and from 0.4.0 on does not count it as received meanwhile.
+//! It [collects](gundb_trust::arrears) the events of a third site in the same way, beside the peer's own.
 //!
 //! Invariant: while a site takes events back from a peer, it stores no event or epoch of another site from there.
 
+use std::collections::BTreeSet;
+
 use gundb_core::apply::Verdict;
 use gundb_core::bundle::SignedBundle;
+use gundb_core::forget::{is_blank, is_shortened};
 use gundb_core::sync::filter::{Filter, Flow};
-use gundb_core::sync::message::{Accept, Hello};
-use gundb_core::{Clock, SiteId};
+use gundb_core::sync::message::{Abridgement, Accept, Hello};
+use gundb_core::{Clock, Event, SiteId, TransactionId};
 use gundb_trust::Recovery;
+use gundb_trust::arrears::Shown;
 use gundb_trust::signatures::Announcement;
 
 use crate::session::receiver::{Delivery, Stage};
@@ -31,6 +36,7 @@ pub fn announce(mine: Hello, recovery: Recovery) -> Hello {
     let software = format!("{}{NOTICE}", mine.software);
     match recovery {
         Recovery::None => mine,
+        Recovery::Collecting => Hello { accept: Accept::Any, ..mine },
         Recovery::Withholding => Hello { software, ..mine },
         Recovery::TakingBack => {
             Hello { software: software + TAKING_BACK, pull: Filter::all(), accept: Accept::Any, ..mine }
@@ -71,27 +77,68 @@ pub(crate) fn own_events<S: Store + ?Sized>(
     Ok((holds, offers, announcement))
 }
 
-/// Applies this site's transactions in a delivery. The others count as held, since a refusal would hold up the lost
-/// events that depend on them.
-pub(crate) fn apply<S: Store + ?Sized>(
-    store: &S,
-    origin: &Origin,
-    mut delivery: Delivery,
-) -> Result<Vec<Verdict>, S::Error> {
-    let own = store.identity()?.site;
-    let are_own: Vec<bool> = delivery.transactions.iter().map(|transaction| transaction.id.site == own).collect();
-    delivery.transactions.retain(|transaction| transaction.id.site == own);
-    delivery.epochs.retain(|record| record.epoch.site == own);
-    delivery.completes.take_if(|whole| whole.site != own);
-    let mut verdicts = store.apply(origin, delivery)?.into_iter();
-    Ok(are_own.into_iter().map_while(|is_own| if is_own { verdicts.next() } else { Some(Verdict::Held) }).collect())
+/// Returns the events in a hello that this site lacks; None if the hello has only a summary of its clock.
+pub(crate) fn shown<S: Store + ?Sized>(store: &S, theirs: &Hello) -> Result<Option<Shown>, S::Error> {
+    if matches!(theirs.abridgement, Abridgement::Summary(_)) {
+        return Ok(None);
+    }
+    let lacking = theirs.clock.difference(&store.clock()?);
+    let mut names = if lacking.is_empty() { Default::default() } else { store.known_streams()? };
+    let flow = Flow { push: theirs.push.clone(), pull: Filter::all() };
+    let streams = BTreeSet::from_iter(lacking.origins().map(|(_, stream)| stream));
+    names.retain(|stream, name| streams.contains(stream) && flow.matches(name));
+    let events = lacking.restrict_to_streams(|stream| names.contains_key(&stream));
+    Ok(Some(Shown { events, streams: names.into_values().collect() }))
 }
 
-/// Stores a part if it is of a transaction of this site.
-pub(crate) fn stage<S: Store + ?Sized>(store: &S, origin: &Origin, mut stage: Stage) -> Result<(), S::Error> {
-    let own = store.identity()?.site;
-    stage.epochs.retain(|record| record.epoch.site == own);
-    if stage.transaction.site == own { store.stage(origin, stage) } else { Ok(()) }
+/// The events that are stored from a peer which was told to send those of all sites.
+pub(crate) struct Wanted<'a> {
+    /// The site of which all are stored.
+    pub site: SiteId,
+    /// The events of other sites that are stored.
+    pub collected: &'a Clock,
+}
+
+impl Wanted<'_> {
+    fn has_any_of(&self, site: SiteId) -> bool {
+        site == self.site || !self.collected.of_site(site).is_empty()
+    }
+
+    fn has_all(&self, site: SiteId, events: &[Event]) -> bool {
+        // No signature covers the values that are left of a forgotten event.
+        let is_collected =
+            |event: &Event| self.collected.covers(&event.dot) && (!is_shortened(event) || is_blank(event));
+        site == self.site || self.has_any_of(site) && events.iter().all(is_collected)
+    }
+
+    /// Applies the wanted transactions of a delivery. Those of other sites count as held even if they are not stored,
+    /// since a refusal would hold up the events that depend on them.
+    pub fn apply<S: Store + ?Sized>(
+        &self,
+        store: &S,
+        origin: &Origin,
+        mut delivery: Delivery,
+    ) -> Result<Vec<Verdict>, S::Error> {
+        let all = Vec::from_iter(
+            delivery.transactions.iter().map(|one| (one.id.site, self.has_all(one.id.site, &one.events))),
+        );
+        let last_part = |whole: &TransactionId| delivery.transactions.iter().find(|one| one.id == *whole);
+        delivery.completes.take_if(|whole| !self.has_all(whole.site, last_part(whole).map_or(&[], |one| &one.events)));
+        delivery.transactions.retain(|one| self.has_all(one.id.site, &one.events));
+        delivery.epochs.retain(|record| self.has_any_of(record.epoch.site));
+        let mut verdicts = store.apply(origin, delivery)?.into_iter();
+        let verdict = |(site, is_wanted)| match if is_wanted { verdicts.next()? } else { Verdict::Held } {
+            Verdict::Refuse(_) if site != self.site => Some(Verdict::Held),
+            verdict => Some(verdict),
+        };
+        Ok(all.into_iter().map_while(verdict).collect())
+    }
+
+    /// Stores a part of a transaction if it is wanted.
+    pub fn stage<S: Store + ?Sized>(&self, store: &S, origin: &Origin, mut stage: Stage) -> Result<(), S::Error> {
+        stage.epochs.retain(|record| self.has_any_of(record.epoch.site));
+        if self.has_all(stage.transaction.site, &stage.events) { store.stage(origin, stage) } else { Ok(()) }
+    }
 }
 
 /// Returns the events of the site `own` in a carried bundle, if it has any, as a bundle that this site has made. So an

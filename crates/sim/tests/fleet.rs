@@ -4,13 +4,16 @@ use gundb_core::forget::DAY_MS;
 use gundb_core::health::Status;
 use gundb_sim::Counts;
 use gundb_sim::fleet::{
-    CRITICAL_SHOWS, Feature, Fleet, HUB, LATE_EVENTS_REVERTED, Mutation, SENT_BEFORE_DROPPED, SHUT_OUT, STREAM, run,
+    CRITICAL_SHOWS, Feature, Fleet, HELD_BEFORE_DROPPED, HUB, LATE_EVENTS_REVERTED, Mutation, SENT_BEFORE_DROPPED,
+    SHUT_OUT, STREAM, run,
 };
 
 #[test]
 fn fleet_with_all_features_comes_to_rest() {
     let mut counts = Counts::default();
-    for seed in 1..=10 {
+    // In the last three, a restored hub recalls events that it has dropped, has forgotten a revoked site, and lacks
+    // events that their author has lost too.
+    for seed in (1..=10).chain([300_783, 301_745, 400_024]) {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     let actions = ["order to forget", "revocation", "restore", "key changed", "stick with a lie", "clock ahead"];
@@ -45,10 +48,42 @@ fn hub_takes_the_reports_of_a_device_behind_a_shop_after_its_key_has_changed() {
 }
 
 #[test]
+fn site_behind_a_gap_is_not_done_with_an_order_of_which_it_has_only_a_part() {
+    let mut fleet = Fleet::new(1, None, false);
+    let shop = fleet.add(HUB, true).unwrap();
+    let device = fleet.add(shop, false).unwrap();
+    fleet.write(HUB, "ben", 1).unwrap();
+    fleet.write(shop, "ben", 1).unwrap();
+    fleet.pass_days(1, true).unwrap();
+    assert!(fleet.retain(shop, STREAM, Some(DAY_MS), Some(HUB)).unwrap());
+    fleet.write(HUB, "anna", 3).unwrap();
+    for day in 0..6 {
+        if day == 5 {
+            fleet.forget(HUB, "ben").unwrap();
+        }
+        fleet.pass_days(1, false).unwrap();
+        fleet.sync(shop).unwrap();
+    }
+    // Each step checks that nobody reports the content as destroyed while the device has it.
+    let of_ben = |fleet: &Fleet| {
+        fleet.nodes[device]
+            .site
+            .select(gundb_core::StreamId::of_name(STREAM), |one| one.key.as_deref() == Some("ben"))
+            .len()
+    };
+    (0..5).for_each(|_| fleet.pass_days(1, true).unwrap());
+    assert_eq!(of_ben(&fleet), 1);
+    fleet.attend(device).unwrap();
+    fleet.pass_days(1, true).unwrap();
+    assert_eq!(of_ben(&fleet), 0);
+}
+
+#[test]
 fn each_planted_fault_breaks_its_property() {
     // The search begins at the first seed that is known to catch each.
     for (mutation, property, first) in [
         (Mutation::SilentPeerNotAwaited, SENT_BEFORE_DROPPED, 10),
+        (Mutation::GateOpen, HELD_BEFORE_DROPPED, 1),
         (Mutation::ReportLacksChecks, CRITICAL_SHOWS, 2),
         (Mutation::RevokedSiteAdmitted, SHUT_OUT, 2),
         (Mutation::LateEventsStay, LATE_EVENTS_REVERTED, 41),

@@ -38,6 +38,7 @@ fn after_dropping(site: &Site, events: u64) -> Site {
     gundb_replication::Store::signing_key(site).unwrap();
     let mut copy = site.clone();
     copy.retain(SHORT, None).unwrap();
+    gundb_site::dropping::approve(&mut copy, STREAM).unwrap();
     assert_eq!(copy.drop_old(events).len() as u64, events);
     copy
 }

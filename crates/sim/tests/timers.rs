@@ -110,3 +110,105 @@ fn forgotten_content_is_hidden_at_once_and_destroyed_after_the_waiting_time() {
     pass_a_week(&mut fleet, true);
     assert_eq!(originals(&fleet), [0, 0]);
 }
+
+const A_MONTH: Option<u64> = Some(30 * DAY_MS);
+const FIFTEEN_YEARS_MS: i64 = 15 * 365 * DAY_MS as i64;
+
+#[test]
+fn wrong_year_at_all_sites_deletes_nothing() {
+    let mut fleet = hub_and_gateway();
+    assert!(fleet.retain(HUB, STREAM, A_MONTH, None).unwrap());
+    assert!(fleet.retain(GATEWAY, STREAM, A_MONTH, Some(HUB)).unwrap());
+    write(&mut fleet, HUB, "a", 5);
+    (0..2).for_each(|_| pass_a_week(&mut fleet, true));
+    [HUB, GATEWAY].into_iter().for_each(|at| fleet.set_clock(at, FIFTEEN_YEARS_MS));
+    for _ in 0..4 {
+        fleet.pass(DAY_MS / 24);
+        fleet.pass_days(0, true).unwrap();
+    }
+    assert_eq!([held(&fleet, HUB, "a"), held(&fleet, GATEWAY, "a")], [5, 5]);
+    retention_says(&fleet, HUB, "WARNING This site still keeps 4 events");
+    retention_says(&fleet, GATEWAY, "The system clock has jumped ahead");
+}
+
+#[test]
+fn site_that_was_off_for_months_needs_an_approval_unless_it_has_a_keeper() {
+    let mut fleet = hub_and_gateway();
+    assert!(fleet.retain(HUB, STREAM, A_MONTH, None).unwrap());
+    assert!(fleet.retain(GATEWAY, STREAM, A_MONTH, Some(HUB)).unwrap());
+    write(&mut fleet, HUB, "a", 5);
+    (0..9).for_each(|_| fleet.pass_days(7, true).unwrap());
+    assert_eq!([held(&fleet, HUB, "a"), held(&fleet, GATEWAY, "a")], [5, 1]);
+    retention_says(&fleet, GATEWAY, "OK");
+    assert_eq!(fleet.approve_deletion(HUB, STREAM).unwrap(), Some(4));
+    fleet.work(HUB).unwrap();
+    assert_eq!(held(&fleet, HUB, "a"), 1);
+    retention_says(&fleet, HUB, "OK");
+}
+
+#[test]
+fn events_that_are_old_when_they_arrive_stay_for_a_week_with_a_warning() {
+    let mut fleet = Fleet::new(1, None, false);
+    assert!(fleet.retain(HUB, STREAM, A_MONTH, None).unwrap());
+    let till = fleet.add(HUB, false).unwrap();
+    fleet.set_clock(till, -FIFTEEN_YEARS_MS);
+    write(&mut fleet, till, "a", 5);
+    fleet.set_clock(till, 0);
+    for _ in 0..7 {
+        fleet.pass_days(1, true).unwrap();
+        retention_says(&fleet, HUB, "WARNING 4 events of stream patients from before");
+        assert_eq!(held(&fleet, HUB, "a"), 5);
+    }
+    pass_a_week(&mut fleet, true);
+    assert_eq!(held(&fleet, HUB, "a"), 1);
+    retention_says(&fleet, HUB, "OK");
+}
+
+#[test]
+fn shorter_keep_and_a_copy_each_wait_a_day() {
+    let mut fleet = Fleet::new(1, None, false);
+    assert!(fleet.retain(HUB, STREAM, A_MONTH, None).unwrap());
+    write(&mut fleet, HUB, "a", 5);
+    (0..2).for_each(|_| pass_a_week(&mut fleet, false));
+    assert!(fleet.retain(HUB, STREAM, Some(90_000), None).unwrap());
+    let hours_later = |fleet: &mut Fleet, hours| {
+        fleet.pass(hours * DAY_MS / 24);
+        fleet.work(HUB).unwrap();
+        held(fleet, HUB, "a")
+    };
+    assert_eq!(hours_later(&mut fleet, 23), 5);
+    retention_says(&fleet, HUB, "keeps less than before");
+    fleet.nodes[HUB].site.retention.place += 1;
+    assert_eq!([2, 23].map(|hours| hours_later(&mut fleet, hours)), [5, 5]);
+    retention_says(&fleet, HUB, "was restored");
+    assert_eq!(hours_later(&mut fleet, 2), 1);
+}
+
+#[test]
+fn call_after_a_restore_beats_the_slip_that_a_peer_brings_back() {
+    let mut fleet = hub_and_gateway();
+    write(&mut fleet, HUB, "a", 5);
+    pass_a_week(&mut fleet, true);
+    fleet.back_up(HUB);
+    assert!(fleet.retain(HUB, STREAM, Some(90_000), None).unwrap());
+    fleet.sync(GATEWAY).unwrap();
+    fleet.pass(60_000);
+    fleet.restore(HUB);
+    assert!(fleet.retain(HUB, STREAM, None, None).unwrap());
+    pass_a_week(&mut fleet, true);
+    assert_eq!(held(&fleet, HUB, "a"), 5);
+    retention_says(&fleet, HUB, "OK This site drops no events.");
+}
+
+#[test]
+fn order_that_arrives_under_a_clock_that_is_ahead_is_carried_out_in_time() {
+    let mut fleet = hub_and_gateway();
+    write(&mut fleet, HUB, "anna", 1);
+    fleet.forget(HUB, "anna").unwrap();
+    fleet.set_clock(GATEWAY, FIFTEEN_YEARS_MS);
+    fleet.sync(GATEWAY).unwrap();
+    assert_eq!(fleet.nodes[GATEWAY].site.forgetting.originals.len(), 1);
+    fleet.set_clock(GATEWAY, 0);
+    pass_a_week(&mut fleet, true);
+    assert!(fleet.nodes[GATEWAY].site.forgetting.originals.is_empty());
+}

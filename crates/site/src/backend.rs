@@ -17,6 +17,8 @@ use gundb_replication::signatures::{SignedLog, Writes};
 use gundb_trust::{Change, Denial};
 use uuid::Uuid;
 
+use crate::versions::Counts;
+
 /// The events of a stream that a view shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ViewWindow {
@@ -62,6 +64,8 @@ pub trait Backend {
     fn current_run(&self) -> Result<Option<Run>, Self::Error>;
     /// Returns true while this is a restored or copied store that may not speak for the site.
     fn is_unconfirmed_copy(&self) -> Result<bool, Self::Error>;
+    /// Returns a text that a restart leaves as it is, and that a restore or a copy changes as far as the host can tell.
+    fn place(&self) -> Result<String, Self::Error>;
     /// Returns true if the site has had a secret key, and lacks it now.
     fn has_lost_key(&self) -> Result<bool, Self::Error>;
     /// Returns false while an acknowledgement could not become durable, as when a synchronous standby is missing.
@@ -92,7 +96,8 @@ pub trait Backend {
     fn rebuild_outdated_views(&mut self, stream: &str) -> Result<(), Self::Error>;
     /// Rebuilds all views of a stream.
     fn rebuild_views(&mut self, stream: &str) -> Result<(), Self::Error>;
-    /// Returns the cut that the rows of a tracked table follow. A site without such rows returns that of its window.
+    /// Returns the cut after which the rows of a tracked table and their open clashes need all events. A site without
+    /// such rows returns that of its window.
     fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>, Self::Error>;
     /// Returns the streams for whose rows a cut is stored.
     fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>, Self::Error>;
@@ -105,6 +110,12 @@ pub trait Backend {
     fn lock_for_deleting(&mut self, stream: &str) -> Result<(), Self::Error>;
     /// Keeps away whoever applies events of these sites, until the transaction ends.
     fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<(), Self::Error>;
+    /// Stores the note that [`RetainedLog::gate_note`] returns.
+    fn set_gate_note(&mut self, name: &str, note: &str) -> Result<(), Self::Error>;
+    /// Returns those of these entries of a stream that have a count. Call it within [`Backend::in_snapshot`].
+    fn dropped_counts(&self, stream: StreamId, entries: &[i64]) -> Result<Counts, Self::Error>;
+    /// Stores counts, and deletes those that are 0.
+    fn set_dropped_counts(&mut self, stream: StreamId, counts: &Counts) -> Result<(), Self::Error>;
     /// Returns the ids of the events of a removal.
     fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>, Self::Error>;
     /// Deletes the holes that a removal replaces, makes the writes, and deletes its events with all that is theirs.

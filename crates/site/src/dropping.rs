@@ -1,22 +1,24 @@
 //! Moves the window of a stream's views, and deletes the events before it.
 //!
 //! Invariants: an event is deleted only while no view or table reads it, no view is being built, and nobody applies
-//! events of its site. Its hole is noted in the same transaction. No event of the present run is deleted.
+//! events of its site. Its hole is noted in the same transaction. No event of the present run is deleted, and none that
+//! has not passed the stream's [`Gate`].
 
 use gundb_core::Hlc;
-use gundb_core::retention::{Plan, Removal, RetainedLog, Settings, changes_views};
+use gundb_core::forget::Log;
+use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Settings, changes_views};
 use gundb_replication::signatures::before_dropping;
 
 use crate::retention::may_drop;
-use crate::{Backend, ViewWindow};
+use crate::{Backend, ViewWindow, versions};
 
 /// The result of [`delete_some`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deleted {
     /// No event may go now.
     Nothing,
-    /// Events were deleted, and more may follow.
-    Some,
+    /// This number of events was deleted, from before this stamp. More may follow.
+    Some(u64, Hlc),
     /// The next events go after [`Backend::end_run`].
     NotOfThisRun,
 }
@@ -35,7 +37,9 @@ pub fn move_window<B: Backend>(site: &mut B, stream: &str) -> Result<bool, B::Er
 /// Deletes about `events_max` events before the window.
 pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> Result<Deleted, B::Error> {
     site.lock_for_deleting(stream)?;
-    let (mut removals, views_since) = site.in_snapshot(|| removals(site, stream, events_max))?;
+    let (plan, stored) = update_gate(site, stream, |_| ())?;
+    let is_table = plan.cut.is_some();
+    let (mut removals, views_since) = site.in_snapshot(|| removals(site, stream, plan, stored, events_max))?;
     if removals.is_empty() || !may_drop(site)? {
         return Ok(Deleted::Nothing);
     }
@@ -47,20 +51,67 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     site.lock_authors(&removals.iter().map(|removal| removal.first.dot.site).collect())?;
     let mut are_views_changed = false;
     for removal in &removals {
-        let writes = site.in_snapshot(|| {
+        let (writes, counts) = site.in_snapshot(|| {
+            let ids = if is_table && views_since.is_none() { Vec::new() } else { site.ids_of(removal)? };
             if let Some(since) = views_since.filter(|_| !are_views_changed) {
-                let ids = site.ids_of(removal)?;
                 are_views_changed = changes_views(&*site.log()?, removal.first.dot.stream, &ids, since)?;
             }
-            before_dropping(&*site.keys()?, removal)
+            let counts = (!is_table).then(|| versions::after(site, removal, &ids)).transpose()?;
+            Ok((before_dropping(&*site.keys()?, removal)?, counts))
         })?;
+        counts.iter().try_for_each(|counts| site.set_dropped_counts(removal.first.dot.stream, counts))?;
         site.delete(removal, writes)?;
     }
     removals.iter().try_for_each(|removal| site.release_epochs(removal))?;
     if are_views_changed {
         site.rebuild_views(stream)?;
     }
-    Ok(Deleted::Some)
+    let events = removals.iter().map(|removal| removal.events).sum();
+    Ok(Deleted::Some(events, removals.iter().map(|removal| removal.anchor.hlc).max().unwrap_or(Hlc::MIN)))
+}
+
+/// Lets the old events of a stream go without the delays of its gate. Returns their number; None if the stream has no
+/// retention. The caller has the lock that deleting takes.
+pub fn approve<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
+    let (plan, _) = update_gate(site, stream, Gate::approve)?;
+    if plan.gate.is_none() {
+        return Ok(None);
+    }
+    // The event records the call, and wakes the upkeep.
+    let events = site.in_snapshot(|| plan.old_events(&*site.log()?, site.now_ms()))?;
+    site.define(Gate::approval(stream, events)).map(|()| Some(events))
+}
+
+/// Stores the gate of a stream whose setting has just changed. A new retention begins with a new gate.
+pub(crate) fn follow_setting<B: Backend>(site: &mut B, stream: &str, is_new: bool) -> Result<(), B::Error> {
+    if is_new {
+        store_gate(site, stream, &Gate::new(site.now_ms()))?;
+    }
+    update_gate(site, stream, |_| ()).map(drop)
+}
+
+/// Brings the stored gate up to date, after a change. Returns the plan with that gate, and the stored window.
+fn update_gate<B: Backend>(
+    site: &mut B,
+    stream: &str,
+    change: impl FnOnce(&mut Gate),
+) -> Result<(Plan, ViewWindow), B::Error> {
+    let (plan, stored) = site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let (mut plan, stored) = plan_and_window(site, log, stream)?;
+        if let Some(gate) = &mut plan.gate {
+            gate.locate(log, site.place()?)?;
+            change(gate);
+        }
+        Ok((plan, stored))
+    })?;
+    plan.gate.iter().filter(|gate| gate.is_changed).try_for_each(|gate| store_gate(site, stream, gate))?;
+    Ok((plan, stored))
+}
+
+fn store_gate<B: Backend>(site: &mut B, stream: &str, gate: &Gate) -> Result<(), B::Error> {
+    let own = site.in_snapshot(|| Ok(site.log()?.site()))?;
+    site.set_gate_note(&Gate::note_name(own, stream), &gate.note())
 }
 
 /// Returns the plan of a stream, and its stored window.
@@ -70,9 +121,14 @@ fn plan_and_window<B: Backend>(site: &B, log: &B::Log, stream: &str) -> Result<(
 }
 
 /// Returns the next removals of events that nobody reads. If the stream has views, also the stamp from which they read.
-fn removals<B: Backend>(site: &B, stream: &str, events_max: u64) -> Result<(Vec<Removal>, Option<Hlc>), B::Error> {
+fn removals<B: Backend>(
+    site: &B,
+    stream: &str,
+    mut plan: Plan,
+    stored: ViewWindow,
+    events_max: u64,
+) -> Result<(Vec<Removal>, Option<Hlc>), B::Error> {
     let log = &*site.log()?;
-    let (mut plan, stored) = plan_and_window(site, log, stream)?;
     let views = site.view_windows(stream)?;
     for shown in views.iter().chain([&stored]) {
         plan.since = plan.since.min(shown.since);

@@ -11,6 +11,7 @@
 //! | [`append`], [`revert`] | the checks of a new event; the plan of a revert |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
+//! | [`versions`] | the versions of keys whose events were dropped |
 //! | [`cutting`] | making and following the cuts of a tracked table, at a site that has its rows |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
 //! | [`revocations`] | telling of revocations, and reverting late events |
@@ -33,6 +34,7 @@ pub mod revocations;
 mod step;
 mod timer;
 mod upkeep;
+pub mod versions;
 
 pub use backend::{Backend, ViewWindow};
 pub use step::{Duty, Outcome, Step};

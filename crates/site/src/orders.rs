@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use gundb_core::StreamId;
-use gundb_core::forget::{self, Log, Recall, Unanswered, UpkeepInput};
+use gundb_core::forget::{self, Log, Recall, Record, Unanswered, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use uuid::Uuid;
 
-use crate::Backend;
+use crate::{Backend, versions};
 
 /// Pause while something lasts whose end wakes nobody.
 pub(crate) const NOT_YET_MS: u64 = 3_000;
@@ -58,12 +58,16 @@ pub fn end_leftover_transfers<B: Backend>(site: &mut B) -> Result<(), B::Error> 
 /// Does what is due for the orders of a stream. Returns the milliseconds until more is; 0 if work is left.
 pub fn carry_out<B: Backend>(site: &mut B, stream: &str, input: &UpkeepInput) -> Result<Option<u64>, B::Error> {
     let stream = StreamId::of_name(stream);
-    site.change_stream(stream, |log, now_ms| {
+    let (pause_ms, keys) = site.change_stream(stream, |log, now_ms| {
+        // A later look would take the count of the key's new life.
+        let is_new = |order: &Record| order.dot.stream == stream && !order.is_settled;
+        let keys = Vec::from_iter(log.records()?.into_iter().filter(is_new).filter_map(|order| order.key));
         let input = UpkeepInput { now_ms, pending: B::pending_orders(log, stream)?, ..input.clone() };
         let next_ms = forget::run_due(log, stream, &input)?;
         B::drop_order_notes(log, stream)?;
-        Ok(next_ms.map(|next_ms| next_ms.saturating_sub(now_ms)))
-    })
+        Ok((next_ms.map(|next_ms| next_ms.saturating_sub(now_ms)), keys))
+    })?;
+    versions::forget(site, stream, &keys).map(|()| pause_ms)
 }
 
 /// Gives an order for recalled events.

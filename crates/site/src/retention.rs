@@ -9,13 +9,13 @@ use gundb_core::forget::{Log, NewEvent, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use gundb_core::retention::{self, ClosedHistory, Keeper, RetainedLog, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::Filter;
-use gundb_core::{Dot, Hlc, SiteId, StreamId};
+use gundb_core::{Dot, Hlc, SiteId, StreamId, quantity};
 use gundb_replication::{ConfiguredLink, left_streams};
 use gundb_trust::signatures::new_hellos;
-use gundb_trust::{Keyring, site_of_peer};
+use gundb_trust::{Keyring, arrears, site_of_peer};
 use uuid::Uuid;
 
-use crate::Backend;
+use crate::{Backend, dropping};
 
 /// Pause before another try at an acknowledgement that could not become durable.
 const NOT_DURABLE_MS: u64 = 2_000;
@@ -52,14 +52,14 @@ pub fn find_keeper<B: Backend>(site: &B, stream: &str, name: &str, is_new_peer: 
     })
 }
 
-/// Fails if [`set`] would. Returns the setting to state, unless the site has it already.
-pub fn check<B: Backend>(site: &B, wanted: NewSetting<'_>) -> Result<Option<Setting>, B::Error> {
+/// Fails if [`set`] would. Returns the present setting, and the one to state.
+pub fn check<B: Backend>(site: &B, wanted: NewSetting<'_>) -> Result<(Setting, Setting), B::Error> {
     let NewSetting { stream, keep_ms, keeper, shrinks_views } = wanted;
     site.in_snapshot(|| {
         let log = &*site.log()?;
         let settings = Settings::read(log)?;
         let old = settings.of(stream);
-        let new = Setting { keep_ms, keeper, ..old.clone() };
+        let new = Setting { keep_ms, keeper, shrinks_views: shrinks_views || old.shrinks_views, ..old.clone() };
         let name_of = |other: SiteId| Ok(site.keys()?.name_of(other)?.unwrap_or_else(|| other.to_string()));
         settings.check(log, &B::members(log)?, &new, name_of)?;
         if new.keeps_less_than(&old) && !shrinks_views {
@@ -68,18 +68,33 @@ pub fn check<B: Backend>(site: &B, wanted: NewSetting<'_>) -> Result<Option<Sett
                 return Err(RetentionError::Views(views).into());
             }
         }
-        Ok((new != old).then_some(new))
+        Ok((old, new))
     })
 }
 
-/// Sets or ends the retention of a stream.
+/// Sets or ends the retention of a stream. A call that changes nothing is recorded too: after a restore, peers may
+/// still bring an older setting.
 pub fn set<B: Backend>(site: &mut B, wanted: NewSetting<'_>) -> Result<(), B::Error> {
-    check(site, wanted)?.map_or(Ok(()), |setting| state(site, &setting))
+    let (old, new) = check(site, wanted)?;
+    if new == old {
+        return site.define(new.event(Uuid::nil()));
+    }
+    state(site, &new)?;
+    dropping::follow_setting(site, &new.stream, old.keep_ms.is_none())
 }
 
 /// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which events
 /// may be missing; None if no peer has reported any.
 pub fn accept_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>, B::Error> {
+    give_up_gap(site, stream, false)
+}
+
+/// Like [`accept_gap`], for a site that has just joined. Its views then begin at that stamp.
+pub fn start_after_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>, B::Error> {
+    give_up_gap(site, stream, true)
+}
+
+fn give_up_gap<B: Backend>(site: &mut B, stream: &str, has_joined: bool) -> Result<Option<Hlc>, B::Error> {
     let (old, gap) = site.in_snapshot(|| {
         let log = &*site.log()?;
         let settings = Settings::read(log)?;
@@ -87,7 +102,26 @@ pub fn accept_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>,
     })?;
     let Some(before) = gap else { return Ok(None) };
     let gaps_before = Some(before.min(Hlc::new(site.now_ms(), 0).unwrap_or(before)));
-    state(site, &Setting { gaps_before, ..old }).map(|()| gaps_before)
+    let joined_at = if has_joined { gaps_before } else { old.joined_at };
+    state(site, &Setting { gaps_before, joined_at, ..old }).map(|()| gaps_before)
+}
+
+/// Returns a warning for each kind of events that only the site with this name or UUID holds, before it is retired.
+pub fn only_held_by<B: Backend>(site: &B, name: &str) -> Result<Vec<String>, B::Error> {
+    site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let keys = &*site.keys()?;
+        let Some(other) = name.parse().ok().or(keys.sites_named(name)?.pop()) else { return Ok(Vec::new()) };
+        let streams = Settings::read(log)?.held_only_by(log, &B::members(log)?, other, site.now_ms())?.join(", ");
+        let old = (!streams.is_empty()).then(|| format!("the old events of: {streams}"));
+        let unsent = Some(arrears::only_at(keys, other)?).filter(|events| *events > 0);
+        let unsent = unsent.map(|events| format!("{} that it has shown and not sent", quantity(events, "event")));
+        Ok(old
+            .into_iter()
+            .chain(unsent)
+            .map(|what| format!("site \"{name}\" is the only known holder of {what}"))
+            .collect())
+    })
 }
 
 /// Appends a setting, and lets sessions begin anew with it.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use gundb_core::forget::{Unanswered, UpkeepInput};
-use gundb_trust::Change;
+use gundb_trust::{Change, arrears};
 
 use crate::Backend;
 use crate::dropping::{self, Deleted};
@@ -48,6 +48,8 @@ pub enum Step {
     FindOrders,
     /// [`orders::end_leftover_transfers`]
     EndLeftoverTransfers,
+    /// [`arrears::review`]
+    ReviewArrears,
     /// [`Backend::search_for_orders`]
     SearchForOrders { stream: String },
     /// [`Backend::hide_pending`]
@@ -92,6 +94,10 @@ impl Step {
             Step::RevertLateEvents { changes } => site.change_keys(changes.clone()).map(goes_on),
             Step::FindOrders => orders::find_work(site).map(Outcome::Orders),
             Step::EndLeftoverTransfers => orders::end_leftover_transfers(site).map(done),
+            Step::ReviewArrears => {
+                let changes = site.in_snapshot(|| arrears::review(&*site.keys()?))?;
+                site.change_keys(changes).map(done)
+            }
             Step::SearchForOrders { stream } => site.search_for_orders(stream).map(goes_on),
             Step::HidePending { stream } => site.hide_pending(stream).map(done),
             Step::CarryOutOrders { stream, input } => orders::carry_out(site, stream, input).map(Outcome::Pause),
@@ -119,6 +125,7 @@ impl Step {
             Step::ReviewLateEvents | Step::RevertLateEvents { .. } => Duty::LateEvents,
             Step::FindOrders
             | Step::EndLeftoverTransfers
+            | Step::ReviewArrears
             | Step::SearchForOrders { .. }
             | Step::HidePending { .. }
             | Step::CarryOutOrders { .. }
@@ -138,6 +145,7 @@ impl fmt::Display for Step {
             Step::RevertLateEvents { .. } => f.write_str("revert the events of a revoked site"),
             Step::FindOrders => f.write_str("look for orders to forget"),
             Step::EndLeftoverTransfers => f.write_str("end leftover transfers"),
+            Step::ReviewArrears => f.write_str("count the events that peers have shown"),
             Step::SearchForOrders { stream } => write!(f, "search stream \"{stream}\""),
             Step::HidePending { stream } | Step::CarryOutOrders { stream, .. } => {
                 write!(f, "carry out orders to forget in stream \"{stream}\"")

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use gundb_core::quantity;
 use gundb_core::sync::filter::SYSTEM_STREAM;
 
 use crate::dropping::Deleted;
@@ -33,6 +34,8 @@ pub trait Host {
     fn uptime(&self) -> Duration;
     /// Runs a step in a transaction of its own. Returns None if it has failed, or cannot run yet.
     fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Self::Error>;
+    /// Writes a line to the site's log.
+    fn log(&mut self, line: &str) -> Result<(), Self::Error>;
     /// Takes some steps of the cuts of these tables, if it has their rows: see [`Cutter`](crate::cutting::Cutter).
     /// Returns the pause until the next.
     fn cut(&mut self, histories: &[String]) -> Result<Duration, Self::Error>;
@@ -213,6 +216,8 @@ impl Upkeep {
             None => return Ok(self.after_failure(Duration::from_millis(NOT_YET_MS))),
         };
         let mut pause = self.pause(host.run(&Step::EndLeftoverTransfers)?, Timer::PAUSE_MIN);
+        // After a failure, the next round or hello counts them.
+        host.run(&Step::ReviewArrears)?;
         for stream in unsearched.into_iter().take(SEARCHES_AT_ONCE) {
             pause = pause.min(self.pause(host.run(&Step::SearchForOrders { stream })?, Timer::PAUSE_MIN));
         }
@@ -273,7 +278,9 @@ impl Upkeep {
         let step = Step::Delete { stream: stream.clone(), events_max: self.pace.events_at_once };
         match host.run(&step)? {
             Some(Outcome::Deleted(Deleted::Nothing)) => {}
-            Some(Outcome::Deleted(Deleted::Some)) => {
+            Some(Outcome::Deleted(Deleted::Some(events, before))) => {
+                let events = quantity(events, "old event");
+                host.log(&format!("deleted {events} of stream \"{stream}\", up to {}", before.time_text()))?;
                 self.deleting.push_back(stream);
                 // The site's pledges to others may have changed with its holes.
                 let soon = host.uptime() + Timer::PAUSE_MIN;

@@ -42,6 +42,10 @@ impl Host for Scripted {
         self.now
     }
 
+    fn log(&mut self, _: &str) -> Result<(), Infallible> {
+        Ok(())
+    }
+
     fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Infallible> {
         let text = if matches!(step, Step::EndRun { .. }) { "end the run".to_owned() } else { step.to_string() };
         self.now += self.step_takes;
@@ -131,7 +135,8 @@ fn site_acknowledges_only_when_no_work_on_orders_is_left() {
 
 #[test]
 fn streams_take_turns_at_deleting_and_the_run_ends_when_it_must() {
-    let deletions = [Deleted::Some, Deleted::NotOfThisRun, Deleted::Some].into();
+    let some = Deleted::Some(1, gundb_core::Hlc::MIN);
+    let deletions = [some, Deleted::NotOfThisRun, some].into();
     let mut host = Scripted { deletions, ..Scripted::default() };
     let mut upkeep = Upkeep::new(PACE);
     let Ok(()) = upkeep.finish(&[Duty::Retention], &mut host);

@@ -8,6 +8,7 @@
 use gundb_core::limits::is_name;
 use gundb_core::{Clock, SiteId};
 
+use crate::arrears::{self, Shown};
 use crate::credentials::Request;
 use crate::invitation::{enrol, withdrawn};
 use crate::keyring::{json, peer_note};
@@ -43,6 +44,8 @@ pub struct PeerIdentity {
     pub holds: Clock,
     /// The part of them that it would send, with their signatures.
     pub offers: Clock,
+    /// The events in its hello that this site lacks; None if the message has no clock.
+    pub shown: Option<Shown>,
     /// The word of its hello about signatures.
     pub announcement: Option<Announcement>,
 }
@@ -84,6 +87,8 @@ pub struct Admitted {
     pub terms: Option<Terms>,
     /// Its treatment while this site lacks events of its own.
     pub recovery: Recovery,
+    /// The events of other sites that it may bring, with [`Recovery::Collecting`].
+    pub collected: Clock,
     /// A number that changes when a new hello is to ask it for missing signatures.
     pub signature_requests: u64,
 }
@@ -102,7 +107,7 @@ pub enum Recipient {
 }
 
 impl AuthMethod {
-    fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         match self {
             AuthMethod::Grant(name) => format!("{GRANT}{name}"),
             AuthMethod::Dialled(peer) | AuthMethod::Courier(peer) => peer_note(peer),
@@ -111,7 +116,7 @@ impl AuthMethod {
         }
     }
 
-    fn is_session(&self) -> bool {
+    pub(crate) fn is_session(&self) -> bool {
         matches!(self, AuthMethod::Grant(_) | AuthMethod::Key | AuthMethod::Dialled(_))
     }
 
@@ -182,8 +187,15 @@ pub fn admit<K: Keyring>(keyring: &K, visitor: &PeerIdentity) -> Decided<Result<
     }
     let Case { mut known, mut changes, way, present, .. } = case;
     changes.extend(lost.changes());
+    if visitor.way != AuthMethod::Import && !admitted.only_receives {
+        let (collected, note) = arrears::with_hello(keyring, &register, visitor, accepts_any)?;
+        changes.extend(note);
+        if admitted.recovery == Recovery::None && !collected.is_empty() {
+            admitted = Admitted { recovery: Recovery::Collecting, collected, ..admitted };
+        }
+    }
     known.name = visitor.name.clone().filter(|name| is_name(name)).or(known.name);
-    known.signing.update(visitor);
+    known.signing.update(visitor, register.own);
     let was_keyless = before.key.is_none();
     known.ways.insert(way.clone());
     known.terms = admitted.terms.clone().or(known.terms);

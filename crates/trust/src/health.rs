@@ -27,8 +27,21 @@ pub(crate) fn names(names: &[String]) -> String {
     names.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ") + &more.unwrap_or_default()
 }
 
+/// Returns the peers that expect a key of this site which it has never had.
+fn refusing_sites(register: &Register) -> impl Iterator<Item = SiteId> {
+    let own = register.known.get(&register.own).into_iter().flat_map(|own| own.key.iter().chain(&own.former));
+    let own = BTreeSet::from_iter(own.map(|key| key.fingerprint()));
+    let peers = register.known.values();
+    peers.filter(move |peer| peer.signing.expects.is_some_and(|key| !own.contains(&key))).map(|peer| peer.site)
+}
+
 /// Returns a problem if other sites hold events that this one has lost.
-fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Result<Option<Problem>, K::Error> {
+fn lost_events<K: Keyring>(
+    keyring: &K,
+    register: &Register,
+    refusing: &BTreeSet<SiteId>,
+    tool: Tool,
+) -> Result<Option<Problem>, K::Error> {
     let lost = Lost::read(keyring)?;
     let mut holders: Vec<_> = lost.holders().collect();
     if holders.is_empty() {
@@ -43,7 +56,8 @@ fn lost_events<K: Keyring>(keyring: &K, register: &Register, tool: Tool) -> Resu
         quantity(lost.total(), "event"),
         names(&holders)
     );
-    let sources = lost.sources().map(|site| register.name_of(keyring, site)).collect::<Result<Vec<_>, _>>()?;
+    let sources = lost.sources().filter(|site| !refusing.contains(site));
+    let sources = sources.map(|site| register.name_of(keyring, site)).collect::<Result<Vec<_>, _>>()?;
     if !sources.is_empty() && signatures::Author::read(keyring, register.own)?.refused_event(keyring)?.is_none() {
         message += &format!(" The next exchange takes them back from {}.", names(&sources));
     }
@@ -77,9 +91,20 @@ pub fn finding<K: Keyring>(
             Problem::critical(Code::KeyMissing, "This site was restored without its key, so it sends nothing.");
         found.push(problem.command(lead, tool.call("join", "join", "CODE")));
     }
-    found.extend(lost_events(keyring, &register, tool)?);
     let (mut keyless, mut without_tls) = (Vec::new(), Vec::new());
     let is_present = |site: SiteId| site != register.own && !register.is_revoked(site) && !retired.contains(&site);
+    let refusing = BTreeSet::from_iter(refusing_sites(&register).filter(|site| is_present(*site)));
+    if !refusing.is_empty() {
+        let sites = refusing.iter().map(|site| name(*site)).collect::<Result<Vec<_>, _>>()?;
+        let message = format!(
+            "These sites refuse this site's key, since they know a newer one: {}. It was probably restored from before \
+             a change of its key.",
+            names(&sites)
+        );
+        let problem = Problem::critical(Code::KeyRefused, message).figure("sites", sites.len() as u64);
+        found.push(problem.command("With the newest recovery code, run", tool.call("join", "join", "CODE")));
+    }
+    found.extend(lost_events(keyring, &register, &refusing, tool)?);
     for known in register.known.values().filter(|known| is_present(known.site)) {
         let key = register.key_of(known.site);
         if let Some((key, refused)) = key.zip(known.refused).filter(|(key, refused)| key != refused) {

@@ -198,14 +198,18 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K>
             let why = format!("the recovery code is for site {other}, but this is site {site}");
             return Err(Denial::invalid(why).hint("Restore that site first.").into());
         }
-        Code::Recovery(_, secret) if present.is_some_and(|own| own.secret().as_ref() == Ok(secret)) => {
+        Code::Recovery(_, secret) if present.as_ref().is_some_and(|own| own.secret().as_ref() == Ok(secret)) => {
             return Ok((None, Vec::new()));
         }
         Code::Recovery(_, secret) if Known::read(keyring, site)?.former.contains(&secret.key()) => {
             let why = "the recovery code has a key that this site has replaced since";
             return Err(Denial::conflict(why).hint("Use a later one, or a new code from a peer.").into());
         }
-        Code::Recovery(_, secret) => return Ok((None, store(Secrets::new(site, secret))?)),
+        Code::Recovery(_, secret) => {
+            // A peer that was away knows only the key of the backup.
+            let succeeded = present.map(|mut secrets| secrets.succeed(secret).map(|()| secrets)).transpose()?;
+            return Ok((None, store(succeeded.unwrap_or_else(|| Secrets::new(site, secret)))?));
+        }
     };
     let name = keyring.name_of(site)?;
     let is_own = |key: &Key| key.fingerprint() == invite.inviter;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::forget::NewEvent;
+use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -51,6 +52,14 @@ pub trait Keyring {
     fn dropped_streams(&self) -> Result<BTreeSet<StreamId>, Self::Error> {
         Ok(BTreeSet::new())
     }
+    /// Returns the streams that this site takes from the peer with this name, or else by the grant with it.
+    fn pull_of(&self, _name: &str, _is_peer: bool) -> Result<Option<Filter>, Self::Error> {
+        Ok(None)
+    }
+    /// Returns the sites that were retired.
+    fn retired(&self) -> Result<BTreeSet<SiteId>, Self::Error> {
+        Ok(BTreeSet::new())
+    }
     /// Returns true if a release before 0.4.0 has made this database or store, so that it may have unsigned history.
     fn is_updated(&self) -> Result<bool, Self::Error> {
         Ok(false)
@@ -79,6 +88,8 @@ pub enum Change {
     Secrets(String),
     /// Store a JSON document under a name, or remove it. It has no secret, and belongs into dumps.
     Note(String, Option<String>),
+    /// Like [`Change::Note`], for a fact that the next hello shows again. It needs no lock, and may be lost in a crash.
+    Observation(String, String),
     /// Store an invitation in place of those for the same name. It has no secret, but does not belong into dumps.
     Invite(Invitation),
     /// Append an event of this type with this data to the system stream, under [`DEFINITIONS_KEY`].

@@ -23,6 +23,7 @@
 //! | `invitation` | invite and join |
 //! | [`revocation`] | revoke, and who has heard of it |
 //! | [`late`] | events that a revocation does not name, and their reverts |
+//! | [`arrears`] | events that a peer has shown, and that have not arrived |
 //! | [`lost`] | events of this site that only others hold after a restore |
 //! | [`signatures`] | signed events |
 //! | `roll` | the facts about other sites that forgetting needs |
@@ -34,6 +35,7 @@
 
 mod admission;
 pub mod age;
+pub mod arrears;
 mod channel;
 mod code;
 mod credentials;

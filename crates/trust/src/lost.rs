@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::keyring::{json, parse, read_note};
 use crate::register::{Register, site_of_peer};
 use crate::signatures::Author;
-use crate::{Change, Decided, Denial, Keyring};
+use crate::{Change, Decided, Denial, Keyring, arrears};
 
 /// Start of the names of the notes with events that this site does without.
 const GIVEN_UP: &str = "given-up/";
@@ -30,6 +30,15 @@ pub enum Recovery {
     Withholding,
     /// The peer is sent nothing, and brings this site's events in place of its own.
     TakingBack,
+    /// Events are exchanged as usual, and the peer also brings [those that their authors do not bring](crate::arrears).
+    Collecting,
+}
+
+impl Recovery {
+    /// Returns true if the peer is sent nothing.
+    pub fn withholds(self) -> bool {
+        matches!(self, Recovery::Withholding | Recovery::TakingBack)
+    }
 }
 
 #[derive(Deserialize)]
@@ -158,7 +167,8 @@ fn note_name(own: SiteId) -> String {
 pub fn recovery<K: Keyring>(keyring: &K, peer: &str, accepts_any: bool) -> Result<Recovery, K::Error> {
     let lost = Lost::read(keyring)?;
     if lost.holders.is_empty() {
-        return Ok(Recovery::None);
+        let collects = !accepts_any && arrears::are_collected_from(keyring, peer)?;
+        return Ok(if collects { Recovery::Collecting } else { Recovery::None });
     }
     let register = Register::read(keyring)?;
     let site = site_of_peer(keyring, peer)?.or_else(|| register.admitted_as(peer));

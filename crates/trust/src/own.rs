@@ -129,6 +129,22 @@ impl Secrets {
         self.successions.iter().filter_map(voucher)
     }
 
+    /// Takes the successions of the site's key from its declarations, if they have more. Dumps have those, and peers
+    /// return them with lost events. Returns the changes to make.
+    fn complete_successions<K: Keyring>(&mut self, keyring: &K, key: Key) -> Result<Vec<Change>, K::Error> {
+        let mut known = Known::read(keyring, self.site)?;
+        if known.former.is_empty() || known.key != Some(key) {
+            return Ok(Vec::new());
+        }
+        let declared = Author::read(keyring, self.site)?.successions(keyring, key, self.successions.len())?;
+        if declared.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.successions = declared.iter().map(|(_, voucher)| HEXLOWER.encode(&voucher.encode_to_vec())).collect();
+        known.former.extend(declared.iter().map(|(earlier, _)| earlier));
+        Ok(vec![self.change(), known.change()])
+    }
+
     pub fn change(&self) -> Change {
         Change::Secrets(json(self))
     }
@@ -169,6 +185,7 @@ pub fn own_keys<K: Keyring>(keyring: &K) -> Decided<OwnKeys, K> {
     let secret = secrets.secret()?;
     let key = secret.key();
     changes.extend(shown(keyring, key)?);
+    changes.extend(secrets.complete_successions(keyring, key)?);
     if !secrets.codes.is_empty() {
         let register = Register::read(keyring)?;
         own.codes.extend(secrets.codes.iter().filter_map(|code| match code.parse() {

@@ -353,7 +353,9 @@ impl Register {
         let mut found: BTreeSet<SiteId> = admitted.map(|admission| admission.data.site).collect();
         found.extend(site_of_peer(keyring, name)?);
         if let Ok(site) = name.parse() {
-            let is_known = self.sites().contains(&site) || keyring.clock()?.iter().any(|head| head.site == site);
+            let is_known = self.sites().contains(&site)
+                || self.revocations.iter().any(|one| one.data.site == site)
+                || keyring.clock()?.iter().any(|head| head.site == site);
             found.extend(is_known.then_some(site));
         } else if found.is_empty() {
             let met = self.known.values().filter(|known| known.name.as_deref() == Some(name));

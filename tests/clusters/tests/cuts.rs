@@ -299,7 +299,7 @@ async fn rows_that_were_carried_while_the_clock_was_ahead_survive_restamping() {
     let hub = hub(&server).await;
     sell(&hub).await;
     machine.set_clock(400 * 86_400);
-    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('stock', '1 s')")).await;
+    hub.run(&format!("{CLOSE}; SELECT gundb.set_retention('stock', '1 s'), gundb.approve_deletion('stock')")).await;
     until(&hub, HAS_DROPPED).await;
     machine.set_clock(0);
     hub.run("SELECT gundb.restamp()").await;
@@ -327,4 +327,44 @@ async fn writes_of_a_stolen_site_are_reverted_though_their_age_is_closed() {
     north.run("SELECT gundb.resume_peer('hub')").await;
     until(&hub, "SELECT count(*) = 1 FROM tracked.stock WHERE type = 'Deleted'").await;
     all_show(&[&hub, &north], "1:a:10 2:a:10 3:a:10").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clash_stays_listed_after_a_cut_and_keeps_its_events_until_it_is_closed() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    let unique = "CREATE UNIQUE INDEX ON stock (name) WHERE id > 3";
+    hub.run(unique).await;
+    let north = shop(&server, "north", unique).await;
+    north.run("BEGIN; INSERT INTO stock VALUES (4, 'tea')").await;
+    hub.run("INSERT INTO stock VALUES (5, 'tea')").await;
+    north.run("COMMIT").await;
+    let is_listed = "SELECT count(*) = 1 FROM gundb.conflict WHERE kind = 'clash'";
+    for site in [&hub, &north] {
+        until(site, is_listed).await;
+    }
+    sell(&hub).await;
+    cut(&hub).await;
+    hub.run("SELECT gundb.review_conflicts(), gundb.set_retention('stock', '1 s')").await;
+    is_held_up(&hub, "a clash of unique values is open").await;
+    assert_eq!(hub.value(is_listed).await, "t");
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.problem WHERE code = 'clash_changed_rows'").await, 1);
+    assert_eq!(hub.number("SELECT gundb.close_conflicts('stock')").await, 1);
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
+    until(&hub, "SELECT count(*) = 0 FROM tracked.stock WHERE type = 'Inserted' AND key = '1'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retired_site_that_began_a_table_apart_holds_up_no_cut() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, twin) = (hub(&server).await, site(&server, "twin").await);
+    twin.run(&format!("{TABLE}; INSERT INTO stock VALUES (9); {TRACK}; {}", dial(&server, "hub"))).await;
+    let tables = "SELECT status FROM gundb.check_health('tables')";
+    until(&hub, &format!("SELECT ({tables}) = 'CRITICAL'")).await;
+    twin.run("SELECT gundb.drop_peer('hub')").await;
+    hub.run("SELECT gundb.retire_site('twin')").await;
+    sell(&hub).await;
+    cut(&hub).await;
+    all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
+    assert_eq!(hub.value(tables).await, "OK");
 }

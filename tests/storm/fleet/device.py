@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from uuid import UUID
 
-from storm.edge import retention_alarm
+from storm.edge import retention_alarm, retention_check
 from storm.fleet.database import VIEW, Database, Doses
 from storm.holdings import Unread, parse_dot, whole_lanes
 from storm.server import TIMEOUT, run_program, wait_until
@@ -151,6 +151,11 @@ class Device:
 
     def retention_alarm(self) -> str:
         return retention_alarm(self.command)
+
+    def agree_to_partial_views(self) -> None:
+        for problem in retention_check(self.command)["problems"]:
+            if problem["code"] == "view_partial":
+                self.run(*problem["steps"][-1]["command"].split()[1:])
 
     def accept_gap(self, stream: str) -> None:
         self.run("stream", "accept-gap", stream)

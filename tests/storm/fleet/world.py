@@ -369,7 +369,10 @@ class World:
         return [device for device in self.admitted() if device.is_narrowed() and device.streams().get("patient")]
 
     def accept_gaps(self) -> None:
-        """Accepts the gaps that a restore of the hub explains. Call it after all members have exchanged events."""
+        """Accepts the partial views and the gaps that the life explains. Call it after all have exchanged events."""
+        for device in self.admitted():
+            if (device, "visits") in self.short | self.gaps:
+                device.agree_to_partial_views()
         members: list[Member] = [self.hub, self.north, *self.admitted()] if self.unkept else []
         for member in members:
             alarm = member.retention_alarm()

@@ -39,7 +39,7 @@ from gundb.errors import (
 )
 from gundb.event import Appended, Event, Forgotten, New, Ordered, Page, Reverted, Shortened, Stored, derived_id
 from gundb.personal import Personal
-from gundb.retention import accept_gap, close_history, set_retention
+from gundb.retention import accept_gap, approve_deletion, close_history, set_retention
 from gundb.schema import Schema
 from gundb.site import drop_stream, drop_view, site_clock, view_at, view_history, wait_for, wait_for_flush
 from gundb.stream import EventStream
@@ -100,6 +100,7 @@ __all__ = [
     "ViewNotUpdatedWarning",
     "ViewWriteError",
     "accept_gap",
+    "approve_deletion",
     "close_history",
     "conflicts",
     "create_all",

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 SET_RETENTION = text("SELECT gundb.set_retention(:name, CAST(:keep AS interval), CAST(:kept_by AS text), :shrink)")
 ACCEPT_GAP = text("SELECT gundb.accept_gap(:name)")
+APPROVE_DELETION = text("SELECT gundb.approve_deletion(:name)")
 CLOSE_HISTORY = text("SELECT gundb.close_history(CAST(:table AS regclass), CAST(:after AS interval))")
 STREAM_OF_TABLE = text('SELECT stream FROM gundb.tracked_table WHERE "table" = CAST(:table AS regclass)')
 
@@ -64,6 +65,19 @@ def set_retention(
 
     def work(session: Any) -> None:
         session.execute(SET_RETENTION, {"name": _name(session, stream), **parameters})
+
+    return run(session, work)
+
+
+@overload
+def approve_deletion(session: SyncSession, stream: type[Any]) -> int: ...
+@overload
+def approve_deletion(session: AnyAsyncSession, stream: type[Any]) -> Awaitable[int]: ...
+def approve_deletion(session: Any, stream: type[Any]) -> Any:
+    """Ends the wait of the old events that health announces, and confirms the system clock. Returns their number."""
+
+    def work(session: Any) -> Any:
+        return session.execute(APPROVE_DELETION, {"name": _name(session, stream)}).scalar_one()
 
     return run(session, work)
 

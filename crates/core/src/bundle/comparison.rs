@@ -8,6 +8,7 @@ use crate::bundle::frame::{Frame, Kind, seal};
 use crate::bundle::scan::{self, scan};
 use crate::bundle::{WireError, WireLimits, proto};
 use crate::compare::{Answer, HeldDigest, Inventory, Question, ViewDefinition};
+use crate::retention::Hole;
 
 /// zstd level. Clocks with many lanes are worth compressing.
 const LEVEL: i32 = 1;
@@ -44,6 +45,7 @@ pub fn encode_answer(answer: &Answer) -> Vec<u8> {
                 .map(|(name, exchanged)| proto::InventoryStream { name: name.clone(), exchanged: *exchanged })
                 .collect(),
             views: inventory.views.iter().map(|(name, view)| view_message(name, view)).collect(),
+            holes: inventory.holes.as_ref().map(|holes| holes.iter().flat_map(Hole::to_bytes).collect()),
         }),
         Answer::Digests(digests) => {
             let bytes = |held: &HeldDigest| held.map_or_else(Vec::new, |digest| digest.to_vec()).into();
@@ -75,7 +77,13 @@ pub fn decode_answer(bytes: &[u8], limits: &WireLimits) -> Result<Answer, WireEr
                 let digest = bytes_of("inventory.views.definition", &view.definition)?;
                 Ok((fields::text("inventory.views.name", view.name, limits)?, ViewDefinition { stream, digest }))
             };
+            let hole = |bytes| Hole::from_bytes(bytes).ok_or(WireError::malformed("inventory.holes", "is invalid"));
             Ok(Answer::Inventory(Inventory {
+                holes: inventory
+                    .holes
+                    .as_ref()
+                    .map(|bytes| bytes.chunks(Hole::BYTES).map(hole).collect())
+                    .transpose()?,
                 clock,
                 streams: inventory.streams.into_iter().map(stream).collect::<Result<_, WireError>>()?,
                 views: inventory.views.into_iter().map(view).collect::<Result<_, WireError>>()?,

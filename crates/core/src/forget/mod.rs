@@ -103,6 +103,10 @@ pub trait Log {
     fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Self::Error>;
     /// Returns the originals that are set aside for these dots.
     fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Self::Error>;
+    /// Returns the events that follow the holes of a stream, whether or not they have arrived.
+    fn anchors(&self, _stream: StreamId) -> Result<Vec<Dot>, Self::Error> {
+        Ok(Vec::new())
+    }
 }
 
 /// Changes of a [`Log`]. One transaction at a time makes them for a stream.

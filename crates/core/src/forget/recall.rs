@@ -49,9 +49,16 @@ pub struct Recall {
 
 impl Recall {
     /// Returns the recalls of the events that an order names.
-    pub(crate) fn of_order<L: Log>(log: &L, request: &Request, record: &Record) -> Result<Vec<Recall>, L::Error> {
+    /// They also list `dots`, whether or not this site still has those events.
+    pub(crate) fn of_order<L: Log>(
+        log: &L,
+        request: &Request,
+        record: &Record,
+        mut dots: BTreeSet<Dot>,
+    ) -> Result<Vec<Recall>, L::Error> {
         let events = log.events_of_ids(record.dot.stream, &record.ids(log)?)?;
-        let dots: Vec<Dot> = events.iter().filter(|event| !is_order(event)).map(|event| event.dot).collect();
+        dots.extend(events.iter().filter(|event| !is_order(event)).map(|event| event.dot));
+        let dots = Vec::from_iter(dots);
         let recall = |dots: &[Dot]| Recall {
             order: record.dot,
             request: record.request,

@@ -67,7 +67,7 @@ pub struct Record {
     #[serde(default)]
     pub(crate) receipt: Option<Receipt>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
-    pub(super) is_settled: bool,
+    pub is_settled: bool,
     pub(crate) is_destroyed: bool,
 }
 
@@ -91,6 +91,8 @@ pub enum Obstacle {
     Peers(Vec<String>),
     /// Stored parts of a transaction of the stream, which may have events of the key.
     Parts,
+    /// Lanes of the stream wait at a gap, and may have the first order, which alone names some events.
+    Gap,
 }
 
 /// The owner's word on destroying content at one site.
@@ -207,6 +209,7 @@ impl Request {
             _ if !self.late.is_empty() => Progress::LateEvents,
             Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
             Some(Obstacle::Peers(_)) if self.recorded() == Progress::Destroyed => Progress::Unanswered,
+            Some(Obstacle::Gap) => Progress::LateEvents,
             Some(Obstacle::Parts) => Progress::OpenTransaction,
             _ => Progress::Destroyed,
         }

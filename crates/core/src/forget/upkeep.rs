@@ -82,6 +82,15 @@ pub fn run_due<L: LogMut>(log: &mut L, stream: StreamId, situation: &UpkeepInput
 impl<L: LogMut> Upkeep<'_, L> {
     /// Returns false if the records have to be read again before anything else is done.
     fn advance(&mut self, request: &Request, of_key: &[&Request]) -> Result<bool, L::Error> {
+        // Times that were noted under a clock that was ahead would hold the order up until they come.
+        let now_ms = self.situation.now_ms;
+        let is_ahead = |record: &&Record| record.reviewed_ms.unwrap_or(0).max(record.since_ms) > now_ms + DAY_MS;
+        // A clock from before the order's own stamp is the wrong one, and must not shorten the waiting time.
+        if let Some(record) = request.records.iter().filter(|record| record.hlc.millis() <= now_ms).find(is_ahead) {
+            let reviewed_ms = record.reviewed_ms.map(|at_ms| at_ms.min(now_ms));
+            let pulled_back = Record { since_ms: record.since_ms.min(now_ms), reviewed_ms, ..record.clone() };
+            return self.log.put_record(&pulled_back).map(|()| false);
+        }
         let (first, site) = (&request.first, self.log.site());
         let mut late = late_events(self.log, request, of_key)?;
         let has_late = !late.is_empty();

@@ -62,6 +62,7 @@ codes! {
     PeerSilent = "peer_silent", "A peer is silent";
     PeerRefusal = "peer_refusal", "Events are refused between the site and a peer";
     PeerBehind = "peer_behind", "A peer lacks old events";
+    EventsUnreceived = "events_unreceived", "Events that a peer has shown do not arrive";
     PeerUnknown = "peer_unknown", "The state of a peer is unknown";
     SiteCutOff = "site_cut_off", "A site behind a hub is cut off";
     SiteCritical = "site_critical", "Another site has a critical problem";
@@ -135,10 +136,14 @@ codes! {
     RetentionGap = "retention_gap", "Events are missing that a peer has dropped";
     TableIncomplete = "table_incomplete", "A table has not fully arrived";
     CutHeldUp = "cut_held_up", "The history of a table is not being cut";
+    ViewPartial = "view_partial", "Views lack old events";
+    DeletionAnnounced = "deletion_announced", "Old events will be deleted";
+    DeletionUnapproved = "deletion_unapproved", "Old events stay until the time is confirmed";
     DroppingHeldUp = "dropping_held_up", "Old events are not being dropped";
 
     // Keys and signatures.
     KeyMissing = "key_missing", "The site was restored without its key";
+    KeyRefused = "key_refused", "Other sites refuse the site's key";
     EventsLost = "events_lost", "The site has lost events of its own";
     SiteRevoked = "site_revoked", "The site was revoked";
     KeyChanged = "key_changed", "A site has shown another key";
@@ -171,7 +176,8 @@ impl Code {
         };
         let is_of_link =
             matches!(self, PeerPaused | PeerUnreachable | PeerSilent | PeerRefusal | PeerBehind | PeerUnknown);
-        is_of_link || matches!(self, SiteCutOff | SiteCritical | PeerClockSkewed | PeerTimeUnknown)
+        is_of_link
+            || matches!(self, SiteCutOff | SiteCritical | PeerClockSkewed | PeerTimeUnknown | Code::EventsUnreceived)
     }
 
     /// Returns true if reports may carry the messages of such problems, which quote no key, value or error.

@@ -100,6 +100,11 @@ impl Members {
         &self.clock
     }
 
+    /// Returns true for this site, and for those whose hellos have come here.
+    pub(crate) fn has_met(&self, site: SiteId) -> bool {
+        site == self.own || self.roll.met.contains(&site) || self.roll.peers.contains_key(&site)
+    }
+
     /// Returns true if a site is retired or revoked.
     pub fn is_gone(&self, site: SiteId) -> bool {
         self.roll.retired.contains(&site) || self.roll.revoked.contains(&site)

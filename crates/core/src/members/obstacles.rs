@@ -1,9 +1,9 @@
 //! Requests as they stand now: records say only what upkeep last found, and know nothing of copies outside the stream.
 
 use super::Members;
-use crate::forget::{Log, Obstacle, Progress, Request, late_dots, requests};
+use crate::forget::{Decision, Log, Obstacle, Progress, Request, late_dots, requests};
 use crate::sync::transfer::Transfers;
-use crate::{Clock, StreamId};
+use crate::{Clock, Dot, StreamId};
 
 /// Holders of copies that write no acknowledgements: readers that this site has given events to, and its own transfers.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +26,16 @@ impl Members {
             // Whoever began to read afterwards has got nothing.
             if !self.has_reported_destroyed(request) {
                 request.obstacle = readers.obstacle(request);
+            }
+            let first = &request.first;
+            if first.id != first.request
+                && first.decision != Some(Decision::Approve)
+                && log
+                    .anchors(first.dot.stream)?
+                    .iter()
+                    .any(|anchor| !self.clock.covers(&Dot { seq: anchor.seq - 1, ..*anchor }))
+            {
+                request.obstacle = Some(Obstacle::Gap);
             }
         }
         Ok(requests)

@@ -128,7 +128,11 @@ impl Members {
                         && record.firsts.iter().any(|dot| peer.may_hold(dot) && !is_recalled(dot))
                 };
                 if peers.iter().any(needs) {
-                    due.extend(Recall::of_order(log, request, record)?);
+                    // This site may have dropped events. Listing only the first of them would let a peer that holds
+                    // them all count as done, but an author that has lost them can say so.
+                    let unheld = record.firsts.iter().filter(|dot| !peers.iter().any(|peer| peer.holds(dot)));
+                    let recalls = Recall::of_order(log, request, record, unheld.copied().collect())?;
+                    due.extend(recalls.into_iter().filter(|recall| !recall.dots.iter().all(is_recalled)));
                 }
             }
             let is_missed = |peer: &&Acknowledgement| {

@@ -128,6 +128,7 @@ impl Obstacle {
             Obstacle::Peers(names) => {
                 format!("a courier may bring the events to {}, which has never answered", names.join(", "))
             }
+            Obstacle::Gap => "a part of the order may wait behind a gap; see the check retention".to_owned(),
             Obstacle::Parts => "a transaction of the stream has partly arrived, and may have the key".to_owned(),
         }
     }
@@ -163,7 +164,8 @@ impl Acknowledgement {
 impl Members {
     /// Returns the state of a request at each site, with the stamp of the acknowledgement that says so.
     pub fn standings(&self, request: &Request) -> impl Iterator<Item = (SiteId, ErasureState, Option<Hlc>)> {
-        let hearsay = self.standing_by_hearsay(request);
+        let is_partial = request.obstacle == Some(Obstacle::Gap);
+        let hearsay = self.standing_by_hearsay(request).or(is_partial.then_some(ErasureState::Unknown));
         self.sites.iter().map(move |(&site, last)| {
             if site == self.own {
                 return (site, own_standing(request), None);
@@ -278,6 +280,7 @@ fn own_standing(request: &Request) -> ErasureState {
             ErasureState::HeldUp(obstacle.clone())
         }
         (Progress::OpenTransaction, Some(Obstacle::Parts)) => ErasureState::HeldUp(Obstacle::Parts),
+        (Progress::LateEvents, Some(Obstacle::Gap)) => ErasureState::HeldUp(Obstacle::Gap),
         (progress, _) => ErasureState::of(request, progress),
     }
 }

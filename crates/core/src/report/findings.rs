@@ -74,6 +74,7 @@ fn of_link(link: &Link, now_ms: u64, tool: Tool) -> Option<Problem> {
         Cause::Unreachable => Code::PeerUnreachable,
         Cause::Silent => Code::PeerSilent,
         Cause::Refused => Code::PeerRefusal,
+        Cause::Unreceived => Code::EventsUnreceived,
         Cause::Behind => Code::PeerBehind,
         Cause::Unreadable | Cause::Mute | Cause::NeverHeard => Code::PeerUnknown,
     };
@@ -91,6 +92,14 @@ fn of_link(link: &Link, now_ms: u64, tool: Tool) -> Option<Problem> {
         Code::PeerUnreachable | Code::PeerSilent => with_details(problem, tool)
             .command("If it may be silent for longer, set that time:", expect)
             .command("If it is gone for good, drop the peer, and run", tool.call("retire_site", "retire", &link.name)),
+        Code::EventsUnreceived => {
+            let problem = with_details(problem, tool).advise("Look at the last exchange at the peer too.");
+            link.unreceived.iter().filter_map(|one| one.author.as_ref()).fold(problem, |problem, author| {
+                let lead =
+                    format!("Let {author} connect. If it is gone, its signed events are taken from others after");
+                problem.command(lead, tool.call("retire_site", "retire", author))
+            })
+        }
         _ => with_details(problem, tool),
     })
 }

@@ -7,6 +7,7 @@
 
 mod alert;
 mod findings;
+mod intervals;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,7 @@ use crate::self_check::Check;
 pub use alert::{Alert, KeptAlerts};
 pub(crate) use findings::{links_finding, time_text};
 pub use findings::{peers_finding, reports_finding};
+pub use intervals::Intervals;
 pub use survey::{SiteStatus, survey};
 pub use verdict::{Cause, EXPECTED_MS, PROBE_EVERY_MS, State, Verdict, judge_peer, probe_after_ms};
 
@@ -110,6 +112,20 @@ pub struct Link {
     pub skew_ms: Option<i64>,
     /// Software in the peer's hello.
     pub software: Option<String>,
+    /// Events that the peer has shown, if none of them has arrived within the expected time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unreceived: Option<Unreceived>,
+}
+
+/// Events that a peer has shown, and that do not arrive.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unreceived {
+    /// Their number.
+    pub events: u64,
+    /// Time for which that number has not shrunk.
+    pub stalled_ms: u64,
+    /// Name of a site other than the peer that has written some of them.
+    pub author: Option<String>,
 }
 
 /// A report of another site, as this one keeps it.
@@ -144,9 +160,13 @@ impl Report {
 
     /// Shortens the texts that are shown, and drops their control characters.
     fn printable(mut self) -> Report {
-        let of_peers = self.peers.iter_mut().flat_map(|Link { name, error, refusal, problem, software, .. }| {
-            [Some(name), error.as_mut(), refusal.as_mut(), problem.as_mut(), software.as_mut()].into_iter().flatten()
-        });
+        let of_peers =
+            self.peers.iter_mut().flat_map(|Link { name, error, refusal, problem, software, unreceived, .. }| {
+                let author = unreceived.as_mut().and_then(|one| one.author.as_mut());
+                [Some(name), error.as_mut(), refusal.as_mut(), problem.as_mut(), software.as_mut(), author]
+                    .into_iter()
+                    .flatten()
+            });
         let of_alerts = self.alerts.iter_mut().map(|alert| &mut alert.message);
         for text in [&mut self.name, &mut self.software].into_iter().chain(of_peers).chain(of_alerts) {
             if text.len() > TEXT_MAX || text.contains(char::is_control) {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::findings::time_text;
-use super::{CURRENT_MS, Link};
+use super::{CURRENT_MS, Link, Unreceived};
 use crate::forget::DAY_MS;
 use crate::health::Status;
 use crate::quantity::quantity;
@@ -19,7 +19,7 @@ const UNSENT_MAX_MS: u64 = 300_000;
 /// Default intervals: of a PostgreSQL site that lacks events, of any other site with sessions, and by courier.
 const DATABASE_MS: u64 = 300_000;
 const SESSION_MS: u64 = DAY_MS;
-const COURIER_MS: u64 = 30 * DAY_MS;
+pub(super) const COURIER_MS: u64 = 30 * DAY_MS;
 /// Shortest and longest interval that can be set.
 pub const EXPECTED_MS: std::ops::RangeInclusive<u64> = 1_000..=36_525 * DAY_MS;
 /// Shortest time between two requests for a sign of life.
@@ -71,6 +71,8 @@ pub enum Cause {
     Refused,
     /// The peer lacks events that it should have taken by now.
     Behind,
+    /// Events that the peer has shown do not arrive.
+    Unreceived,
     /// Some of the facts could not be read.
     Unreadable,
     /// A session is open, but has long been silent.
@@ -100,7 +102,7 @@ pub fn judge_peer(link: &Link) -> Verdict {
     };
     let state = match cause {
         Some(Cause::Paused) => State::Paused,
-        Some(Cause::Refused) => State::Stuck,
+        Some(Cause::Refused | Cause::Unreceived) => State::Stuck,
         Some(Cause::Silent | Cause::Behind) if link.has_session() => State::Stuck,
         Some(Cause::Unreachable | Cause::Silent | Cause::Behind) => State::Away,
         _ if link.is_in_contact() => State::Connected,
@@ -118,8 +120,7 @@ fn cause_of(link: &Link) -> Option<Cause> {
         false => link.is_dialled && !has_session,
     };
     let is_behind = match link.is_courier {
-        // The events have to get there, and their confirmation back.
-        true => link.oldest_to_send_ms.min(link.known_ms) > Some(link.interval_ms().saturating_mul(2)),
+        true => link.oldest_to_send_ms.min(link.known_ms) > Some(link.round_trip_ms()),
         // A device that has just come back lacks old events for a moment.
         false => {
             link.oldest_to_send_ms > Some(UNSENT_MAX_MS)
@@ -130,11 +131,13 @@ fn cause_of(link: &Link) -> Option<Cause> {
     let allowed_ms = link.interval_ms().max(if has_session { 3 * PROBE_EVERY_MS } else { 0 });
     let causes = [
         (link.state == "paused", Cause::Paused),
+        (link.state == "unknown" && link.unreceived.is_some(), Cause::Unreceived),
         (link.state == "unknown", Cause::Unreadable),
         (is_failing && has_lasted && is_default, Cause::Unreachable),
         (link.silence_ms() > Some(allowed_ms), Cause::Silent),
         (link.state == "connected" && link.refusal.is_some(), Cause::Refused),
         (is_behind, Cause::Behind),
+        (link.unreceived.is_some(), Cause::Unreceived),
         (link.problem.is_some(), Cause::Unreadable),
         (has_session && link.contact_ms > Some(CURRENT_MS), Cause::Mute),
         (!has_session && link.contact_ms.is_none() && is_default, Cause::NeverHeard),
@@ -160,6 +163,15 @@ impl Verdict {
                 quantity(link.to_send.unwrap_or_default(), "event"),
                 since(link.oldest_to_send_ms).unwrap_or_default()
             ),
+            Cause::Unreceived => {
+                let Unreceived { events, stalled_ms, author } = link.unreceived.as_ref()?;
+                let of = author.as_ref().map(|author| format!(", some written by {author}")).unwrap_or_default();
+                let since = since(Some(*stalled_ms)).unwrap_or_default();
+                format!(
+                    "it has shown {} that this site lacks{of}, and none has arrived{since}",
+                    quantity(*events, "event")
+                )
+            }
             Cause::Mute => format!("its session is open, but silent{silence}"),
             Cause::NeverHeard => "no sign of life yet".to_owned(),
         };
@@ -190,6 +202,11 @@ impl Link {
             false if self.is_database() && !self.has_session() && self.to_send != Some(0) => DATABASE_MS,
             false => SESSION_MS,
         })
+    }
+
+    /// Returns the time within which a message gets to the peer, and its answer back.
+    pub fn round_trip_ms(&self) -> u64 {
+        self.interval_ms().saturating_mul(if self.is_courier { 2 } else { 1 })
     }
 
     pub(super) fn has_session(&self) -> bool {

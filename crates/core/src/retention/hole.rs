@@ -90,6 +90,22 @@ pub fn chain_before(holes: &[Hole], after: Seq, dot: &Dot) -> Option<Chain> {
     holes.iter().find(|hole| hole.is_taken() && hole.anchor == *dot && hole.first <= after + 1).map(|hole| hole.chain)
 }
 
+/// Returns the number of events that a clock covers, and that lie in any of these holes.
+pub fn dropped_by<'a>(holes: impl IntoIterator<Item = &'a Hole>, clock: &Clock) -> u64 {
+    let range = |hole: &Hole| {
+        let Dot { site, stream, lane, seq } = hole.last();
+        let last = seq.min(clock.get(site, stream, lane));
+        (hole.is_taken() && hole.first <= last).then_some((Dot { seq: hole.first, ..hole.anchor }, last))
+    };
+    let mut counted = Clock::new();
+    let new = |(first, last): (Dot, Seq)| {
+        let before = counted.get(first.site, first.stream, first.lane).max(first.seq - 1);
+        counted.advance(&Dot { seq: last, ..first });
+        last.saturating_sub(before)
+    };
+    BTreeSet::from_iter(holes.into_iter().filter_map(range)).into_iter().map(new).sum()
+}
+
 /// Returns the anchors of the notes of missing events that have arrived, or for which a later note stands.
 pub fn obsolete(holes: &[Hole], held: &Clock) -> Vec<Dot> {
     let missing = BTreeSet::from_iter(holes.iter().filter(|hole| !hole.is_taken()).map(Hole::last));

@@ -14,12 +14,22 @@
 //! | `witness` | the acknowledgements on which a site relies, and those that it owes |
 //! | `closing` | the closed history of a table, and the moment up to which it may be cut |
 //! | `cuts` | the cuts of a table, and those that a site follows |
+//! | `counted_time` | the time that a site has seen pass |
+//! | `gate` | the delays that keep one clock, setting or restore from deleting events |
+//! | `announcement` | the deletions that wait there |
+//! | `holders` | the old events that other sites may still hold |
+//! | `partial` | the views that lack old events |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
+mod announcement;
 mod closing;
+mod counted_time;
 mod cuts;
+mod gate;
+mod holders;
 mod hole;
+mod partial;
 mod plan;
 mod setting;
 mod status;
@@ -32,12 +42,16 @@ use crate::forget::Log;
 use crate::tracked::Cut;
 use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
+pub use announcement::Announcement;
 pub use closing::{ClosedHistory, Final, refuse_final};
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
-pub use hole::{Cause, Hole, chain_before, next_hole, obsolete};
+pub use gate::{Delay, Gate};
+pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};
+pub use partial::{partial_before, unagreed_views};
 pub use plan::{Plan, Removal, changes_views};
 pub use setting::{
-    Closing, HISTORY_CLOSED, KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked,
+    Closing, HISTORY_CLOSED, KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked, keep_text,
+    short_keep_warning,
 };
 pub use status::{Blocker, blockers, finding, gaps};
 pub use window::{HoleLimits, Window};
@@ -53,6 +67,8 @@ pub trait RetainedLog: Log {
     fn since(&self, stream: &str) -> Result<Option<Hlc>, Self::Error>;
     /// Returns the cut at that stamp, if the stream is a table's history.
     fn cut(&self, stream: &str) -> Result<Option<Cut>, Self::Error>;
+    /// Returns the note with this [name](Gate::note_name).
+    fn gate_note(&self, name: &str) -> Result<Option<String>, Self::Error>;
     /// Returns true if the definitions of another site count here.
     fn is_definer(&self, site: &SiteId) -> Result<bool, Self::Error>;
     /// Leaves out the events of revoked sites that their revocations do not name.

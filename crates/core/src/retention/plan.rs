@@ -6,7 +6,9 @@ use uuid::Uuid;
 
 use super::setting::window_at;
 use super::witness::Testimony;
-use super::{Blocker, Cause, Cuts, Hole, RetainedLog, Setting, Settings, is_tracked, late_rows, next_hole, uncovered};
+use super::{
+    Blocker, Cause, Cuts, Gate, Hole, RetainedLog, Setting, Settings, is_tracked, late_rows, next_hole, uncovered,
+};
 use crate::fold::REVERTED;
 use crate::forget::{Content, Log, Record};
 use crate::members::{Acknowledgement, Members};
@@ -25,6 +27,8 @@ pub struct Plan {
     pub since: Option<Hlc>,
     /// The cut at `since`, if the stream is a table's history.
     pub cut: Option<Cut>,
+    /// The gate, unless the setting drops nothing. Store it before anything is removed.
+    pub gate: Option<Gate>,
     is_table: bool,
     /// True if a later cut is old enough, and an order to forget before it waits for a person.
     pub(super) awaits_order: bool,
@@ -35,10 +39,12 @@ pub struct Plan {
     pub(super) setting: Setting,
     /// The heads of the stream's lanes, as far as the cut of a table covers them.
     pub(super) held: Clock,
+    /// The heads as far as the newest cut covers them, whatever its age.
+    pub(super) closed: Clock,
     /// Consumers, witnesses and problems, each with the events that it lets go.
     pub(super) limits: Vec<(Blocker, Clock)>,
     pub(super) orders: BTreeSet<Dot>,
-    holes: Vec<Hole>,
+    pub(super) holes: Vec<Hole>,
 }
 
 /// Events to delete, in one transaction with the change of the holes.
@@ -48,6 +54,8 @@ pub struct Removal {
     pub first: Event,
     /// The first event that stays.
     pub anchor: Event,
+    /// The number of events to delete.
+    pub events: u64,
     /// The hole to store.
     pub hole: Hole,
     /// Anchors of the holes that become a part of it.
@@ -74,7 +82,10 @@ impl Plan {
         let (setting, id) = (settings.of(stream), StreamId::of_name(stream));
         let (held, holes) = (members.clock().restrict_to_streams(|other| other == id), log.holes(Some(id))?);
         let limits = log.consumers(stream)?.into_iter().map(|(name, done)| (Blocker::Consumer(name), done)).collect();
+        let gate = Gate::read(log, &setting, &held, now_ms)?;
+        let now_ms = gate.as_ref().map_or(now_ms, Gate::believed_ms);
         let mut plan = Plan {
+            gate,
             since: None,
             cut: None,
             awaits_order: false,
@@ -82,6 +93,7 @@ impl Plan {
             old_before: None,
             kept_before: None,
             setting,
+            closed: held.clone(),
             held,
             limits,
             orders: log.orders(id)?,
@@ -104,13 +116,14 @@ impl Plan {
             return plan.with_cut(log);
         }
         let anchors = plan.holes.iter().filter(|hole| hole.cause == Cause::Retention).map(|hole| hole.hlc);
-        plan.since = plan.since.max(anchors.max().and_then(|newest| Hlc::tick(newest, 0)));
+        plan.since = plan.since.max(anchors.max().and_then(|newest| Hlc::tick(newest, 0))).max(plan.setting.joined_at);
         Ok(plan)
     }
 
     /// Lets the window begin at the last cut that is old enough, or else at the first that covers the holes.
     fn with_cut<L: RetainedLog>(mut self, log: &L) -> Result<Plan, L::Error> {
         let usable = Vec::from_iter(Cuts::read(log, &self.setting.stream)?.usable(&self.held, &self.holes));
+        self.closed = usable.last().map(|cut| cut.covered.clone()).unwrap_or_default();
         // A cut does not carry a forgotten row, whose events are needed as long as it can be restored.
         let restorable = Vec::from_iter(log.records()?.into_iter().filter(|order| !order.is_destroyed));
         let is_old = |cut: &&Cut| Some(cut.before) <= self.old_before;
@@ -188,12 +201,17 @@ impl Plan {
         Ok(transaction_end(0, stays)? + 1)
     }
 
+    /// Returns the events that the gate lets go.
+    pub(super) fn past_gate(&self) -> Clock {
+        self.gate.as_ref().map(|gate| self.held.meet(&gate.passes())).unwrap_or_default()
+    }
+
     /// Returns the next removals, of about `events_max` events in all.
     pub fn removals<L: RetainedLog>(&self, log: &L, mut events_max: Seq) -> Result<Vec<Removal>, L::Error> {
         let (Some(since), mut removals) = (self.since.min(self.old_before), Vec::new()) else {
             return Ok(Vec::new());
         };
-        for last in self.limits.iter().fold(self.held.clone(), |all, (_, limit)| all.meet(limit)).iter() {
+        for last in self.limits.iter().fold(self.past_gate(), |all, (_, limit)| all.meet(limit)).iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..last });
             let mut from = self.start(log, last)?;
             while events_max > 0
@@ -221,7 +239,10 @@ impl Plan {
         let start = transaction_end(noted - 1, is_any_held)? + 1;
         let hole = Hole { first: start, anchor: anchor.dot, hlc: anchor.hlc, chain, cause: Cause::Retention };
         let replaced = inner().map(|hole| hole.anchor).collect();
-        Ok(Some(Removal { first, anchor, hole, replaced }))
+        let within = inner().filter(|hole| hole.is_taken() && hole.first > first.dot.seq);
+        let events =
+            within.fold(anchor.dot.seq - first.dot.seq, |all, hole| all.saturating_sub(hole.anchor.seq - hole.first));
+        Ok(Some(Removal { first, anchor, events, hole, replaced }))
     }
 }
 

@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::RetainedLog;
 use crate::forget::{DAY_MS, Log, NewEvent};
 use crate::members::Members;
+use crate::restamp::duration_text;
 use crate::sync::filter::{SYSTEM_STREAM, system_stream};
 use crate::tracked::TABLE_TRACKED;
 use crate::{Event, Hlc, SiteId, StreamId, as_text};
@@ -38,6 +39,12 @@ pub struct Setting {
     /// The owner has given up the events before this stamp that peers have dropped.
     #[serde(with = "as_text::optional")]
     pub gaps_before: Option<Hlc>,
+    /// The site has joined without the events before this stamp, so its views begin here.
+    #[serde(with = "as_text::optional", skip_serializing_if = "Option::is_none")]
+    pub joined_at: Option<Hlc>,
+    /// True once the owner has agreed that views show only the events that the site keeps.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub shrinks_views: bool,
     /// True if the site had events of the stream when it stated the setting.
     pub has_events: bool,
 }
@@ -61,7 +68,7 @@ impl Closing {
     }
 }
 
-fn definition(id: Uuid, kind: &str, data: &impl Serialize) -> NewEvent {
+pub(super) fn definition(id: Uuid, kind: &str, data: &impl Serialize) -> NewEvent {
     let data = serde_json::to_string(data).unwrap_or_default();
     NewEvent { id, kind: kind.to_owned(), key: Some(KEY.to_owned()), data, meta: "{}".to_owned() }
 }
@@ -179,6 +186,23 @@ pub(super) fn window_at(now_ms: u64, keep_ms: u64) -> Hlc {
     stamp(now_ms.saturating_sub(keep_ms) / step_ms(keep_ms) * step_ms(keep_ms))
 }
 
+/// Returns the stamp before which events should be gone at a time: after a step and two acknowledgements.
+pub(super) fn overdue_before(now_ms: u64, keep_ms: u64) -> Hlc {
+    stamp(now_ms.saturating_sub(keep_ms + step_ms(keep_ms) + 2 * pause_ms(keep_ms) + SLACK_MS))
+}
+
+/// Formats an age in its largest whole unit: `7d`.
+pub fn keep_text(ms: u64) -> String {
+    let units = [("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)];
+    let (unit, length) = units.into_iter().find(|(_, length)| ms.is_multiple_of(*length)).unwrap_or(("ms", 1));
+    format!("{}{unit}", ms / length)
+}
+
+/// Returns the warning for a `keep` that is probably a slip.
+pub fn short_keep_warning(stream: &str, keep_ms: u64) -> Option<String> {
+    (keep_ms < DAY_MS).then(|| format!("stream \"{stream}\" keeps its events for only {}", duration_text(keep_ms)))
+}
+
 pub(super) fn stamp(ms: u64) -> Hlc {
     Hlc::new(ms, 0).unwrap_or(Hlc::MIN)
 }
@@ -193,6 +217,8 @@ pub fn is_tracked<L: Log>(log: &L, stream: &str) -> Result<bool, L::Error> {
 pub struct Settings {
     pub(super) own: SiteId,
     pub(super) all: BTreeMap<(SiteId, String), (Setting, Event)>,
+    /// The stamps before which events were old by the settings that these have replaced.
+    pub(super) formerly_old: BTreeMap<(SiteId, String), Hlc>,
     /// The closings that count, by stream and in total order.
     pub(super) closings: BTreeMap<String, Vec<(Closing, Event)>>,
 }
@@ -216,7 +242,19 @@ impl Settings {
             let is_valid = setting.stream != SYSTEM_STREAM && setting.keep_ms.is_none_or(|ms| KEEP_MS.contains(&ms));
             is_valid.then(|| ((event.dot.site, setting.stream.clone()), (setting, event)))
         };
-        Ok(Settings { own: log.site(), all: events.into_iter().filter_map(entry).collect(), closings })
+        let mut all = BTreeMap::<_, (Setting, Event)>::new();
+        let mut formerly_old = BTreeMap::new();
+        for (key, new) in events.into_iter().filter_map(entry) {
+            if let Some(keep_ms) = all.get(&key).and_then(|(former, _)| former.keep_ms) {
+                let before = formerly_old.entry(key.clone()).or_insert(Hlc::MIN);
+                *before = stamp(new.1.hlc.millis().saturating_sub(keep_ms)).max(*before);
+            }
+            // A repeated call needs no new acknowledgements, or a program that makes it at each start would never drop.
+            if all.get(&key).is_none_or(|(setting, _)| *setting != new.0) {
+                all.insert(key, new);
+            }
+        }
+        Ok(Settings { own: log.site(), all, formerly_old, closings })
     }
 
     /// Returns true if no site has ever set anything.

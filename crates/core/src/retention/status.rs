@@ -2,17 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use super::setting::{SLACK_MS, stamp, step_ms};
-use super::{ClosedHistory, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
+use super::setting::{overdue_before, stamp};
+use super::{Announcement, ClosedHistory, Gate, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
+use crate::forget::DAY_MS;
 use crate::health::{Check, Code, Finding, Problem, Tool};
 use crate::members::Members;
+use crate::report::Intervals;
 use crate::{Dot, Hlc, SiteId, StreamId, quantity};
+
+/// Number of old events from which on the ends of lanes are worth a warning.
+const LANE_ENDS_MIN: u64 = 16;
+/// Contacts in which an event gets to a member, and the acknowledgement comes back. A cut needs two of these.
+const CONTACTS_TO_DROP: u64 = 2;
+const CONTACTS_TO_CUT: u64 = 2 * CONTACTS_TO_DROP;
 
 /// Something that keeps a site from dropping old events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Blocker {
     /// The setting has no effect.
     Problem(RetentionError),
+    /// The gate keeps them for now.
+    Gate(Announcement),
+    /// Most old events are the last of their lanes: so many.
+    LaneEnds(u64),
     /// This consumer has not read the events, or has parked one.
     Consumer(String),
     /// The keeper with this name has not acknowledged them.
@@ -23,6 +35,8 @@ pub enum Blocker {
     Peer(String),
     /// The site is still deleting them, or fails to.
     Deleting,
+    /// They show a clash of unique values that is still open, and the site has no keeper.
+    Clash,
     /// An order to forget a row is stopped, or needs approval.
     Order,
     /// The site lacks events of a table, and the cut that stands for them.
@@ -38,11 +52,14 @@ impl Blocker {
     pub fn text(&self, name_of: impl FnOnce(SiteId) -> String) -> String {
         match self {
             Blocker::Problem(problem) => problem.to_string(),
+            Blocker::Gate(announcement) => announcement.text(),
+            Blocker::LaneEnds(count) => format!("{count} old events are the last that a site wrote before a restart"),
             Blocker::Consumer(name) => format!("consumer {name}"),
             Blocker::Keeper(name) => format!("keeper {name}"),
             Blocker::Member(site) | Blocker::MemberOfCut(site) => format!("site {}", name_of(*site)),
             Blocker::Peer(name) => format!("peer {name}"),
             Blocker::Deleting => "deleting is not finished".to_owned(),
+            Blocker::Clash => "a clash of unique values is open".to_owned(),
             Blocker::Order => "an order to forget waits for a decision".to_owned(),
             Blocker::AwaitedCut => "a cut has not arrived".to_owned(),
             Blocker::Cutting(reason, _) => reason.clone(),
@@ -52,8 +69,16 @@ impl Blocker {
     fn advice(&self) -> &'static str {
         match self {
             Blocker::Problem(problem) => problem.hint().unwrap_or("End the retention of that stream."),
+            Blocker::Gate(_) => "Wait, or approve the deletion.",
+            Blocker::LaneEnds(_) => {
+                "Such events stay for ever. Let the device append several events at each boot, or sleep between them; \
+                 or end the retention, and plan for a disk that holds all."
+            }
             Blocker::Consumer(_) => "Let the consumer read and retry its parked events, or drop it.",
-            Blocker::Keeper(_) => "Connect the keeper. It must take all events of the stream that this site has.",
+            Blocker::Keeper(_) => {
+                "Connect the keeper. It must take all events of the stream that this site has. If it has lost some for \
+                 good, import a bundle of this site there, or end the retention."
+            }
             Blocker::Member(_) => {
                 "Connect that site, and create the stream there if it lacks it. If it is gone, retire it."
             }
@@ -64,10 +89,13 @@ impl Blocker {
                 "That site must be connected and updated, exchange the table in both directions, have no long writing \
                  transaction, and show the same closed_by in gundb.retention. If it is gone, retire it."
             }
+            Blocker::Clash => "Settle or accept the clashes that the check tables names.",
             Blocker::Order => "Approve that order, or restore its content.",
             Blocker::Cutting(_, remedy) => remedy,
             Blocker::Peer(_) => "Connect that peer. If you drop it, old events go that it has never got.",
-            Blocker::Deleting => "If deleting does not finish, see \"Retention\" in the manual.",
+            Blocker::Deleting => {
+                "A restored site deletes nothing until it has its key. For other causes, see \"Retention\" in the manual."
+            }
         }
     }
 }
@@ -75,11 +103,34 @@ impl Blocker {
 impl Plan {
     /// Returns the reason why the site has events that should be gone by now, if it has any.
     pub fn blocker<L: RetainedLog>(&self, log: &L, now_ms: u64) -> Result<Option<Blocker>, L::Error> {
-        let Some((keep_ms, pause_ms)) = self.setting.keep_ms.zip(self.setting.pause_ms()) else { return Ok(None) };
         if let Some((problem @ Blocker::Problem(_), _)) = self.limits.first() {
             return Ok(Some(problem.clone()));
         }
-        let overdue = stamp(now_ms.saturating_sub(keep_ms + step_ms(keep_ms) + 2 * pause_ms + SLACK_MS));
+        if let Some(announcement) = self.announcement(log, now_ms)? {
+            return Ok(Some(Blocker::Gate(announcement)));
+        }
+        self.overdue_at(log, now_ms)?.map_or_else(|| self.lane_ends(log), |blocker| Ok(Some(blocker)))
+    }
+
+    /// Returns the ends of lanes that are old, if they outnumber the events that were dropped.
+    fn lane_ends<L: RetainedLog>(&self, log: &L) -> Result<Option<Blocker>, L::Error> {
+        let dropped: u64 = self.holes.iter().map(|hole| hole.anchor.seq - hole.first).sum();
+        let least = LANE_ENDS_MIN.max(dropped + 1);
+        if self.setting.keep_ms < Some(DAY_MS) || (self.held.len() as u64) < least {
+            return Ok(None);
+        }
+        let mut ends = 0;
+        for head in self.held.iter().filter(|head| head.seq == 1) {
+            ends += u64::from(log.event(&head)?.is_some_and(|event| Some(event.hlc) < self.since));
+        }
+        Ok((ends >= least).then_some(Blocker::LaneEnds(ends)))
+    }
+
+    /// Returns the reason why old events were not gone by a time.
+    fn overdue_at<L: RetainedLog>(&self, log: &L, at_ms: u64) -> Result<Option<Blocker>, L::Error> {
+        let Some((keep_ms, pause_ms)) = self.setting.keep_ms.zip(self.setting.pause_ms()) else { return Ok(None) };
+        let overdue = overdue_before(self.gate.as_ref().map_or(at_ms, Gate::believed_ms).min(at_ms), keep_ms);
+        let passed = self.past_gate();
         // The events of a table become free all at once, when their cut has come.
         let (deletable, mut found) = (stamp(overdue.millis().saturating_sub(2 * pause_ms)), None);
         for head in self.held.iter() {
@@ -93,7 +144,7 @@ impl Plan {
             let behind = self.limits.iter().find(|(_, limit)| !limit.covers(&anchor.dot));
             match behind.or_else(|| self.limits.iter().find(|(one, _)| waits_for_time && is_witness(one))) {
                 Some((blocker, _)) => return Ok(Some(blocker.clone())),
-                None if self.since >= Some(deletable) && self.cut.is_some() => {}
+                None if self.since >= Some(deletable) && self.cut.is_some() || !passed.covers(&anchor.dot) => {}
                 None => found = Some(Blocker::Deleting),
             }
         }
@@ -102,26 +153,44 @@ impl Plan {
 }
 
 /// Returns the streams with a retention, and those whose cuts this site makes or awaits, each with the reason why old
-/// events stay.
+/// events stay. `intervals` is called only if another site is that reason.
 pub fn blockers<L: RetainedLog>(
     log: &L,
     members: &Members,
     settings: &Settings,
     now_ms: u64,
+    intervals: impl Fn() -> Result<Intervals, L::Error>,
 ) -> Result<BTreeMap<String, Option<Blocker>>, L::Error> {
+    let mut known = None;
+    // Returns the time by which to judge a site that is awaited: before the contacts that it needs.
+    let mut judged_at = |blocker: &Blocker| {
+        let intervals = known.take().map_or_else(&intervals, Ok)?;
+        let (contacts, interval_ms) = match blocker {
+            Blocker::Keeper(name) => (CONTACTS_TO_DROP, intervals.of_keeper(name)),
+            Blocker::Member(site) => (CONTACTS_TO_DROP, intervals.of_member(members.has_met(*site))),
+            Blocker::MemberOfCut(site) => (CONTACTS_TO_CUT, intervals.of_member(members.has_met(*site))),
+            _ => (0, 0),
+        };
+        known = Some(intervals);
+        Ok(now_ms.saturating_sub(interval_ms.saturating_mul(contacts)))
+    };
     let mut all = BTreeMap::new();
     for setting in settings.own() {
-        match Plan::of(log, members, settings, &setting.stream, now_ms)? {
-            plan if plan.awaits_cut() => all.insert(setting.stream.clone(), Some(Blocker::AwaitedCut)),
-            plan if setting.keep_ms.is_some() => all.insert(setting.stream.clone(), plan.blocker(log, now_ms)?),
-            _ => None,
+        let plan = Plan::of(log, members, settings, &setting.stream, now_ms)?;
+        let blocker = match plan.blocker(log, now_ms)? {
+            _ if plan.awaits_cut() => Some(Blocker::AwaitedCut),
+            _ if setting.keep_ms.is_none() => continue,
+            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_))) => plan.overdue_at(log, judged_at(&site)?)?,
+            blocker => blocker,
         };
+        all.insert(setting.stream.clone(), blocker);
     }
     for name in settings.closed_streams() {
         if let Some(closed) = ClosedHistory::of(settings, members, name)
             && all.get(name).map_or(closed.site() == settings.own, Option::is_none)
         {
-            all.insert(name.to_owned(), closed.laggard(log, now_ms)?.map(Blocker::MemberOfCut));
+            let laggard = |at_ms| Ok(closed.laggard(log, at_ms)?.map(Blocker::MemberOfCut));
+            all.insert(name.to_owned(), laggard(now_ms)?.map_or(Ok(None), |site| laggard(judged_at(&site)?))?);
         }
     }
     Ok(all)
@@ -145,11 +214,13 @@ pub fn gaps<L: RetainedLog>(log: &L, settings: &Settings) -> Result<BTreeMap<Str
     Ok(missing.iter().map(|hole| (hole.anchor.stream, Hlc::tick(hole.hlc, 0).unwrap_or(Hlc::MAX))).collect())
 }
 
-/// Returns the health check, given the [`gaps`] by the names of their streams, and the [`blockers`].
+/// Returns the health check, given the [`gaps`] by the names of their streams, the [`blockers`], and the problems of
+/// [partial views](super::unagreed_views).
 pub fn finding(
     gaps: &[(String, Hlc)],
     settings: &Settings,
     retained: &BTreeMap<String, Option<Blocker>>,
+    of_views: Vec<Problem>,
     name_of: impl Fn(SiteId) -> String,
     tool: Tool,
 ) -> Finding {
@@ -167,6 +238,7 @@ pub fn finding(
     let held_up = |(stream, blocker): (&String, &Option<Blocker>)| {
         let (blocker, why) = blocker.as_ref().map(|blocker| (blocker, blocker.text(&name_of)))?;
         let (code, message) = match blocker {
+            Blocker::Gate(announcement) => return Some(announcement.problem(stream, tool)),
             Blocker::AwaitedCut => (Code::TableIncomplete, format!("The rows of table {stream} are not complete here")),
             Blocker::MemberOfCut(_) | Blocker::Cutting(..) => {
                 (Code::CutHeldUp, format!("Cutting the history of table {stream} is held up"))
@@ -179,6 +251,6 @@ pub fn finding(
         0 => "This site drops no events.".to_owned(),
         count => format!("This site drops old events of {}.", quantity(count, "stream")),
     };
-    let problems = gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).collect();
+    let problems = gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).chain(of_views).collect();
     Finding::abridged(Check::Retention, problems, &well, "stream")
 }

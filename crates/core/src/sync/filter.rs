@@ -62,6 +62,16 @@ impl Filter {
         &*self.lines == "*"
     }
 
+    /// Returns true if the other filter certainly matches every name that this one does.
+    pub fn is_within(&self, other: &Filter) -> bool {
+        let excludes = |pattern: &str| pattern.starts_with('!');
+        let is_covered = |pattern: &str| match pattern.contains('*') {
+            true => !other.patterns().any(excludes) && other.patterns().any(|theirs| [pattern, "*"].contains(&theirs)),
+            false => other.matches(pattern),
+        };
+        self == other || self.patterns().filter(|pattern| !excludes(pattern)).all(is_covered)
+    }
+
     /// Parses patterns, in their order.
     pub fn parse<S: AsRef<str>>(patterns: &[S]) -> Result<Filter, FilterError> {
         if patterns.len() > PATTERNS_MAX {

@@ -41,6 +41,8 @@ pub enum ConflictKind {
     Same,
     /// A concurrent insert of the key has an amount for the same sum. If both meant one thing, it counts twice.
     Twice,
+    /// The event has come again after a cut had covered it, and counts a second time.
+    Repeated,
 }
 
 impl ConflictKind {
@@ -52,6 +54,7 @@ impl ConflictKind {
             ConflictKind::Clash => "clash",
             ConflictKind::Same => "same",
             ConflictKind::Twice => "twice",
+            ConflictKind::Repeated => "repeated",
         }
     }
 }
@@ -76,6 +79,19 @@ impl<'c, C: Causality> History<'c, C> {
             conflicts.retain(|one| !(has_seen(one.winner) && has_seen(one.other)));
         }
         conflicts
+    }
+
+    /// Returns the writes that one of these cuts covers without a later copy, unless a person has accepted that.
+    pub fn repeated_across(&self, cuts: &[super::Cut]) -> Vec<RowConflict<'_>> {
+        let is_closed = |copy| self.changes.iter().any(|one| one.closes && one.has_seen_at(copy, self.causality));
+        let writes = self.changes.iter().filter(|change| change.write().is_some() && change.carried.is_none());
+        let copies = writes.flat_map(|first| first.others.iter().map(move |copy| (first, copy)));
+        copies
+            .filter(|(first, copy)| {
+                cuts.iter().any(|cut| cut.covers(&first.mark) && !cut.covers(copy)) && !is_closed(copy)
+            })
+            .map(|(first, _)| RowConflict::of_whole(ConflictKind::Repeated, first, first))
+            .collect()
     }
 
     /// Returns true if the row has a conflict, or may get one from a change that follows the last.

@@ -1,13 +1,14 @@
 //! `gundb compare`
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use gundb_core::{Clock, Dot, quantity};
+use gundb_core::{Clock, Dot, StreamId, quantity};
 use serde_json::json;
 
 use crate::command::{Context, parse_clock};
 use crate::error::{Error, Kind, Result};
+use crate::site::Site;
 
 #[derive(Debug, clap::Args)]
 pub struct Compare {
@@ -62,7 +63,7 @@ impl Compare {
             ]);
         }
         if rows.is_empty() {
-            let events: u64 = ours.iter().map(|dot| dot.seq).sum();
+            let events = count_held(context, &ours, site.as_ref(), other.as_deref())?;
             return context.out.tell(
                 json!({ "differs": 0, "events": events }),
                 format!("both hold the same {}", quantity(events, "event")),
@@ -72,4 +73,33 @@ impl Compare {
         context.out.flush()?;
         Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, "lane"))))
     }
+}
+
+/// Returns the number of events at two sites with this clock. Fails if one has dropped events that the other holds.
+fn count_held(context: &mut Context, clock: &Clock, here: &dyn Site, there: Option<&dyn Site>) -> Result<u64> {
+    let mut covered = BTreeMap::<StreamId, u64>::new();
+    clock.iter().for_each(|head| *covered.entry(head.stream).or_default() += head.seq);
+    let held_by = |site: &dyn Site| -> Result<_> {
+        let mut held = covered.clone();
+        for stream in site.streams()? {
+            held.entry(StreamId::of_name(&stream.name)).and_modify(|count| *count = stream.events.min(*count));
+        }
+        Ok(held)
+    };
+    let ours = held_by(here)?;
+    let theirs = there.map_or(Ok(covered.clone()), held_by)?;
+    let mut rows = Vec::new();
+    for ((stream, ours), theirs) in ours.iter().zip(theirs.values()).filter(|((_, ours), theirs)| ours != theirs) {
+        let problem = if ours < theirs { "old events were dropped here" } else { "old events were dropped there" };
+        rows.push(vec![json!(here.stream_name(*stream)?), json!(ours), json!(theirs), json!(problem)]);
+    }
+    if there.is_none() {
+        context.note("a clock does not show whether its site has dropped old events");
+    }
+    if rows.is_empty() {
+        return Ok(ours.values().sum());
+    }
+    context.out.table(&["stream", "here", "there", "problem"], &rows)?;
+    context.out.flush()?;
+    Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, "stream"))))
 }

@@ -39,6 +39,22 @@ impl Context {
         Edge::open(&self.store, self.options)
     }
 
+    /// Opens the edge store for a daemon. Waits while a command has it, but not for another daemon.
+    pub(super) fn open_for_daemon(&self) -> Result<Edge> {
+        let mut has_told = false;
+        loop {
+            match self.open() {
+                Err(busy) if busy.kind == Kind::Busy && Client::of(&self.store)?.is_none() => {
+                    if !std::mem::replace(&mut has_told, true) {
+                        self.note("another process has the store open; waiting for it");
+                    }
+                    std::thread::sleep(crate::peers::supervisor::LOOKS_EVERY);
+                }
+                opened => return opened,
+            }
+        }
+    }
+
     /// Opens the edge store for writing, or for reading if another process has it.
     pub(super) fn open_beside_daemon(&self) -> Result<Edge> {
         match self.open() {

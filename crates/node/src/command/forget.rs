@@ -117,7 +117,8 @@ impl Acknowledge {
 
 impl Retire {
     pub fn run(self, context: &mut Context) -> Result<()> {
-        open(context)?.retire_site(&self.site)
+        open(context)?.retire_site(&self.site)?.iter().for_each(|warning| context.warn(warning));
+        Ok(())
     }
 }
 

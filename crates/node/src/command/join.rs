@@ -9,7 +9,7 @@ use gundb_trust::{Code, Invite};
 use serde_json::json;
 
 use crate::command::progress::{transfers_of_database, with_transfers};
-use crate::command::retention::parse_stream_and_keep;
+use crate::command::retention::{parse_stream_and_keep, warn_of_short_keep};
 use crate::command::{Context, gateway};
 use crate::error::Result;
 use crate::peers::error::CommandError;
@@ -53,6 +53,7 @@ impl Join {
             None => at_edge(context, &request)?,
         };
         request.check(outcome.as_ref())?;
+        self.keep.iter().for_each(|(stream, keep)| warn_of_short_keep(context, stream, *keep));
         let Some(Invite { name, inviter_name, .. }) = request.invite() else {
             let done = if matches!(request.code, Code::Recovery(..)) { "restored" } else { "changed" };
             return context.out.tell(json!({ "done": done }), format!("this site's key is {done}"));

@@ -78,7 +78,7 @@ impl Run {
             let _console = self.console(context, &configuration, Source::Database { url: url.clone(), role: None })?;
             return Ok(gateway::run(&url, Edge::limits(), self.config.as_deref(), ready)?);
         }
-        let edge = Arc::new(context.open()?);
+        let edge = Arc::new(context.open_for_daemon()?);
         warn_if_ahead(context, edge.shown().hlc);
         let (configuration, report) = (file(context, self.config.clone()), context.store.join(report::FILE_NAME));
         let shown = Source::Open {

@@ -1,17 +1,17 @@
-//! `gundb stream retain`, `gundb stream retention` and `gundb stream accept-gap`
+//! `gundb stream retain`, `retention`, `approve-deletion`, `close-history` and `accept-gap`
 
 use std::time::Duration;
 
-use gundb_core::StreamName;
-use gundb_core::retention::{KEEP_MS, RetentionError};
+use gundb_core::retention::{KEEP_MS, RetentionError, keep_text, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::{StreamName, quantity};
 use serde_json::json;
 
 use crate::command::Context;
 use crate::command::forget::parse_duration;
-use crate::error::Result;
+use crate::error::{Error, Kind, Result};
 use crate::site::forgetting::time;
-use crate::site::postgres::connection::Connection;
+use crate::site::postgres::connection::{Connection, Value};
 use crate::site::retention::{RetainedStream, Retention};
 use crate::store::{Edge, NewRetention};
 
@@ -42,6 +42,7 @@ impl Retain {
         if !open(context)?.set_retention(&new)? && keep.is_some() {
             context.note(&format!("stream \"{name}\" does not exist here; the retention applies once it does"));
         }
+        keep.into_iter().for_each(|keep| warn_of_short_keep(context, &name, keep));
         let keep = keep.map(|keep| keep_text(keep.as_millis() as u64));
         let line = match (&keep, &new.kept_by) {
             (None, _) => format!("stream {name} drops no more events"),
@@ -50,6 +51,43 @@ impl Retain {
         };
         context.out.tell(json!({ "stream": name, "keep": keep, "kept_by": new.kept_by }), line)
     }
+}
+
+#[derive(Debug, clap::Args)]
+pub struct CloseHistory {
+    /// Name of the table
+    table: String,
+    /// Age from which on changes are final: a number with s, min, h or d; or never, to close no more
+    #[arg(value_parser = parse_after)]
+    after: Keep,
+}
+
+impl CloseHistory {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let CloseHistory { table, after: Keep(after) } = self;
+        let Some(url) = context.url() else {
+            let hint = "Give the URL of a PostgreSQL site that tracks the table with --store.";
+            return Err(Error::new(Kind::Invalid, "an edge node cannot close the history of a table").hint(hint));
+        };
+        let after = after.map(|after| keep_text(after.as_millis() as u64));
+        let statement = "SELECT gundb.close_history($1::regclass, $2::interval)::text";
+        Connection::dial(url, None)?.rows(statement, &[Value::Text(&table), Value::Maybe(after.as_deref())])?;
+        let line = match &after {
+            Some(after) => format!("changes of table {table} are final after {after}"),
+            None => format!("no more changes of table {table} become final"),
+        };
+        context.out.tell(json!({ "table": table, "after": after }), line)
+    }
+}
+
+pub(super) fn warn_of_short_keep(context: &Context, stream: &str, keep: Duration) {
+    short_keep_warning(stream, keep.as_millis() as u64).iter().for_each(|warning| context.warn(warning));
+}
+
+pub fn approve_deletion(context: &mut Context, name: &str) -> Result<()> {
+    let events = open(context)?.approve_deletion(name)?;
+    let line = format!("{} of stream {name} may go now", quantity(events, "old event"));
+    context.out.tell(json!({ "stream": name, "events": events }), line)
 }
 
 pub fn list(context: &mut Context) -> Result<()> {
@@ -79,15 +117,12 @@ fn open(context: &Context) -> Result<Box<dyn Retention>> {
     })
 }
 
-/// Formats an age in its largest whole unit: `7d`.
-fn keep_text(ms: u64) -> String {
-    let units = [("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)];
-    let (unit, length) = units.into_iter().find(|(_, length)| ms.is_multiple_of(*length)).unwrap_or(("ms", 1));
-    format!("{}{unit}", ms / length)
-}
-
 fn parse_keep(text: &str) -> Result<Keep, String> {
     (text != "all").then(|| parse_duration(text)).transpose().map(Keep).map_err(|why| format!("{why}, or all"))
+}
+
+fn parse_after(text: &str) -> Result<Keep, String> {
+    (text != "never").then(|| parse_duration(text)).transpose().map(Keep).map_err(|why| format!("{why}, or never"))
 }
 
 /// Parses an argument such as `readings=7d`.

@@ -22,6 +22,13 @@ pub enum Stream {
     Retain(retention::Retain),
     /// List the streams that drop old events, and what holds that up
     Retention,
+    /// Let the old events go whose deletion gundb health announces, and confirm that the system clock is right
+    ApproveDeletion {
+        /// Name of the stream
+        name: String,
+    },
+    /// Make the old changes of a tracked table final, so that sites can drop them (at a PostgreSQL site)
+    CloseHistory(retention::CloseHistory),
     /// Give up the events that this site lacks and a peer has dropped, so that later ones can come
     AcceptGap {
         /// Name of the stream
@@ -41,6 +48,8 @@ impl Stream {
             }
             Stream::Retain(command) => command.run(context),
             Stream::Retention => retention::list(context),
+            Stream::ApproveDeletion { name } => retention::approve_deletion(context, &name),
+            Stream::CloseHistory(command) => command.run(context),
             Stream::AcceptGap { name } => retention::accept_gap(context, &name),
             Stream::List => {
                 let row = |stream: StreamRow| {

@@ -223,12 +223,16 @@ impl View {
                     let Definition { stream, key, columns, strict, .. } = definition;
                     vec![json!(name), json!(stream), json!(key), json!(columns), json!(strict)]
                 };
-                let rows: Vec<_> = context.read()?.views()?.into_iter().map(row).collect();
+                let site = context.read()?;
+                let views = site.views()?;
+                views.iter().try_for_each(|(name, view)| warn_if_partial(context, site.as_ref(), name, view))?;
+                let rows: Vec<_> = views.into_iter().map(row).collect();
                 context.out.table(&["view", "stream", "key", "columns", "strict"], &rows)
             }
             View::Show { name, key } => {
                 let site = context.read()?;
                 let view = find(site.as_ref(), &name)?;
+                warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
                 show(context, &view, |found| site.view_rows(&name, key.as_deref(), found))
             }
             View::At { name, time, clock, key } => {
@@ -241,6 +245,7 @@ impl View {
                     }
                     (None, None) => site.clock()?,
                 };
+                warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
                 show(context, &view, |found| site.view_at(&name, &clock, key.as_deref(), found))
             }
             View::History { name, key } => {
@@ -330,6 +335,14 @@ fn define(
         (false, None) => "already exists",
     };
     context.out.tell(json!({ "view": name, "new": is_new }), format!("view {name} {outcome}"))
+}
+
+/// Warns if a view lacks the old events of its stream.
+fn warn_if_partial(context: &Context, site: &dyn Site, name: &str, view: &Definition) -> Result<()> {
+    if let Some(before) = site.partial_before_ms(&view.stream)?.and_then(crate::site::forgetting::time) {
+        context.warn(&format!("view \"{name}\" is partial: this site does not keep its events from before {before}"));
+    }
+    Ok(())
 }
 
 /// Warns if a view's stream has a retention.

@@ -77,7 +77,18 @@ fn take_key(call: &mut Call) -> Result<Map<String, Value>, Refusal> {
     Ok(key)
 }
 
+/// Answers with the selected rows, and with a header if the view is partial.
 async fn selected(call: Call, selection: Selection) -> Answer {
+    let request = wire::ViewRequest { view: call.path("view"), ..Default::default() };
+    let partial = call.service.calls.partial_header(&call.shown, &request).await?;
+    let mut response = rows(call, selection).await?;
+    if let Some((name, Ok(value))) = partial.map(|(name, value)| (name, value.parse())) {
+        response.headers_mut().insert(name, value);
+    }
+    Ok(response)
+}
+
+async fn rows(call: Call, selection: Selection) -> Answer {
     let at = match (selection.clock, selection.time) {
         (None, None) => None,
         (Some(clock), None) => Some(At::Clock(clock)),

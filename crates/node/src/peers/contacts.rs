@@ -47,7 +47,7 @@ impl Contact {
             self.contact_ms = state.contact_ms;
         }
         if state.hello_ms > 0 && std::mem::replace(&mut self.hello_ms, state.hello_ms) != state.hello_ms {
-            self.contact_ms = self.contact_ms.max(state.hello_ms.min(now_ms));
+            self.contact_ms = self.contact_ms.max(state.hello_ms).min(now_ms);
         }
     }
 

@@ -2,9 +2,10 @@
 //!
 //! Invariant: whatever goes wrong, the same call can be made again, or one with another code.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use gundb_replication::SharedStore;
 use gundb_transport::url::{PeerUrl, escaped};
@@ -100,7 +101,23 @@ impl Request<'_> {
         let joining = edge.decide(|keys| gundb_trust::join(keys, &self.code))?;
         self.retentions.iter().try_for_each(|new| edge.set_retention(new))?;
         let store: SharedStore = edge.clone();
-        joining.map_or(Ok(None), |joining| self.exchange(&store, directory, &joining))
+        let Some(joining) = joining else { return Ok(None) };
+        let had = edge.clock();
+        let mut starts = BTreeMap::new();
+        let begun = Instant::now();
+        loop {
+            let Some(mut outcome) = self.exchange(&store, directory, &joining)? else { return Ok(None) };
+            let known = starts.clone();
+            starts.extend(edge.start_after_gaps(&had)?);
+            if starts == known || begun.elapsed() > self.options.timeout {
+                for (stream, start) in starts {
+                    let (start, peer) = (start.time_text(), &outcome.peer);
+                    outcome.said +=
+                        &format!("; stream {stream} starts at {start}, since {peer} has dropped older events");
+                }
+                return Ok(Some(outcome));
+            }
+        }
     }
 
     /// Fails if the first exchange has.
@@ -108,6 +125,9 @@ impl Request<'_> {
         let Some((invite, Outcome { is_done: false, said, .. })) = self.invite().zip(outcome) else { return Ok(()) };
         let hint = match invite.has_password && said.contains("password") {
             true => "The password in a code ends with its first use, and with its date. Ask for a new code.",
+            false if said.contains("dropped") => {
+                "gundb health names the stream, and says how to do without its old events."
+            }
             false => "Nothing is lost. When the cause is removed, run the same command again.",
         };
         Err(Error::new(Kind::Differs, format!("cannot join {}: {said}", invite.inviter_name)).hint(hint))

@@ -132,7 +132,9 @@ impl SessionHandler for InboundSession {
             if self.name.is_none() && (answered.is_ok() || !self.by_key) {
                 self.count();
             }
-            self.note(function == Function::Hello, sizes, now_ms);
+            // A site that has dialled may still refuse the answer to its hello.
+            let is_contact = answered.is_ok() && function != Function::Hello;
+            self.note(function == Function::Hello, is_contact, sizes, now_ms);
         }
         answered.map_err(|error| self.refusal(&error))
     }
@@ -164,7 +166,7 @@ impl InboundSession {
         }
     }
 
-    fn note(&mut self, is_new: bool, (received, sent): (u64, u64), now_ms: u64) {
+    fn note(&mut self, is_new: bool, is_contact: bool, (received, sent): (u64, u64), now_ms: u64) {
         let is_due = is_new || now_ms.abs_diff(self.noted_ms) >= NOTE_EVERY_MS;
         let holds = is_due.then(|| self.session.peer_has()).flatten();
         if is_due {
@@ -174,7 +176,9 @@ impl InboundSession {
         self.note_state(|state| {
             state.bytes_received += received;
             state.bytes_sent += sent;
-            state.contact_ms = now_ms;
+            if is_contact {
+                state.contact_ms = now_ms;
+            }
             state.waits = self.session.withheld();
             if is_new && let Some(hello) = peer {
                 state.hear(hello);

@@ -63,6 +63,10 @@ impl Site for Edge {
         Ok(rows)
     }
 
+    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
+        Ok(self.partial_before(stream)?.map(Hlc::millis))
+    }
+
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
         self.retention()
     }

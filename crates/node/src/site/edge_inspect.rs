@@ -1,6 +1,5 @@
 //! [`Inspect`] for an edge store.
 
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use gundb_core::forget::Log;
@@ -88,8 +87,7 @@ impl Inspect for Edge {
     }
 
     fn version(&self, stream: &str, key: &str) -> Result<u64> {
-        let events = self.log()?.events_of_key(StreamId::of_name(stream), key, usize::MAX)?;
-        Ok(events.iter().map(|event| event.id).collect::<BTreeSet<_>>().len() as u64)
+        Edge::version(self, stream, key)
     }
 
     fn tables(&self) -> Result<Vec<Table>> {

@@ -6,13 +6,14 @@ use std::sync::PoisonError;
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Finding, Tool};
 use gundb_core::report::{
-    Alert, Disk, HeldReport, KeptAlerts, Link, Report, SiteStatus, peers_finding, reports_finding, survey,
+    Alert, Disk, HeldReport, Intervals, KeptAlerts, Link, Report, SiteStatus, peers_finding, reports_finding, survey,
 };
 use gundb_core::self_check::in_rotation;
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
-use gundb_trust::{Key, revocation};
+use gundb_trust::{Key, arrears, revocation};
 
+use crate::peers::config::{Config, FILE_NAME, Peer};
 use crate::site::PeerStatus;
 use crate::site::edge_health::{self, Peers};
 use crate::store::transaction::now_ms;
@@ -75,6 +76,21 @@ impl Edge {
         Ok(reports_finding(&self.reports(None), &self.gone_sites()?, false, Tool::Shell))
     }
 
+    /// Returns the intervals of the links in the store's configuration file, and of those that others report.
+    pub(super) fn intervals(&self) -> Intervals {
+        let config =
+            self.directory().and_then(|directory| Config::read(&directory.join(FILE_NAME)).ok()).unwrap_or_default();
+        let is_courier = |peer: &Peer| peer.url().is_ok_and(|url| !url.is_session());
+        let link = |name: &String| Link {
+            name: name.clone(),
+            is_courier: config.peers.iter().any(|peer| peer.name == *name && is_courier(peer)),
+            expected_ms: config.expect.get(name).map(|seconds| seconds.saturating_mul(1_000)),
+            ..Link::default()
+        };
+        let names = config.peers.iter().map(|peer| &peer.name).chain(config.expect.keys());
+        Intervals::of(&Vec::from_iter(names.map(link)), &self.reports(None))
+    }
+
     /// Returns the sites that are retired or revoked.
     fn gone_sites(&self) -> crate::error::Result<BTreeSet<SiteId>> {
         self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))
@@ -90,7 +106,10 @@ impl Edge {
     }
 
     /// Returns this site's report without alerts and checks.
-    fn report(&self, peers: Vec<Link>) -> Report {
+    fn report(&self, mut peers: Vec<Link>) -> Report {
+        if let Err(error) = self.read_keys(|keys| arrears::add_to(keys, &mut peers)) {
+            peers.iter_mut().for_each(|link| link.problem = Some(error.message.clone()));
+        }
         let (shown, software) = (self.shown(), format!("gundb {}", env!("CARGO_PKG_VERSION")));
         let disk = self.disk();
         let name = shown.definitions.site_name(shown.site);

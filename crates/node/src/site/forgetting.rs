@@ -38,7 +38,8 @@ pub trait Forgetting {
     fn receipt(&self, id: Uuid) -> Result<Vec<Vec<Option<String>>>>;
     fn set_forget_after(&self, time: Duration) -> Result<()>;
     fn acknowledge(&self) -> Result<()>;
-    fn retire_site(&self, name: &str) -> Result<()>;
+    /// Returns the warnings.
+    fn retire_site(&self, name: &str) -> Result<Vec<String>>;
 }
 
 impl Forgetting for Edge {
@@ -121,8 +122,9 @@ impl Forgetting for Edge {
         Edge::acknowledge(self)
     }
 
-    fn retire_site(&self, name: &str) -> Result<()> {
-        Edge::retire_site(self, name)
+    fn retire_site(&self, name: &str) -> Result<Vec<String>> {
+        let warnings = self.only_held_by(name)?;
+        Edge::retire_site(self, name).map(|()| warnings)
     }
 }
 
@@ -178,8 +180,8 @@ impl Forgetting for Connection {
         self.run("SELECT gundb.acknowledge()")
     }
 
-    fn retire_site(&self, name: &str) -> Result<()> {
-        self.rows("SELECT FROM gundb.retire_site($1)", &[Value::Text(name)]).map(drop)
+    fn retire_site(&self, name: &str) -> Result<Vec<String>> {
+        self.rows("SELECT FROM gundb.retire_site($1)", &[Value::Text(name)]).map(|_| self.warnings())
     }
 }
 

@@ -83,6 +83,7 @@ impl PeerStatus {
                 .skew_ms
                 .map(|skew_ms| if peer.is_behind { -skew_ms.cast_signed() } else { skew_ms.cast_signed() }),
             software: peer.software.clone(),
+            unreceived: None,
         };
         // Without a daemon it is not known who has connected.
         let is_awaited = |peer: &&PeerStatus| {

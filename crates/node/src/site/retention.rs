@@ -5,6 +5,7 @@ use gundb_core::retention::{self, Blocker, RetainedLog, Settings};
 use std::collections::BTreeMap;
 
 use crate::error::{Error, Result};
+use crate::site::Site;
 use crate::site::postgres::connection::{Connection, Record, Value};
 use crate::store::forget::ReadLog;
 use crate::store::transaction::now_ms;
@@ -25,6 +26,8 @@ pub struct RetainedStream {
 pub trait Retention {
     /// Returns false if the stream has not arrived yet.
     fn set_retention(&self, new: &NewRetention) -> Result<bool>;
+    /// Returns the number of old events.
+    fn approve_deletion(&self, stream: &str) -> Result<u64>;
     /// Returns the time before which events may be missing, in milliseconds since 1970.
     fn accept_gap(&self, stream: &str) -> Result<u64>;
     /// Returns the streams by name.
@@ -36,6 +39,10 @@ impl Retention for Edge {
         Edge::set_retention(self, new).map(|()| self.shown().definitions.streams.contains_key(&new.stream))
     }
 
+    fn approve_deletion(&self, stream: &str) -> Result<u64> {
+        Edge::approve_deletion(self, stream)
+    }
+
     fn accept_gap(&self, stream: &str) -> Result<u64> {
         Ok(Edge::accept_gap(self, stream)?.millis())
     }
@@ -44,7 +51,7 @@ impl Retention for Edge {
         let (log, definitions) = (self.log()?, self.shown().definitions);
         let settings = Settings::read(&log)?;
         let with_window = definitions.streams.iter().filter(|(_, stream)| stream.upcasts.since.is_some());
-        let all = with_window.map(|(name, _)| (name.clone(), None)).chain(blockers(&log, &settings)?);
+        let all = with_window.map(|(name, _)| (name.clone(), None)).chain(blockers(self, &log, &settings)?);
         let row = |(stream, blocker): (String, Option<Blocker>)| {
             let setting = settings.of(&stream);
             Ok(RetainedStream {
@@ -65,21 +72,35 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
     let settings = Settings::read(&log)?;
     let named = |(id, before)| (definitions.name(id).map_or_else(|| id.0.to_string(), str::to_owned), before);
     let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
+    let views = Site::views(edge)?;
+    let views_of = |stream: &str| {
+        Ok(views.iter().filter(|(_, view)| view.stream == stream).map(|(name, _)| name.clone()).collect())
+    };
     Ok(retention::finding(
         &gaps,
         &settings,
-        &blockers(&log, &settings)?,
+        &blockers(edge, &log, &settings)?,
+        retention::unagreed_views(&log, &settings, views_of, Tool::Shell)?,
         |site| definitions.site_name(site),
         Tool::Shell,
     ))
 }
 
-fn blockers(log: &ReadLog, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
+fn blockers(edge: &Edge, log: &ReadLog, settings: &Settings) -> Result<BTreeMap<String, Option<Blocker>>> {
     if settings.is_empty() {
         Ok(BTreeMap::new())
     } else {
-        retention::blockers(log, &log.members()?, settings, now_ms())
+        retention::blockers(log, &log.members()?, settings, now_ms(), || Ok(edge.intervals()))
     }
+}
+
+/// Returns [`Site::partial_before_ms`] of a database. One before 0.5.0 knows only its windows.
+pub(super) fn partial_before_ms(connection: &Connection, stream: &str) -> Result<Option<u64>> {
+    if connection.value("SELECT (pg_catalog.to_regproc('gundb.partial_before') IS NULL)::text", &[])? {
+        return Ok(connection.retention()?.iter().find(|one| one.stream == stream).and_then(|one| one.since_ms));
+    }
+    let statement = "SELECT (pg_catalog.date_part('epoch', gundb.partial_before($1)) * 1000)::bigint::text";
+    connection.row(statement, &[Value::Text(stream)])?.number(0)
 }
 
 impl Retention for Connection {
@@ -94,6 +115,10 @@ impl Retention for Connection {
         let for_shell =
             |hint: String| hint.replace("add shrink_views => true", "run gundb stream retain with --shrink-views");
         self.value(&statement, &values).map_err(|error| Error { hint: error.hint.map(for_shell), ..error })
+    }
+
+    fn approve_deletion(&self, stream: &str) -> Result<u64> {
+        self.value("SELECT gundb.approve_deletion($1)::text", &[Value::Text(stream)])
     }
 
     fn accept_gap(&self, stream: &str) -> Result<u64> {

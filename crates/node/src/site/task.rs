@@ -29,6 +29,7 @@ pub enum Task {
     SetForgetAfter { time: Duration },
     Acknowledge,
     SetRetention { new: NewRetention },
+    ApproveDeletion { stream: String },
     AcceptGap { stream: String },
     RetireSite { name: String },
     RevokeSite { name: String, undo: bool },
@@ -58,8 +59,9 @@ impl Task {
             Task::SetForgetAfter { time } => json!(edge.set_forget_after(time)?),
             Task::Acknowledge => json!(edge.acknowledge()?),
             Task::SetRetention { new } => json!(Retention::set_retention(edge, &new)?),
+            Task::ApproveDeletion { stream } => json!(edge.approve_deletion(&stream)?),
             Task::AcceptGap { stream } => json!(Retention::accept_gap(edge, &stream)?),
-            Task::RetireSite { name } => json!(edge.retire_site(&name)?),
+            Task::RetireSite { name } => json!(Forgetting::retire_site(edge, &name)?),
             Task::RevokeSite { name, undo } => json!(edge.revoke_site(&name, undo)?),
             Task::RestoreRevoked { name, before_ms, ids } => {
                 json!(edge.restore_revoked(&name, before_ms, ids.as_deref())?)

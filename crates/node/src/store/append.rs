@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, HashMap};
 
 use gundb_core::forget::{FORGOTTEN, NewEvent, is_shortened};
-use gundb_core::retention::Hole;
 use gundb_core::tracked::CARRIED;
 use gundb_core::{Clock, Dot, Event, Hlc, Json, JsonProblem, Limits, StreamId, TooLarge};
 use gundb_site::append::{Invalid, check_key, check_type};
@@ -16,6 +15,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Reason, Result};
 use crate::store::Edge;
 use crate::store::definitions::Stream;
+use crate::store::dropped_keys::dropped_of_key;
 use crate::store::frames::DATA_BYTES_MAX;
 use crate::store::reader::Reader;
 use crate::store::tables;
@@ -322,15 +322,13 @@ fn count(
     planned: &[Planned],
     ready: &[Ready],
 ) -> Result<u64> {
-    if writing.state.definitions.has_retention && writing.tables.stream_holes(Some(stream))?.iter().any(Hole::is_taken)
-    {
-        let name = writing.state.definitions.name(stream).unwrap_or_default();
-        let message =
-            format!("cannot check the expected version: this site does not keep all events of stream \"{name}\"");
-        return Err(
-            Error::new(Kind::Conflict, message).hint("Append at a site that keeps all events, or omit the version.")
-        );
-    }
+    let definitions = &writing.state.definitions;
+    let dropped = if definitions.has_retention { dropped_of_key(writing.tables, stream, key)? } else { Ok(0) };
+    let dropped = dropped.map_err(|why| {
+        let name = definitions.name(stream).unwrap_or_default();
+        Error::new(Kind::Conflict, format!("cannot check the expected version in stream \"{name}\": {why}"))
+            .hint("Append at a site that keeps all events, or omit the version.")
+    })?;
     let mut ids = std::collections::HashSet::new();
     let mut places = Vec::new();
     writing.tables.each_keyed(group, Some(tables::hash(key.as_bytes())), &mut |_, place| {
@@ -346,7 +344,7 @@ fn count(
     let before = planned.iter().zip(ready).filter(|(planned, ready)| {
         matches!(planned, Planned::Store { stream: of, .. } if *of == stream) && ready.new.key.as_deref() == Some(key)
     });
-    Ok(ids.len() as u64 + before.count() as u64)
+    Ok(dropped + ids.len() as u64 + before.count() as u64)
 }
 
 /// Builds the events with their dots, stamps, epochs and chains.

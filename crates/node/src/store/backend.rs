@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
+use std::time::UNIX_EPOCH;
 
 use gundb_core::forget::DAY_MS;
 use gundb_core::forget::{FORGET_AFTER_MS, LogMut, NewEvent, Request, UpkeepInput};
@@ -15,6 +16,7 @@ use gundb_core::tracked::Cut;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
 use uuid::Uuid;
@@ -27,7 +29,7 @@ use crate::store::retention::deleting;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::transfers;
 use crate::store::writer_state::number_of;
-use crate::store::{forget, links, meta_keys};
+use crate::store::{FILE, dropped_keys, forget, links, meta_keys};
 use crate::view::{fold_anew, rebuild_outdated};
 
 impl StoreTransaction<'_, '_> {
@@ -89,6 +91,13 @@ impl Backend for StoreTransaction<'_, '_> {
     /// A copy of a store begins a run of its own, and cannot be told from the original.
     fn is_unconfirmed_copy(&self) -> Result<bool> {
         Ok(false)
+    }
+
+    /// The time of the file's creation. Its inode would not do, since FAT gives another at each mount.
+    fn place(&self) -> Result<String> {
+        let created = self.directory.and_then(|directory| directory.join(FILE).metadata().ok()?.created().ok());
+        let since_1970 = created.and_then(|created| created.duration_since(UNIX_EPOCH).ok());
+        Ok(since_1970.unwrap_or_default().as_millis().to_string())
     }
 
     fn has_lost_key(&self) -> Result<bool> {
@@ -169,6 +178,21 @@ impl Backend for StoreTransaction<'_, '_> {
 
     fn lock_authors(&mut self, _: &BTreeSet<SiteId>) -> Result<()> {
         Ok(())
+    }
+
+    fn set_gate_note(&mut self, name: &str, note: &str) -> Result<()> {
+        self.put_meta(&meta_keys::trust(name), note.as_bytes())
+    }
+
+    fn dropped_counts(&self, stream: StreamId, entries: &[i64]) -> Result<Counts> {
+        dropped_keys::dropped_counts(self.tables, stream, entries)
+    }
+
+    fn set_dropped_counts(&mut self, stream: StreamId, counts: &Counts) -> Result<()> {
+        counts.iter().try_for_each(|(entry, count)| match count {
+            0 => self.remove_meta(&meta_keys::dropped(stream, *entry)),
+            count => self.put_meta(&meta_keys::dropped(stream, *entry), &count.to_be_bytes()),
+        })
     }
 
     fn ids_of(&self, removal: &Removal) -> Result<Vec<Uuid>> {

@@ -14,7 +14,7 @@ use std::sync::atomic::Ordering;
 
 use gundb_core::forget::{Log, NewEvent, Record};
 use gundb_core::retention::refuse_final;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::{Clock, Dot, Event, SiteId, StreamId};
 use gundb_trust::{
     Change, DEFINITIONS_KEY, Decided, Denial, DenialKind, Fingerprint, Invitation, Keyring, lost, revocation,
@@ -132,6 +132,16 @@ impl<L: Log<Error = Error> + Parts> Keyring for Keys<'_, L> {
         Ok(BTreeSet::new())
     }
 
+    /// A daemon goes on while its configuration file is invalid, and so must its sessions.
+    fn pull_of(&self, name: &str, is_peer: bool) -> Result<Option<Filter>> {
+        let links = super::links::all(self.log.parts().0, self.log.directory()).unwrap_or_default();
+        Ok(links.into_iter().rfind(|link| link.name == name && link.is_peer == is_peer).map(|link| link.pull))
+    }
+
+    fn retired(&self) -> Result<BTreeSet<SiteId>> {
+        gundb_core::members::retired(self.log, |site| self.log.parts().0.is_definer(&site.0))
+    }
+
     fn require_signatures(&self) -> Result<Option<bool>> {
         gundb_trust::noted_requirement(self)
     }
@@ -177,8 +187,11 @@ impl Edge {
             }
         }
         let reviews = u64::from(changes.contains(&Change::ReviewSessions));
+        let matters = changes.iter().any(|change| !matches!(change, Change::Observation(..)));
         if !changes.is_empty() {
-            self.writer.call(true, move |writing| apply(writing, changes.clone()))?;
+            // A store whose disk is full must still send its events.
+            let written = self.writer.call(matters, move |writing| apply(writing, changes.clone()));
+            written.or_else(|error| if matters { Err(error) } else { Ok(()) })?;
         }
         self.session_reviews.fetch_add(reviews, Ordering::AcqRel);
         Ok(value)
@@ -244,7 +257,9 @@ fn put_invitation(folder: &Path, invitation: &Invitation) -> Result<()> {
 
 pub(super) fn apply(writing: &mut StoreTransaction<'_, '_>, changes: Vec<Change>) -> Result<()> {
     changes.into_iter().try_for_each(|change| match change {
-        Change::Note(name, Some(note)) => writing.put_meta(&meta_keys::trust(&name), note.as_bytes()),
+        Change::Note(name, Some(note)) | Change::Observation(name, note) => {
+            writing.put_meta(&meta_keys::trust(&name), note.as_bytes())
+        }
         Change::Note(name, None) => writing.remove_meta(&meta_keys::trust(&name)),
         Change::Define(kind, data) => {
             let (kind, key, meta) = (kind.to_owned(), Some(DEFINITIONS_KEY.to_owned()), "{}".to_owned());

@@ -125,3 +125,8 @@ pub fn hole(&Dot { site, stream, lane, seq }: &Dot) -> String {
 pub fn since(stream: StreamId) -> String {
     format!("since {stream}")
 }
+
+/// Key of an [entry](gundb_site::versions) with a number of dropped events.
+pub fn dropped(stream: StreamId, entry: i64) -> String {
+    format!("dropped {}", BASE64_NOPAD.encode(&[stream.0.as_bytes().as_slice(), &entry.to_be_bytes()].concat()))
+}

@@ -24,7 +24,7 @@
 //! | `corruption` | redb panics on damaged files, turned into errors |
 //! | `restamp` | recovery from a wrong clock |
 //! | `forget` | orders to forget, and acknowledgements |
-//! | `retention` | dropping of old events |
+//! | `retention`, `dropped_keys` | dropping of old events; their numbers by key |
 //! | `keys` | this site's key, those of others, invitations and revocations |
 //! | `links` | the configured peers and grants |
 //! | `signatures` | proofs of events |
@@ -45,6 +45,7 @@ pub(crate) mod corruption;
 pub(crate) mod declare;
 #[doc(hidden)]
 pub mod definitions;
+mod dropped_keys;
 mod epochs;
 mod failures;
 #[doc(hidden)]

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::io::Write;
 use std::time::{Duration, Instant};
 
 use gundb_site::{Duty, Host, Outcome, Pace, Step, Timer, Upkeep};
@@ -153,6 +154,12 @@ impl Host for Pass<'_> {
         let duty = if step.duty() == Duty::Deletion { step.to_string() } else { format!("{:?}", step.duty()) };
         let owned = step.clone();
         Ok(self.call(duty, step.to_string(), move |writing| owned.run(writing)))
+    }
+
+    fn log(&mut self, line: &str) -> Result<(), Infallible> {
+        // The writer thread must outlive a closed standard error.
+        let _ = writeln!(std::io::stderr(), "gundb: {line}");
+        Ok(())
     }
 
     /// An edge node has no rows of tracked tables. Its views follow cuts with their windows.

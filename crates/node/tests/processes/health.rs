@@ -28,8 +28,7 @@ fn hub_warns_while_a_device_lacks_events_that_were_dropped() {
     hub.says(&["stream", "retain", "tides", "1s"]);
     until("the hub drops events", || hub.says(&["--json", "read", "tides"]).matches("Measured").count() == 1);
     hub.says(&["stream", "retain", "tides", "all"]);
-    let buoy = Site { directory: root.path().join("buoy") };
-    buoy.fails(&["join", hub.says(&["invite", "buoy", "--address", &address]).trim(), "--timeout", "10"]);
+    let buoy = super::retention::run_into_gap(&hub, &address, "buoy");
     let gap = &row(&buoy, "retention")["problems"][0];
     assert_eq!([&gap["code"], &gap["status"], &gap["subject"]], ["retention_gap", "CRITICAL", "tides"]);
     assert!(gap["evidence_ms"].is_u64() && gap["steps"][1]["command"] == "gundb stream accept-gap tides", "{gap}");
@@ -106,4 +105,21 @@ fn http_and_metrics_have_the_problems_and_call_no_application_a_peer() {
     );
     assert!(!metrics.contains("gundb_peer_"), "{metrics}");
     assert!(till.site.says(&["peer", "list"]).lines().skip(1).all(|line| line.contains(" application ")));
+}
+
+#[test]
+fn daemon_waits_for_a_store_that_another_program_has_open() {
+    use std::io::{BufRead, BufReader};
+
+    let root = TempDir::new().unwrap();
+    let till = Site::new(root.path(), "till", &[]);
+    let edge = crate::support::open(&till.directory);
+    let mut daemon = till.command(&["run"]).stderr(std::process::Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(daemon.stderr.take().unwrap()).lines().map_while(Result::ok);
+    let has_waited = lines.any(|line| line.contains("waiting for it"));
+    drop(edge);
+    let runs = lines.any(|line| line.contains("running"));
+    daemon.kill().unwrap();
+    daemon.wait().unwrap();
+    assert!(has_waited && runs);
 }

@@ -39,6 +39,75 @@ fn has(site: &Site, count: usize) {
     assert_eq!(site.says(&["--json", "pending"]), "");
 }
 
+/// Returns a device that has joined without any stream, and then asked for one of which its hub has dropped events.
+pub fn run_into_gap(hub: &Site, address: &str, name: &str) -> Site {
+    let device = Site::new(hub.directory.parent().unwrap(), name, &[]);
+    device.says(&["peer", "add", hub.directory.file_name().unwrap().to_str().unwrap(), address, "--pull", "none"]);
+    device.says(&["join", hub.says(&["invite", name, "--address", address]).trim()]);
+    let config = std::fs::read_to_string(device.directory.join("gundb.toml")).unwrap();
+    device.configure(&config.replace("\"none\"", "\"*\""));
+    hub.says(&["acknowledge"]);
+    let output = device.run(&["sync", "--once"]);
+    assert!(!output.status.success() && String::from_utf8_lossy(&output.stdout).contains("dropped"), "{output:?}");
+    device
+}
+
+fn warnings(site: &Site, command: &[&str]) -> String {
+    let output = site.run(command);
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn device_starts_at_the_window_of_its_hub_and_shows_that_its_views_are_partial() {
+    let root = TempDir::new().unwrap();
+    let hub = Site::new(root.path(), "hub", &["readings"]);
+    hub.append("readings", 20);
+    let (mut daemon, address) = listen(&hub);
+    assert!(warnings(&hub, &RETAIN[..4]).contains("for only 1 second"));
+    daemon.until_says("old event");
+    has(&hub, 1);
+    hub.says(&["stream", "retain", "readings", "all"]);
+    hub.append("readings", 2);
+
+    let till = Site { directory: root.path().join("till") };
+    let said = till.says(&["join", hub.says(&["invite", "till", "--address", &address]).trim()]);
+    assert!(said.contains("everything was exchanged; stream readings starts at 20"), "{said}");
+    has(&till, 3);
+    assert_eq!(line(&till, &["stream", "retention"], "readings")["keep"], Value::Null);
+    assert_eq!(health(&till), "OK");
+
+    till.says(&["view", "create", "totals", "readings", r#"{"n": {"fold": "count"}}"#, "--key", "@type"]);
+    assert_eq!(line(&till, &["view", "show", "totals"], "Measured")["n"], 2);
+    for command in [["view", "show", "totals"].as_slice(), &["view", "list"]] {
+        assert!(warnings(&till, command).contains("view \"totals\" is partial"));
+    }
+    let problem = &line(&till, &["health"], "view_partial")["problems"][0];
+    till.says(&Vec::from_iter(problem["steps"][1]["command"].as_str().unwrap().split(' ').skip(1)));
+    assert_eq!(health(&till), "OK");
+}
+
+#[test]
+fn versions_go_on_after_a_drop_until_their_key_is_forgotten() {
+    let root = TempDir::new().unwrap();
+    let mast = Site::new(root.path(), "mast", &["readings"]);
+    let append = |key, version| ["append", "readings", "Measured", "--key", key, "--expected-version", version];
+    for (key, version) in [("a", "0"), ("a", "1"), ("b", "0"), ("c", "0"), ("c", "1")] {
+        mast.says(&append(key, version));
+    }
+    mast.says(&RETAIN[..4]);
+    until("only the last event is left", || {
+        mast.says(&["stream", "create", "readings"]);
+        held(&mast) == 1
+    });
+    mast.says(&["stream", "retain", "readings", "all"]);
+    assert!(mast.fails(&append("a", "0")).1.contains("version 2"));
+    mast.says(&["forget", "readings", "--key", "b"]);
+    for (key, version) in [("a", "2"), ("b", "0"), ("c", "2"), ("new", "0")] {
+        mast.says(&append(key, version));
+    }
+}
+
 #[test]
 fn gateway_drops_what_its_keeper_has_and_new_sites_join_without_it() {
     let root = TempDir::new().unwrap();
@@ -60,8 +129,6 @@ fn gateway_drops_what_its_keeper_has_and_new_sites_join_without_it() {
     assert_eq!(gateway.says(&["--json", "view", "show", "totals"]), "");
     gateway.says(&["self-check"]);
     assert!(gateway.fails(&["view", "at", "totals", "--clock", early.trim()]).1.contains("no longer keeps"));
-    let expecting = ["append", "readings", "Measured", "--key", "new", "--expected-version", "0"];
-    assert!(gateway.fails(&expecting).1.contains("does not keep all events"));
     assert_eq!(line(&gateway, &["stream", "retention"], "readings")["kept_by"], "hub");
     assert_eq!(hub.fails(&["stream", "retain", "readings", "1d", "--kept-by", "gateway"]).0, 5);
 
@@ -73,15 +140,14 @@ fn gateway_drops_what_its_keeper_has_and_new_sites_join_without_it() {
     assert!(!till.directory.exists());
     till.says(&["join", code.trim(), "--keep", "readings=1s"]);
     has(&till, 1);
+    let expecting = ["append", "readings", "Measured", "--key", "new", "--expected-version", "0"];
+    assert!(till.fails(&expecting).1.contains("does not keep all events"));
 
     gateway.says(&["stream", "retain", "readings", "all"]);
     gateway.append("readings", 2);
     daemon.stop();
     let (_gateway, of_gateway) = listen(&gateway);
-    let late = Site { directory: root.path().join("late") };
-    let code = gateway.says(&["invite", "late", "--address", &of_gateway]);
-    let (_, complaint) = late.fails(&["join", code.trim(), "--timeout", "10"]);
-    assert!(complaint.contains("dropped"), "{complaint}");
+    let late = run_into_gap(&gateway, &of_gateway, "late");
     assert_eq!(health(&late), "CRITICAL");
     for _ in 0..3 {
         assert!(late.fails(&["sync", "--once"]).1.contains("not everything"));

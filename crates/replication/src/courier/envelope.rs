@@ -66,7 +66,7 @@ impl<S: Store + ?Sized> Envelope<'_, S> {
     }
 
     fn is_withholding(&self) -> Result<bool, SessionError<S::Error>> {
-        Ok(self.store.recovery(self.peer, self.accept).map_err(SessionError::Store)? != Recovery::None)
+        Ok(self.store.recovery(self.peer, self.accept).map_err(SessionError::Store)?.withholds())
     }
 
     /// Returns the form in which parcels go now.
@@ -164,12 +164,13 @@ fn visitor<S: Store + ?Sized>(
     expected: Option<Expected>,
     limits: &WireLimits,
 ) -> Result<PeerIdentity, SessionError<S::Error>> {
-    let (site, (holds, offers, announcement), name) = match Frame::read(&opened.message)?.kind {
+    let (site, (holds, offers, announcement), shown, name) = match Frame::read(&opened.message)?.kind {
         Kind::Hello => {
             let hello = decode_hello(&opened.message, limits)?;
-            (hello.site, recovery::own_events(store, &hello).map_err(SessionError::Store)?, Some(hello.name))
+            let shown = recovery::shown(store, &hello).map_err(SessionError::Store)?;
+            (hello.site, recovery::own_events(store, &hello).map_err(SessionError::Store)?, shown, Some(hello.name))
         }
-        _ => (decode_bundle(&opened.message, limits)?.site, Default::default(), None),
+        _ => (decode_bundle(&opened.message, limits)?.site, Default::default(), None, None),
     };
     let claim = claim(opened.signer.as_ref(), site)?;
     let accepts_any = accept == Accept::Any;
@@ -184,6 +185,7 @@ fn visitor<S: Store + ?Sized>(
         role: None,
         holds,
         offers,
+        shown,
         announcement,
     })
 }

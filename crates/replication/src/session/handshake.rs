@@ -139,6 +139,7 @@ impl Guard {
             role,
             holds,
             offers,
+            shown: recovery::shown(store, hello).map_err(SessionError::Store)?,
             announcement,
         };
         let generation = store.trust_generation().map_err(SessionError::Store)?;
@@ -178,6 +179,16 @@ impl Guard {
         Ok(())
     }
 
+    /// Returns the events to store, if this site's hello has asked for more.
+    fn wanted<S: Store + ?Sized>(&self, store: &S) -> Result<Option<recovery::Wanted<'_>>, S::Error> {
+        let site = match (self.announced, &self.visitor) {
+            (Recovery::None | Recovery::Withholding, _) => return Ok(None),
+            (Recovery::Collecting, Some((visitor, _))) => visitor.site,
+            (Recovery::Collecting | Recovery::TakingBack, _) => store.identity()?.site,
+        };
+        Ok(Some(recovery::Wanted { site, collected: &self.admitted.collected }))
+    }
+
     /// Applies a delivery of the peer.
     pub(crate) fn apply<S: Store + ?Sized>(
         &self,
@@ -185,17 +196,17 @@ impl Guard {
         origin: &Origin,
         delivery: Delivery,
     ) -> Result<Vec<Verdict>, S::Error> {
-        match self.announced {
-            Recovery::TakingBack => recovery::apply(store, origin, delivery),
-            Recovery::None | Recovery::Withholding => store.apply(origin, delivery),
+        match self.wanted(store)? {
+            Some(wanted) => wanted.apply(store, origin, delivery),
+            None => store.apply(origin, delivery),
         }
     }
 
     /// Stores a part of a transaction from the peer.
     pub(crate) fn stage<S: Store + ?Sized>(&self, store: &S, origin: &Origin, stage: Stage) -> Result<(), S::Error> {
-        match self.announced {
-            Recovery::TakingBack => recovery::stage(store, origin, stage),
-            Recovery::None | Recovery::Withholding => store.stage(origin, stage),
+        match self.wanted(store)? {
+            Some(wanted) => wanted.stage(store, origin, stage),
+            None => store.stage(origin, stage),
         }
     }
 
@@ -206,14 +217,14 @@ impl Guard {
 
     /// Returns true if the peer is sent no events.
     pub(crate) fn is_mute(&self) -> bool {
-        self.has_lost_key || self.admitted.recovery != Recovery::None
+        self.has_lost_key || self.admitted.recovery.withholds()
     }
 
     /// Returns the reason why events do not flow both ways, if they do not.
     pub(crate) fn obstacle(&self) -> Option<String> {
         if self.has_lost_key {
             Some(Denial::lost_key().told())
-        } else if self.admitted.recovery != Recovery::None {
+        } else if self.admitted.recovery.withholds() {
             Some(recovery::WITHHOLDING.to_owned())
         } else if self.admitted.only_receives {
             Some("the peer was restored without its key, so nothing is taken from it. Invite it again.".to_owned())

@@ -1,9 +1,10 @@
 //! The properties that hold after each step. They are judged by the true time, and by what sites really had.
 
-use gundb_core::forget::is_shortened;
+use gundb_core::forget::{DAY_MS, is_shortened};
 use gundb_core::health::{Code, Status};
 use gundb_core::limits::CLOCK_LEAD_MAX_MS;
 use gundb_core::members::ACKNOWLEDGED;
+use gundb_core::retention::Setting;
 use gundb_core::{Clock, Dot, Event};
 use gundb_site::Backend;
 
@@ -15,6 +16,7 @@ use crate::retention::ensure;
 use crate::site::{Site, name_of};
 
 pub const SENT_BEFORE_DROPPED: &str = "an event is dropped only if the site's peer has had it";
+pub const HELD_BEFORE_DROPPED: &str = "without a keeper or an approval, an event is held for its probation";
 pub const CRITICAL_SHOWS: &str = "a site that is CRITICAL is not green at its hub";
 pub const SHUT_OUT: &str = "a site that has heard of a revocation refuses the revoked one";
 
@@ -68,6 +70,7 @@ impl Fleet {
         let site = &self.nodes[at].site;
         let (held, covered) = (site.holds(), self.ledger.covered.entry(site.id).or_default());
         for event in events_between(site, covered, &held) {
+            self.ledger.arrived_ms.insert((site.id, event.dot), self.now_ms);
             let is_same = |written: &Event| *written == event || is_shortened(&event) && written.chain == event.chain;
             let is_true = self.ledger.events.get(&event.dot).is_some_and(is_same);
             ensure(is_true, "an event is as its author wrote it", site, describe(&event))?;
@@ -93,7 +96,14 @@ impl Fleet {
             if members.sites().all(|one| one == site.id || members.is_gone(one)) { site.now_ms } else { self.now_ms };
         for event in &dropped {
             self.tell(at, format_args!("drops {}", describe(event)));
-            let keep_ms = settings.of(&site.stored_stream(event.dot.stream)?.unwrap_or_default()).keep_ms;
+            let Setting { keep_ms, keeper, .. } =
+                settings.of(&site.stored_stream(event.dot.stream)?.unwrap_or_default());
+            // Each jump of the clock may count for a day, and the least `keep` is one.
+            let jumps = self.ledger.clock_settings.get(&at).copied().unwrap_or(0);
+            let arrived_ms = self.ledger.arrived_ms.get(&(site.id, event.dot)).copied().unwrap_or(0);
+            let is_approved = self.ledger.approved.get(&site.id).is_some_and(|clock| clock.covers(&event.dot));
+            let may_go = keeper.is_some() || is_approved || arrived_ms + DAY_MS <= self.now_ms + jumps * DAY_MS;
+            ensure(may_go, HELD_BEFORE_DROPPED, site, describe(event))?;
             let is_old = keep_ms.is_some_and(|keep_ms| event.hlc.millis() + keep_ms < now_ms + CLOCK_LEAD_MAX_MS);
             ensure(is_old, "only old events are dropped", site, describe(event))?;
             let has_had = |peer| self.ledger.covered.get(&peer).is_some_and(|clock| clock.covers(&event.dot));

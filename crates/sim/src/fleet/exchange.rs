@@ -57,6 +57,7 @@ impl Fleet {
         let mut client = ClientSession::new(&peer, link, WireLimits::default()).with_keys(Some(key));
         let mut server = ServerSession::for_invited(WireLimits::default());
         let mut has_reported = false;
+        [at, inviter].into_iter().for_each(|end| self.nodes[end].site.state.get_mut().reported = None);
         client.connected();
         for _ in 0..calls_max {
             let wait_ms = match self.call(at, inviter, &mut client, &mut server) {

@@ -14,6 +14,12 @@ pub struct Ledger {
     pub written: Clock,
     /// The events that each site's clock has ever covered, also before a restore.
     pub covered: BTreeMap<SiteId, Clock>,
+    /// The time at which each site first had each event.
+    pub arrived_ms: BTreeMap<(SiteId, Dot), u64>,
+    /// The events that each site held when its operator approved a deletion.
+    pub approved: BTreeMap<SiteId, Clock>,
+    /// The number of times that each clock was set, by the index of its site.
+    pub clock_settings: BTreeMap<usize, u64>,
     /// The events that each site held at each of its acknowledgements.
     pub acknowledged: BTreeMap<(SiteId, Hlc), Clock>,
     /// The orders that people gave, by their ids.

@@ -34,7 +34,7 @@ use gundb_replication::{Origin, Store};
 use crate::random::Random;
 use crate::site::{Peering, Release, Site, Worker};
 use crate::{Counts, Failure};
-pub use check::{CRITICAL_SHOWS, SENT_BEFORE_DROPPED, SHUT_OUT};
+pub use check::{CRITICAL_SHOWS, HELD_BEFORE_DROPPED, SENT_BEFORE_DROPPED, SHUT_OUT};
 use ledger::Ledger;
 pub use life::{Feature, run};
 pub use rest::LATE_EVENTS_REVERTED;
@@ -58,6 +58,8 @@ const MOMENTS_MAX: usize = 3;
 pub enum Mutation {
     /// A device drops events while its peer has never answered
     SilentPeerNotAwaited,
+    /// Old events go at once, by the system clock
+    GateOpen,
     /// Reports leave out the check retention
     ReportLacksChecks,
     /// A revoked site is let in

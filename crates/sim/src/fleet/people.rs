@@ -92,6 +92,14 @@ impl Fleet {
         self.observe(at).map(|()| is_set)
     }
 
+    /// Lets the old events of a stream go at once. Returns their number.
+    pub fn approve_deletion(&mut self, at: usize, stream: &str) -> Result<Option<u64>, Failure> {
+        let site = &mut self.nodes[at].site;
+        let held = site.holds().restrict_to_streams(|id| id == StreamId::of_name(stream));
+        self.ledger.approved.entry(site.id).or_default().extend(held.iter());
+        gundb_site::dropping::approve(site, stream)
+    }
+
     /// Lets a site revoke another, if it knows it.
     pub fn revoke(&mut self, by: usize, at: usize) -> Result<(), Failure> {
         let (site, target) = (&self.nodes[by].site, self.nodes[at].site.id);
@@ -148,6 +156,7 @@ impl Fleet {
     pub fn set_clock(&mut self, at: usize, skew_ms: i64) {
         self.nodes[at].skew_ms = skew_ms;
         self.ledger.wrong_clock = Some(at);
+        *self.ledger.clock_settings.entry(at).or_default() += 1;
         self.pass(0);
     }
 
@@ -162,6 +171,10 @@ impl Fleet {
                     self.ledger.with_gaps.insert(at);
                     "gap accepted"
                 }
+                // The operator looks at the clock first.
+                HealthCode::DeletionAnnounced | HealthCode::DeletionUnapproved if site.now_ms == self.now_ms => {
+                    self.approve_deletion(at, stream).map(|_| "deletion approved")?
+                }
                 HealthCode::OrderStuck | HealthCode::OrderIncomplete => approve_orders(site).map(|()| "approved")?,
                 HealthCode::DroppingHeldUp if has_no_effect(site, stream)? => {
                     self.retain(at, stream, None, None).map(|_| "retention without effect ended")?
@@ -172,6 +185,34 @@ impl Fleet {
             self.hit(at, what);
         }
         self.observe(at)
+    }
+
+    /// Revokes the sites whose revocation does not count here, since a restore has lost its author's authority.
+    pub(super) fn repeat_ignored_revocations(&mut self, at: usize) -> Result<(), Failure> {
+        if self.ledger.restored_ms.is_empty() || self.ledger.revoked.is_empty() {
+            return Ok(());
+        }
+        let problems = self.nodes[at].site.findings()?.into_iter().flat_map(|finding| finding.problems);
+        for name in problems.filter(|one| one.code == HealthCode::RevocationIgnored).filter_map(|one| one.subject) {
+            // A real site would show the UUID of a site that it does not know.
+            let id = self.nodes.iter().map(|node| node.site.id).find(|id| name_of(*id) == name);
+            self.nodes[at].site.decide(|keys| revocation::revoke(keys, &id.map_or(name, |id| id.to_string())))?;
+            self.hit(at, "revocation repeated");
+        }
+        Ok(())
+    }
+
+    /// Names those of some sites that hold events which a site has lost. Returns true if there are any.
+    pub(super) fn take_back_lost_events(&mut self, at: usize, holders: &[usize]) -> bool {
+        let site = &self.nodes[at].site;
+        let is_named = |holder: &&usize| {
+            site.decide(|keys| lost::take_back(keys, &self.nodes[**holder].site.id.to_string())).is_ok()
+        };
+        let has_named = self.ledger.restored_ms.contains_key(&site.id) && holders.iter().filter(is_named).count() > 0;
+        if has_named {
+            self.hit(at, "holder of lost events named");
+        }
+        has_named
     }
 
     /// Lets a site do without those of its own events that it has lost, and that do not come back.
@@ -186,8 +227,8 @@ impl Fleet {
 
 /// Returns true if a stream's retention has no effect, as when its keeper keeps less.
 fn has_no_effect(site: &Site, stream: &str) -> Result<bool, Failure> {
-    let blockers = blockers(site, &site.members(), &site.settings(), site.now_ms)?;
-    Ok(matches!(blockers.get(stream), Some(Some(Blocker::Problem(_)))))
+    let blockers = blockers(site, &site.members(), &site.settings(), site.now_ms, || Ok(Default::default()))?;
+    Ok(matches!(blockers.get(stream), Some(Some(Blocker::Problem(_) | Blocker::LaneEnds(_)))))
 }
 
 fn approve_orders(site: &mut Site) -> Result<(), Failure> {

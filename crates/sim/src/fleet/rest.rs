@@ -18,30 +18,58 @@ const ROUND_DAYS: u64 = 2;
 const ROUNDS_MAX: usize = 30;
 /// Rounds without a new event, after which it has. No timer of a run is longer.
 const QUIET_ROUNDS: usize = 3;
-/// Rounds in which lost events may come back.
+/// Rounds in which lost events may come back by themselves. After three times as many they are given up.
 const PATIENT_ROUNDS: usize = 2;
 
 impl Fleet {
     pub(super) fn come_to_rest(&mut self) -> Result<(), Failure> {
-        self.nodes.iter_mut().for_each(|node| node.skew_ms = 0);
+        self.ledger.wrong_clock.into_iter().for_each(|at| self.set_clock(at, 0));
         let mut quiet_rounds = 0;
         for round in 0..ROUNDS_MAX {
-            let before = self.ledger.events.len();
+            let (before, mut awaits_events) = (self.ledger.events.len(), false);
             self.pass_days(ROUND_DAYS, quiet_rounds < 2)?;
             for at in self.present() {
                 self.attend(at)?;
                 if round >= PATIENT_ROUNDS {
+                    awaits_events |= self.take_back_lost_events(at, &self.present());
+                    self.repeat_ignored_revocations(at)?;
+                }
+                if round >= 3 * PATIENT_ROUNDS {
                     self.give_up_lost_events(at)?;
+                }
+                if quiet_rounds > 0 {
+                    self.keep_what_others_have_lost(at)?;
                 }
             }
             self.close_memberships()?;
-            quiet_rounds = if self.ledger.events.len() == before { quiet_rounds + 1 } else { 0 };
+            quiet_rounds = if self.ledger.events.len() == before && !awaits_events { quiet_rounds + 1 } else { 0 };
             if quiet_rounds == QUIET_ROUNDS {
                 self.sync_all()?;
                 return self.present().into_iter().try_for_each(|at| self.check_at_rest(at));
             }
         }
         Err(Failure::new("the fleet comes to rest", format!("sites still write after {ROUNDS_MAX} rounds")))
+    }
+
+    /// Ends a retention that is held up because the site has events which its inviter has lost for good.
+    fn keep_what_others_have_lost(&mut self, at: usize) -> Result<(), Failure> {
+        let Some(inviter) = self.nodes[at].inviter.filter(|_| !self.ledger.restored_ms.is_empty()) else {
+            return Ok(());
+        };
+        let (site, inviter) = (&self.nodes[at].site, &self.nodes[inviter].site);
+        let has_had = self.ledger.covered.get(&inviter.id).cloned().unwrap_or_default();
+        let lost = site.holds().meet(&has_had).difference(&inviter.holds());
+        if lost.is_empty() {
+            return Ok(());
+        }
+        let problems = site.findings()?.into_iter().flat_map(|finding| finding.problems);
+        for stream in problems.filter(|one| one.code == Code::DroppingHeldUp).filter_map(|one| one.subject) {
+            if lost.origins().any(|(_, id)| id == StreamId::of_name(&stream)) {
+                self.retain(at, &stream, None, None)?;
+                self.hit(at, "last copy kept");
+            }
+        }
+        Ok(())
     }
 
     /// Lets days pass, at whose end all sites work. With `has_lines`, they then exchange.

@@ -234,6 +234,10 @@ impl Host for Watched<'_> {
         outcome.map(Some)
     }
 
+    fn log(&mut self, _: &str) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
     fn cut(&mut self, _: &[String]) -> Result<Duration, Failure> {
         Ok(Duration::MAX)
     }

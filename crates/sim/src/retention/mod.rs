@@ -262,6 +262,7 @@ impl World {
         self.exchange_all()?;
         for at in 0..self.sites.len() {
             self.sites[at].retention.consumer = Some(all.clone());
+            gundb_site::dropping::approve(&mut self.sites[at], STREAM)?;
             self.drop_old(at, Seq::MAX / 2)?;
             self.check_at_rest(&self.sites[at], &all)?;
         }

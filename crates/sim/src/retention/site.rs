@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::members::Members;
-use gundb_core::retention::{Keeper, Plan, Setting, Settings, Window, gaps};
+use gundb_core::retention::{Gate, Keeper, Plan, Setting, Settings, Window, gaps};
 use gundb_core::tracked::Cut;
-use gundb_core::{Clock, Dot, Event, Hlc, Seq, SiteId};
+use gundb_core::{Clock, Dot, Event, Hlc, Seq, SiteId, StreamId};
 use gundb_replication::replication_set::Query;
 use gundb_site::Backend;
 use gundb_site::dropping::{self, Deleted};
@@ -20,6 +20,10 @@ use crate::site::Site;
 pub struct Retention {
     /// The events that the consumer has read, if there is one.
     pub consumer: Option<Clock>,
+    /// The numbers of dropped events, by stream and entry.
+    pub(crate) counts: BTreeMap<(StreamId, i64), u64>,
+    /// A number that a restore changes, unless it is that of a whole disk.
+    pub place: u64,
     /// The cut that the rows follow, if the stream is a table's history.
     pub(crate) rows_cut: Option<Cut>,
     /// The cut that views follow.
@@ -85,13 +89,22 @@ impl Site {
             let left = events_max.saturating_sub(self.retention.deleted.len() as Seq);
             match dropping::delete_some(self, STREAM, left).expect("memory") {
                 Deleted::Nothing => break,
-                Deleted::Some => {}
+                Deleted::Some(..) => {}
                 Deleted::NotOfThisRun => self.end_run().expect("memory"),
             }
         }
         let dropped = std::mem::take(&mut self.retention.deleted);
         self.retention.dropped.extend(dropped.iter().map(|event| event.dot));
         dropped
+    }
+
+    /// Approves a deletion without an operator, which is a fault.
+    pub(crate) fn open_gate(&mut self, stream: &str) -> Result<(), Failure> {
+        let Some(mut gate) = Plan::of(self, &self.members(), &self.settings(), stream, self.now_ms)?.gate else {
+            return Ok(());
+        };
+        gate.approve();
+        self.set_gate_note(&Gate::note_name(self.id, stream), &gate.note())
     }
 
     pub(super) fn plan(&self) -> Plan {

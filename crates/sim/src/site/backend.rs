@@ -12,6 +12,7 @@ use gundb_core::tracked::Cut;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::signatures::{SignedLog, Writes};
 use gundb_replication::{ConfiguredLink, Snapshot};
+use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
 use gundb_trust::signatures::has_lost_secret;
@@ -87,6 +88,10 @@ impl Backend for Site {
     /// A restored site does not know of its restore, as after a snapshot of its disk.
     fn is_unconfirmed_copy(&self) -> Result<bool, Failure> {
         Ok(false)
+    }
+
+    fn place(&self) -> Result<String, Failure> {
+        Ok(self.retention.place.to_string())
     }
 
     fn has_lost_key(&self) -> Result<bool, Failure> {
@@ -171,6 +176,21 @@ impl Backend for Site {
     }
 
     fn lock_authors(&mut self, _: &BTreeSet<SiteId>) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn set_gate_note(&mut self, name: &str, note: &str) -> Result<(), Failure> {
+        self.state.get_mut().notes.insert(name.to_owned(), note.to_owned());
+        Ok(())
+    }
+
+    fn dropped_counts(&self, stream: StreamId, entries: &[i64]) -> Result<Counts, Failure> {
+        Ok(entries.iter().filter_map(|entry| Some((*entry, *self.retention.counts.get(&(stream, *entry))?))).collect())
+    }
+
+    fn set_dropped_counts(&mut self, stream: StreamId, counts: &Counts) -> Result<(), Failure> {
+        self.retention.counts.extend(counts.iter().map(|(entry, count)| ((stream, *entry), *count)));
+        self.retention.counts.retain(|_, count| *count > 0);
         Ok(())
     }
 

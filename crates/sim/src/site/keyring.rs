@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use gundb_core::retention::Window;
-use gundb_core::sync::filter::system_stream;
+use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::{Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId};
 use gundb_replication::signatures::{Mark, SignedLog};
 use gundb_replication::{BundleBuffer, Snapshot, Store};
@@ -70,6 +70,14 @@ impl Keyring for Site {
 
     fn waiting_clock(&self) -> Result<Clock, Failure> {
         Ok(self.store.waiting().expect("memory"))
+    }
+
+    fn pull_of(&self, _: &str, is_peer: bool) -> Result<Option<Filter>, Failure> {
+        Ok(is_peer.then(Filter::all))
+    }
+
+    fn retired(&self) -> Result<BTreeSet<SiteId>, Failure> {
+        gundb_core::members::retired(self, |site| gundb_core::retention::RetainedLog::is_definer(self, site))
     }
 
     fn is_updated(&self) -> Result<bool, Failure> {

@@ -94,6 +94,10 @@ impl Log for Site {
         Ok(named.flat_map(|(id, orders)| orders.iter().rev().take(count).map(|order| (*id, *order))).collect())
     }
 
+    fn anchors(&self, stream: StreamId) -> Result<Vec<Dot>, Failure> {
+        Ok(self.holes(Some(stream))?.iter().map(|hole| hole.anchor).collect())
+    }
+
     fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Failure> {
         Ok(dots.iter().filter_map(|dot| self.forgetting.originals.get(dot)).cloned().collect())
     }
@@ -174,12 +178,18 @@ impl RetainedLog for Site {
         Ok(self.retention.window_cut.clone().filter(|_| stream == retention::STREAM))
     }
 
+    fn gate_note(&self, name: &str) -> Result<Option<String>, Failure> {
+        Ok(self.state.borrow().notes.get(name).cloned())
+    }
+
     fn is_definer(&self, site: &SiteId) -> Result<bool, Failure> {
         Ok(self.peering.is_none() || self.state.borrow().definers.contains(site))
     }
 
     fn standing(&self, events: Vec<Event>) -> Result<Vec<Event>, Failure> {
-        revocation::standing(self, events)
+        // Reading the register would take a twentieth of a run.
+        let has_revocation = || self.store.contents().events.values().any(|event| event.kind == "SiteRevoked");
+        if !events.is_empty() && has_revocation() { revocation::standing(self, events) } else { Ok(events) }
     }
 
     fn consumers(&self, _: &str) -> Result<Vec<(String, Clock)>, Failure> {

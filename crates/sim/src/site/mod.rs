@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gundb_core::apply::Refusal;
 use gundb_core::forget::NewEvent;
+use gundb_core::health::Finding;
 use gundb_core::members::{KnownSites, Members};
 use gundb_core::report::HeldReport;
 use gundb_core::retention::Hole;
@@ -97,6 +98,8 @@ pub struct State {
     session_reviews: u64,
     /// The members, with the clock at which they were read. Any other change that they may depend on clears it.
     members: Option<(Clock, Members)>,
+    /// The findings of the last report in the present session, with its clock. Any write clears it.
+    pub reported: Option<(Clock, Vec<Finding>)>,
 }
 
 impl Site {
@@ -119,6 +122,7 @@ impl Site {
             reports,
             session_reviews,
             members: None,
+            reported: None,
         });
         Site {
             id,
@@ -164,6 +168,7 @@ impl Site {
 
     pub fn make(&self, writes: Writes) {
         let mut state = self.state.borrow_mut();
+        state.reported.take_if(|_| !writes.holes.is_empty() || !writes.changes.is_empty());
         state.blocks.extend(writes.blocks);
         state.blocks.retain(|_, proofs| !proofs.is_empty());
         for hole in writes.holes {
@@ -175,11 +180,13 @@ impl Site {
             }
         }
         state.evidence.extend(writes.evidence.into_iter().map(|evidence| evidence.reason));
-        state.members.take_if(|_| !writes.changes.is_empty());
+        state.members.take_if(|_| writes.changes.iter().any(|change| !matches!(change, Change::Observation(..))));
         for change in writes.changes {
             match change {
                 Change::Secrets(secrets) => state.secrets = Some(secrets),
-                Change::Note(name, Some(note)) => drop(state.notes.insert(name, note)),
+                Change::Note(name, Some(note)) | Change::Observation(name, note) => {
+                    drop(state.notes.insert(name, note))
+                }
                 Change::Note(name, None) => drop(state.notes.remove(&name)),
                 Change::Invite(new) => drop(state.invitations.insert(new.terms.name.clone(), new)),
                 Change::Define(kind, data) => {

@@ -1,16 +1,16 @@
 //! A site among peers that it admits by their keys: its configuration, its health, and its reports.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use gundb_core::SiteId;
 use gundb_core::health::{Check, Finding, Tool};
-use gundb_core::members::{self, KnownSites, Readers, Stability};
+use gundb_core::members::{KnownSites, Readers, Stability};
 use gundb_core::report::{Alert, HeldReport, Report, reports_finding};
-use gundb_core::retention::{self, RetainedLog, Settings};
+use gundb_core::retention::{self, Settings};
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
 use gundb_site::Backend;
-use gundb_trust::{Expected, Key, revocation};
+use gundb_trust::{Expected, Key, Keyring, revocation};
 
 use super::store::broken;
 use super::{Site, name_of};
@@ -38,10 +38,6 @@ impl Site {
         Ok(KnownSites { retired: self.retired()?, ..gundb_trust::roll(self)? })
     }
 
-    fn retired(&self) -> Result<BTreeSet<SiteId>, Failure> {
-        members::retired(self, |site| self.is_definer(site))
-    }
-
     /// Runs the health check `reports`.
     pub fn reports_finding(&self) -> Result<Finding, Failure> {
         let reports = Vec::from_iter(self.state.borrow().reports.values().cloned());
@@ -55,13 +51,13 @@ impl Site {
         let settings = Settings::read(self)?;
         let named = |(stream, before)| Ok((self.stored_stream(stream)?.unwrap_or_default(), before));
         let gaps = retention::gaps(self, &settings)?.into_iter().map(named).collect::<Result<Vec<_>, Failure>>()?;
-        let blockers = retention::blockers(self, &members, &settings, now_ms)?;
+        let blockers = retention::blockers(self, &members, &settings, now_ms, || Ok(Default::default()))?;
         Ok(vec![
             members.finding(&members.requests(self, &Readers::default())?, now_ms, tool, name_of),
             Stability::finding(members.stability(self)?, name_of),
             gundb_trust::finding(self, &[], &self.retired()?, tool)?,
             self.reports_finding()?,
-            retention::finding(&gaps, &settings, &blockers, name_of, tool),
+            retention::finding(&gaps, &settings, &blockers, Vec::new(), name_of, tool),
         ])
     }
 }
@@ -72,7 +68,10 @@ impl Reporter<StoreError> for Site {
     }
 
     fn own_report(&self) -> Result<Option<Report>, StoreError> {
-        let mut findings = self.findings().map_err(broken)?;
+        let held = self.holds();
+        let kept = self.state.borrow_mut().reported.take().filter(|(clock, _)| *clock == held);
+        let mut findings = kept.map_or_else(|| self.findings().map_err(broken), |(_, findings)| Ok(findings))?;
+        self.state.borrow_mut().reported = Some((held, findings.clone()));
         if self.has_fault(Mutation::ReportLacksChecks) {
             findings.retain(|finding| finding.check != Check::Retention.name());
         }

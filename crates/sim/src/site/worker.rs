@@ -8,6 +8,7 @@ use gundb_site::{Backend, Host, Outcome, Pace, Step, Upkeep};
 
 use super::Site;
 use crate::Failure;
+use crate::fleet::Mutation;
 
 pub const PACE: Pace = Pace {
     // Few, so that most deletions take several transactions.
@@ -77,7 +78,16 @@ impl Host for Pass<'_> {
     }
 
     fn run(&mut self, step: &Step) -> Result<Option<Outcome>, Failure> {
+        if let Step::MoveWindow { stream } = step
+            && self.site.has_fault(Mutation::GateOpen)
+        {
+            self.site.open_gate(stream)?;
+        }
         step.run(self.site).map(Some)
+    }
+
+    fn log(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
     }
 
     fn cut(&mut self, histories: &[String]) -> Result<Duration, Failure> {

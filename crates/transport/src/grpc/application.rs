@@ -42,6 +42,11 @@ pub trait Application: Send + Sync + 'static {
         unsupported()
     }
 
+    /// Returns the time before which a view lacks events, in RFC 3339; None if it has all.
+    fn partial_before(&self, _: &Self::Caller, _: &ViewRequest) -> Result<Option<String>, Refusal> {
+        Ok(None)
+    }
+
     /// Returns all changes of one row in total order.
     fn view_history(&self, _: &Self::Caller, _: ViewRequest) -> Result<Vec<wire::Change>, Refusal> {
         unsupported()

@@ -91,6 +91,13 @@ fn row_messages(rows: Vec<String>, request: &ViewRequest) -> Vec<Result<ViewResp
     messages.map(|message| within(request.message_bytes_max, message, |_| row_of(&request.view))).collect()
 }
 
+fn with_header<T>(mut response: Response<T>, header: Option<(&'static str, String)>) -> Response<T> {
+    if let Some((name, Ok(value))) = header.map(|(name, value)| (name, value.parse())) {
+        response.metadata_mut().insert(name, value);
+    }
+    response
+}
+
 fn row_of(view: &str) -> String {
     format!("a row of view \"{view}\"")
 }
@@ -185,7 +192,8 @@ impl<A: Application> Service for ApplicationService<A> {
 
     async fn view(&self, request: Request<ViewRequest>) -> Answer<Self::ViewStream> {
         let (shown, request) = self.admit(request).await?;
-        Ok(streamed(self.rows(shown, request, None)?))
+        let partial = self.calls.partial_header(&shown, &request).await?;
+        Ok(with_header(streamed(self.rows(shown, request, None)?), partial))
     }
 
     async fn view_at(&self, request: Request<wire::ViewAtRequest>) -> Answer<Self::ViewAtStream> {
@@ -193,7 +201,9 @@ impl<A: Application> Service for ApplicationService<A> {
             return Err(Status::invalid_argument("the request has neither a clock nor a time"));
         }
         let (shown, request) = self.admit(request).await?;
-        Ok(streamed(self.rows(shown, request.view.unwrap_or_default(), request.at)?))
+        let view = request.view.unwrap_or_default();
+        let partial = self.calls.partial_header(&shown, &view).await?;
+        Ok(with_header(streamed(self.rows(shown, view, request.at)?), partial))
     }
 
     async fn watch_view(&self, request: Request<ViewRequest>) -> Answer<Self::WatchViewStream> {
@@ -207,7 +217,8 @@ impl<A: Application> Service for ApplicationService<A> {
             }
             messages
         };
-        Ok(streamed(self.calls.watch_rows(shown, request, encode)?))
+        let partial = self.calls.partial_header(&shown, &request).await?;
+        Ok(with_header(streamed(self.calls.watch_rows(shown, request, encode)?), partial))
     }
 
     async fn view_history(&self, request: Request<ViewRequest>) -> Answer<Self::ViewHistoryStream> {

@@ -80,6 +80,18 @@ impl<A: Application> Calls<A> {
         self.run(move |application| work(application, &application.admit(&shown)?)).await
     }
 
+    /// Returns the name and the value of the header that marks the rows of a view as partial, if they are.
+    pub async fn partial_header(
+        &self,
+        shown: &Credentials,
+        request: &ViewRequest,
+    ) -> Result<Option<(&'static str, String)>, Refusal> {
+        let request = request.clone();
+        let before =
+            self.run_as(shown, move |application, caller| application.partial_before(caller, &request)).await?;
+        Ok(before.map(|before| ("gundb-partial-before", before)))
+    }
+
     /// Streams events. After the last one the stream ends, or waits for more if `watches` is set. `encode` turns each
     /// page into messages, and is told whether the page is the last.
     pub fn events<T: Send + 'static>(

@@ -1,13 +1,18 @@
 //! The part of a hello that concerns signatures (`docs/format.md`). Releases before 0.4.0 have none.
 
-use gundb_core::Dot;
+use gundb_core::{Dot, SiteId};
 use prost::Message;
+use uuid::Uuid;
 
 use super::{Author, Gap, are_required};
-use crate::Keyring;
+use crate::keyring::{parse, peer_note};
+use crate::register::Known;
+use crate::{Fingerprint, Keyring};
 
 /// Maximum number of gaps, and of declarations.
 const ENTRIES_MAX: usize = 2_000;
+/// Maximum number of peers whose keys are looked at.
+const PEERS_MAX: usize = 8;
 const GAP_BYTES: usize = Dot::BYTES + 8;
 
 #[derive(Clone, PartialEq, Message)]
@@ -22,6 +27,8 @@ struct Body {
     declarations: Vec<u8>,
     #[prost(bytes = "vec", tag = "5")]
     gaps: Vec<u8>,
+    #[prost(bytes = "vec", tag = "6")]
+    changed_keys: Vec<u8>,
 }
 
 /// A site's word to a peer about signatures.
@@ -35,6 +42,8 @@ pub struct Announcement {
     pub declarations: Vec<u64>,
     /// Events that it holds, and whose signatures it wants.
     pub gaps: Vec<Gap>,
+    /// The keys that it expects of those of its peers that have changed theirs.
+    pub changed_keys: Vec<(SiteId, Fingerprint)>,
 }
 
 impl Announcement {
@@ -46,7 +55,13 @@ impl Announcement {
             declarations.extend(author.declaration_ids.iter().filter(|_| author.has_history));
         }
         let (requires, has_always_signed) = (are_required(keyring)?, !keyring.is_updated()?);
-        Ok(Announcement { requires, has_always_signed, declarations, gaps })
+        let mut changed_keys = Vec::new();
+        for note in keyring.notes(&peer_note(""))?.iter().take(PEERS_MAX) {
+            let known = Known::read(keyring, SiteId(parse(note)?))?;
+            changed_keys
+                .extend(known.key.filter(|_| !known.former.is_empty()).map(|key| (known.site, key.fingerprint())));
+        }
+        Ok(Announcement { requires, has_always_signed, declarations, gaps, changed_keys })
     }
 
     /// Returns the bytes for a hello.
@@ -58,6 +73,12 @@ impl Announcement {
             has_always_signed: self.has_always_signed,
             declarations: self.declarations.iter().take(ENTRIES_MAX).flat_map(|id| id.to_be_bytes()).collect(),
             gaps: self.gaps.iter().take(ENTRIES_MAX).flat_map(gap).collect(),
+            changed_keys: self
+                .changed_keys
+                .iter()
+                .flat_map(|(site, key)| [site.0.into_bytes(), key.0])
+                .flatten()
+                .collect(),
         }
         .encode_to_vec()
     }
@@ -71,7 +92,18 @@ impl Announcement {
             Some(Gap { first, last: u64::try_from(last).ok().filter(|last| *last >= first.seq)? })
         };
         let declarations = body.declarations.as_chunks().0.iter().take(ENTRIES_MAX);
+        let changed_key = |[site, key]: &[[u8; 16]; 2]| (SiteId(Uuid::from_bytes(*site)), Fingerprint(*key));
         Some(Announcement {
+            changed_keys: body
+                .changed_keys
+                .as_chunks()
+                .0
+                .as_chunks()
+                .0
+                .iter()
+                .take(PEERS_MAX)
+                .map(changed_key)
+                .collect(),
             requires: body.requires,
             has_always_signed: body.has_always_signed,
             declarations: declarations.copied().map(u64::from_be_bytes).collect(),

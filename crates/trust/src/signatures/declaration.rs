@@ -116,6 +116,27 @@ impl Declaration {
     }
 }
 
+impl Author {
+    /// Returns the longest chain of earlier keys with their vouchers that a stored declaration has for a key, the
+    /// oldest first. Returns none unless it is longer than `known`.
+    pub(crate) fn successions<K: Keyring>(
+        &self,
+        keyring: &K,
+        key: Key,
+        known: usize,
+    ) -> Result<Vec<(Key, Voucher)>, K::Error> {
+        let chain = |bytes: &Vec<u8>| {
+            let signed = bytes.split_last_chunk::<SIGNATURE_BYTES>()?.0.strip_prefix(self.site().0.as_bytes())?;
+            let body = Body::decode(signed).ok().filter(|body| body.key == key.0)?;
+            let mut rest = body.successions.as_slice();
+            let vouchers = Vec::from_iter(std::iter::from_fn(|| Voucher::decode_length_delimited(&mut rest).ok()));
+            let verified = (vouchers.len() > known).then(|| Declaration::read(self.site(), bytes))??;
+            Some(Vec::from_iter(verified.predecessors.into_iter().zip(vouchers).rev()))
+        };
+        Ok(self.declarations(keyring)?.iter().filter_map(chain).max_by_key(Vec::len).unwrap_or_default())
+    }
+}
+
 impl History {
     fn new(mut heads: BTreeMap<Dot, Chain>, dropped: BTreeSet<StreamId>) -> History {
         let clock: Clock = heads.keys().copied().collect();

@@ -34,17 +34,23 @@ pub(crate) struct PeerSigning {
     requires: bool,
     /// The last key that it has proven and that the peer's configuration names.
     configured: Option<Key>,
+    /// The key that it expects of this site, if it knows of a change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expects: Option<Fingerprint>,
 }
 
 impl PeerSigning {
     /// Takes note of a site that was let in.
-    pub fn update(&mut self, visitor: &PeerIdentity) {
+    pub fn update(&mut self, visitor: &PeerIdentity, own: SiteId) {
         let Claim::Proven(proof) = &visitor.claim else { return };
         if visitor.expected.is_some_and(|expected| expected.matches(&proof.key)) {
             self.configured = Some(proof.key);
         }
         if let Some(announcement) = &visitor.announcement {
             (self.signs, self.requires) = (true, announcement.requires);
+            // A site that joins with a new code takes the key in that code.
+            let expected = announcement.changed_keys.iter().find(|(site, _)| *site == own && proof.requests.is_empty());
+            self.expects = expected.map(|(_, key)| *key);
             self.has_always_signed |= announcement.has_always_signed;
         }
     }

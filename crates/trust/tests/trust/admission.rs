@@ -162,6 +162,25 @@ fn site_without_its_key_receives_until_it_joins() {
 }
 
 #[test]
+fn recovery_code_strands_no_device_that_has_missed_the_change_of_the_key() {
+    let mut hub = Site::new("hub");
+    let mut ship = hub.enrol("ship");
+    assert_eq!(ship.refusal(&mut hub, stick("hub")), "");
+    let backup = hub.clone();
+    let code = hub.invite(&terms("hub"));
+    hub.join(&code).unwrap();
+    let recovery = hub.decide(gundb_trust::recovery_code).unwrap();
+    hub.decide(gundb_trust::signatures::signing_key).unwrap();
+    let mut dump = hub.clone();
+    dump.secrets = None;
+    for mut restored in [backup, dump] {
+        restored.join(&recovery).unwrap();
+        assert_eq!(restored.key(), hub.key());
+        assert_eq!(ship.clone().refusal(&mut restored, stick("hub")), "");
+    }
+}
+
+#[test]
 fn old_key_vouches_for_the_new_one_and_is_then_refused() {
     let mut hub = Site::new("hub");
     let mut paris = hub.enrol("paris");

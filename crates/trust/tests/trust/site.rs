@@ -71,7 +71,7 @@ impl Site {
         for change in changes {
             match change {
                 Change::Secrets(secrets) => self.secrets = Some(secrets),
-                Change::Note(name, Some(note)) => drop(self.notes.insert(name, note)),
+                Change::Note(name, Some(note)) | Change::Observation(name, note) => drop(self.notes.insert(name, note)),
                 Change::Note(name, None) => drop(self.notes.remove(&name)),
                 Change::Invite(invitation) => {
                     self.invitations.retain(|other| other.terms.name != invitation.terms.name);
@@ -149,6 +149,7 @@ impl Site {
         let claim = signer.proof(self.id).unwrap().map_or(Claim::Lost, Claim::Proven);
         let (site, name, holds) = (self.id, Some(self.name.clone()), Clock::new());
         PeerIdentity {
+            shown: None,
             site,
             name,
             claim,

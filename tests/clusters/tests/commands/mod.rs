@@ -10,6 +10,7 @@ mod retention;
 mod script;
 mod silence;
 mod sites;
+mod years;
 
 use std::io::Write;
 use std::process::{Command, Output, Stdio};

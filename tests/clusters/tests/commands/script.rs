@@ -229,6 +229,7 @@ fn administration(stick: &str) -> Vec<(Vec<&str>, &'static str, Must)> {
         (vec!["stream", "retain", "moves", "7d", "--kept-by", "shore"], "", Say("stream moves drops events after 7d, once shore has them\n")),
         (vec!["stream", "retain", "later", "all"], "", Say("stream later drops no more events\n")),
         (vec!["--json", "stream", "retention"], "", Show("\"keep\":\"7d\",\"kept_by\":\"shore\"")),
+        (vec!["stream", "approve-deletion", "unknown"], "", Fail(5, "has no retention")),
         (vec!["stream", "accept-gap", "moves"], "", Fail(5, "no peer has reported dropped events")),
         (vec!["peer", "drop", "shore"], "", Succeed),
 

@@ -138,6 +138,10 @@ impl Application for Counter {
         Ok(events.into_iter().map(|event| event_of(request.stream.clone(), event)).collect())
     }
 
+    fn partial_before(&self, caller: &Caller, request: &wire::ViewRequest) -> Result<Option<String>, Refusal> {
+        rows::partial_before(&self.edge, caller, request)
+    }
+
     fn view(
         &self,
         caller: &Caller,

@@ -100,3 +100,13 @@ fn invalid_key(view: &View, why: impl std::fmt::Display) -> Error {
     Error::new(Kind::Invalid, format!("invalid key of the view: {why}"))
         .hint(format!("The columns of its key are, in this order: {}.", names.join(", ")))
 }
+
+/// Returns the time before which a view lacks events. The reading of the rows reports an invalid request.
+pub(super) fn partial_before(
+    edge: &Edge,
+    caller: &Caller,
+    request: &wire::ViewRequest,
+) -> Result<Option<String>, Refusal> {
+    let Ok((view, _)) = selection(edge, caller, request) else { return Ok(None) };
+    Ok(edge.partial_before(&view.definition.stream).map_err(refusal)?.map(|before| before.time_text()))
+}

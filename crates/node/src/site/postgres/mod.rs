@@ -124,6 +124,10 @@ impl Site for Database {
         events::streams(&self.connection)
     }
 
+    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
+        crate::site::retention::partial_before_ms(&self.connection, stream)
+    }
+
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
         self.connection.retention()
     }

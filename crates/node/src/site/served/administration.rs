@@ -50,7 +50,7 @@ impl Forgetting for Served {
         self.run(&Task::Acknowledge)
     }
 
-    fn retire_site(&self, name: &str) -> Result<()> {
+    fn retire_site(&self, name: &str) -> Result<Vec<String>> {
         self.run(&Task::RetireSite { name: name.to_owned() })
     }
 }
@@ -58,6 +58,10 @@ impl Forgetting for Served {
 impl Retention for Served {
     fn set_retention(&self, new: &NewRetention) -> Result<bool> {
         self.run(&Task::SetRetention { new: new.clone() })
+    }
+
+    fn approve_deletion(&self, stream: &str) -> Result<u64> {
+        self.run(&Task::ApproveDeletion { stream: stream.to_owned() })
     }
 
     fn accept_gap(&self, stream: &str) -> Result<u64> {

@@ -201,6 +201,10 @@ impl Site for Served {
         self.reader().streams()
     }
 
+    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
+        self.reader().partial_before_ms(stream)
+    }
+
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
         self.retention()
     }

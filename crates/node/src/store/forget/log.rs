@@ -126,6 +126,10 @@ macro_rules! log {
                 })
             }
 
+            fn anchors(&self, stream: StreamId) -> Result<Vec<Dot>> {
+                Ok(self.holes(Some(stream))?.iter().map(|hole| hole.anchor).collect())
+            }
+
             fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>> {
                 originals(self.parts().0, dots)
             }
@@ -147,6 +151,10 @@ macro_rules! log {
 
             fn cut(&self, stream: &str) -> Result<Option<Cut>> {
                 self.parts().0.cut(StreamId::of_name(stream))
+            }
+
+            fn gate_note(&self, name: &str) -> Result<Option<String>> {
+                gundb_trust::Keyring::note(&Keys::of(self), name)
             }
 
             fn is_definer(&self, site: &SiteId) -> Result<bool> {

@@ -8,16 +8,20 @@
 
 pub(super) mod deleting;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gundb_core::retention::{Final, RetentionError};
+use gundb_core::forget::Log;
+use gundb_core::retention::{Final, RetainedLog, RetentionError, Settings, gaps, partial_before};
 use gundb_core::sync::filter::SYSTEM_STREAM;
-use gundb_core::{Hlc, StreamName};
+use gundb_core::{Clock, Hlc, StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::Edge;
+use crate::store::dropped_keys::dropped_of_key;
+use crate::store::forget::Parts;
 use crate::store::transaction::StoreTransaction;
 
 /// The retention that the owner wants for a stream.
@@ -68,6 +72,53 @@ impl Edge {
     pub(crate) fn check_retention(&self, new: &NewRetention) -> Result<()> {
         let new = new.clone();
         self.writer.call(false, move |writing| retention::check(writing, new.setting(writing)?).map(drop))
+    }
+
+    /// Returns the stamp before which the views of a stream lack events, since this site does not keep them.
+    pub fn partial_before(&self, stream: &str) -> Result<Option<Hlc>> {
+        if !self.shown().definitions.has_retention {
+            return Ok(None);
+        }
+        let log = self.log()?;
+        Ok(partial_before(log.since(stream)?, &log.holes(Some(StreamId::of_name(stream)))?))
+    }
+
+    /// Returns the version of a key: the number of its events, with those that this site has dropped and counted.
+    pub fn version(&self, stream: &str, key: &str) -> Result<u64> {
+        let log = self.log()?;
+        let id = StreamId::of_name(stream);
+        let held = BTreeSet::from_iter(log.events_of_key(id, key, usize::MAX)?.iter().map(|event| event.id));
+        Ok(held.len() as u64 + dropped_of_key(log.parts().0, id, key)?.unwrap_or(0))
+    }
+
+    /// Returns the warnings for retiring a site.
+    pub(crate) fn only_held_by(&self, site: &str) -> Result<Vec<String>> {
+        let name = site.to_owned();
+        self.writer.call(false, move |writing| retention::only_held_by(writing, &name))
+    }
+
+    /// Accepts the gaps of the streams of which this site has had no event from others. Returns where each begins.
+    pub(crate) fn start_after_gaps(&self, had: &Clock) -> Result<Vec<(String, Hlc)>> {
+        let log = self.log()?;
+        let definitions = self.shown().definitions;
+        let is_new = |id: &StreamId| had.origins().all(|(site, stream)| stream != *id || site == self.site());
+        let mut starts = Vec::new();
+        for name in gaps(&log, &Settings::read(&log)?)?.into_keys().filter(is_new).filter_map(|id| definitions.name(id))
+        {
+            let stream = name.to_owned();
+            let start = self.writer.call(true, move |writing| retention::start_after_gap(writing, &stream))?;
+            starts.extend(start.map(|start| (name.to_owned(), start)));
+        }
+        Ok(starts)
+    }
+
+    /// Ends the wait of the old events that health announces, and confirms the system clock. Returns their number.
+    pub fn approve_deletion(&self, stream: &str) -> Result<u64> {
+        let name = stream.to_owned();
+        self.writer.call(true, move |writing| gundb_site::dropping::approve(writing, &name))?.ok_or_else(|| {
+            Error::new(Kind::Conflict, format!("stream \"{stream}\" has no retention"))
+                .hint("gundb stream retention lists the streams that have one.")
+        })
     }
 
     /// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which

@@ -167,6 +167,7 @@ fn advice(conflict: &Conflict) -> Option<&'static str> {
             "Both changed this number to the same value. If each added to it, one addition is lost: correct the \
              number, and make the column a sum."
         }
+        "repeated" => "This change has come again after its history was closed, and counts twice. Correct the row.",
         "twice" => "Both inserted this row, and its sum has both amounts. If they mean one thing, revert one insert.",
         _ => return None,
     })

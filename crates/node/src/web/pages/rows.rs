@@ -10,7 +10,7 @@ use crate::web::paging::Paging;
 use crate::web::parts::table::{Column, table};
 use crate::web::parts::{Tone, crumbs, empty, error_text, notice};
 use crate::web::section::Section;
-use crate::web::text::{count, name, value};
+use crate::web::text::{count, moment, name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum rows on one page.
@@ -48,12 +48,17 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
             }
         }
     };
+    let partial_before_ms = if shown.tracked_key.is_some() { None } else { site.partial_before_ms(&shown.stream)? };
     Ok(html! {
         (crumbs(&[("/tables", html! { "Tables" })]))
         h1 { (name(&shown.name)) }
         p.lead {
             @if shown.tracked_key.is_some() { "A shared table, whose changes are the events of " } @else { "A view of the stream " }
             (stream_link(&shown.stream)) ". Open a row to see its history."
+        }
+        @if let Some(before_ms) = partial_before_ms {
+            @let body = html! { p { "This site does not keep its events from before " (moment(before_ms)) "." } };
+            (notice(Tone::Unknown, &html! { "This view is partial" }, &body, &html! {}))
         }
         form.search.tools action="/row" {
             input type="hidden" name="table" value=(shown.name);

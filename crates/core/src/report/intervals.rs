@@ -1,0 +1,42 @@
+//! The time that news may take between sites that are on time. A check that waits for another site allows for it.
+
+use std::collections::BTreeMap;
+
+use super::verdict::COURIER_MS;
+use super::{HeldReport, Link, Report};
+
+/// The intervals of the links that are not meant to be always open: couriers, and those whose interval was set.
+#[derive(Debug, Clone, Default)]
+pub struct Intervals {
+    /// The intervals of this site's peers by name, with 0 for the other links.
+    own: BTreeMap<String, u64>,
+    longest_ms: u64,
+    /// True if the site gets no reports, as is usual for a device.
+    is_uninformed: bool,
+}
+
+impl Intervals {
+    /// Takes the intervals from this site's links, and from those in the reports of others.
+    pub fn of(own: &[Link], held: &[HeldReport]) -> Intervals {
+        let interval_ms =
+            |link: &Link| if link.is_courier || link.expected_ms.is_some() { link.interval_ms() } else { 0 };
+        let reported =
+            Vec::from_iter(held.iter().filter_map(|one| Report::decode(&one.bytes)).flat_map(|one| one.peers));
+        Intervals {
+            is_uninformed: held.is_empty(),
+            own: own.iter().map(|link| (link.name.clone(), interval_ms(link))).collect(),
+            longest_ms: own.iter().chain(&reported).map(interval_ms).max().unwrap_or(0),
+        }
+    }
+
+    /// Returns the interval of a keeper, or that of the slowest link if it is no peer.
+    pub(crate) fn of_keeper(&self, name: &str) -> u64 {
+        self.own.get(name).copied().unwrap_or(self.longest_ms)
+    }
+
+    /// Returns the interval of the slowest link. A member that this site has not met may have a courier that it knows
+    /// nothing of.
+    pub(crate) fn of_member(&self, is_met: bool) -> u64 {
+        self.longest_ms.max(if self.is_uninformed && !is_met { COURIER_MS } else { 0 })
+    }
+}

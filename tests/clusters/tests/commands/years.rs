@@ -1,0 +1,215 @@
+//! A hub and its devices over faked days, with restores. `crates/sim/tests/timers.rs` has the rules of the gate.
+
+use super::Store;
+use crate::retention::{SETTINGS, dial, site};
+use crate::scripted::until;
+use gundb_clusters::machine::Machine;
+use gundb_clusters::sites::url;
+use gundb_clusters::{Cluster, Postgres, Session, Stop};
+use std::sync::Arc;
+use tempfile::TempDir;
+
+const SELL: &str = "INSERT INTO sales (type) SELECT 'Sold' FROM generate_series(1, 10)";
+
+struct World {
+    machine: Arc<Machine>,
+    server: Cluster,
+    hub: Session,
+    directory: TempDir,
+    days: i64,
+}
+
+impl World {
+    async fn new() -> World {
+        let machine = Arc::new(Machine::new());
+        let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
+        let hub = site(&server, "hub").await;
+        hub.run("SELECT gundb.create_stream('sales'), gundb.create_stream('prices')").await;
+        World { machine, server, hub, directory: TempDir::new().expect("a directory"), days: 0 }
+    }
+
+    /// Returns a device that has joined with a role of its own.
+    async fn enrol(&self, name: &str) -> String {
+        let address = url(self.server.home(), "nobody", "hub").replace("nobody@", "");
+        self.device(name, &["join", &self.hub.value(&format!("SELECT gundb.invite('{name}', '{address}')")).await]);
+        name.to_owned()
+    }
+
+    /// Runs a command at a device, and returns all that it prints.
+    fn device(&self, name: &str, arguments: &[&str]) -> String {
+        let store = Store { at: self.directory.path().join(name).display().to_string() };
+        let output = store.command(arguments).envs(self.machine.environment()).output().expect("it runs");
+        String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
+    }
+
+    fn sync(&self, name: &str) -> String {
+        self.device(name, &["sync", "--once"])
+    }
+
+    /// Runs a statement in a database, and returns its warnings.
+    fn warnings(&self, database: &str, statement: &str) -> String {
+        let output = self.server.client("psql").args(["-X", "-d", database, "-c", statement]).output().expect("psql");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stderr).expect("text")
+    }
+
+    async fn pass(&mut self, days: i64) {
+        self.days += days;
+        self.machine.set_clock(self.days * 86_400);
+        self.machine.skip_to(self.days * 86_400);
+        self.hub.run("SELECT pg_reload_conf()").await;
+    }
+
+    async fn back_up(&mut self) -> Cluster {
+        self.server.stop(Stop::Fast);
+        let backup = self.server.copy_stopped();
+        self.server.launch();
+        self.hub = self.server.connect("hub").await;
+        backup
+    }
+
+    async fn restore(&mut self, backup: Cluster) {
+        self.server.stop(Stop::Fast);
+        self.server.put_back(backup);
+        self.server.launch();
+        self.hub = self.server.connect("hub").await;
+        until(&self.hub, "SELECT status = 'OK' FROM gundb.check_health('standing')").await;
+    }
+
+    async fn problem(&self, code: &str) -> String {
+        self.hub
+            .value(&format!("SELECT coalesce(string_agg(message, ' '), '') FROM gundb.problem WHERE code = '{code}'"))
+            .await
+    }
+}
+
+#[track_caller]
+fn has(text: String, part: &str) {
+    assert!(text.contains(part), "{text:?} lacks {part:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn slip_and_restore_delete_nothing_until_the_announced_deletion_is_approved() {
+    let mut world = World::new().await;
+    world.hub.run(SELL).await;
+    world.pass(3).await;
+    has(world.warnings("hub", "SELECT gundb.set_retention('sales', '90')"), "for only 90 seconds");
+    has(world.problem("deletion_announced").await, "9 events of stream sales");
+    let backup = world.back_up().await;
+    world.pass(1).await;
+    until(&world.hub, "SELECT count(*) = 1 FROM sales").await;
+
+    world.restore(backup).await;
+    until(&world.hub, "SELECT message LIKE '9 events%was restored%' FROM gundb.check_health('retention')").await;
+    assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 10);
+    has(
+        Store { at: url(world.server.home(), "postgres", "hub") }.says(&["stream", "approve-deletion", "sales"]),
+        "9 old events",
+    );
+    until(&world.hub, "SELECT count(*) = 1 FROM sales").await;
+    assert!(world.server.log_count("deleted 9 old events of stream \"sales\"") > 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn checks_before_wiping_a_keeper_tell_of_the_events_that_only_it_holds() {
+    let world = World::new().await;
+    let shop = site(&world.server, "shop").await;
+    world.hub.run(&format!("{SELL}; {}", dial(&world.server, "shop"))).await;
+    until(&world.hub, "SELECT gundb.sync_now('shop')").await;
+    let flush = "SELECT gundb.wait_for_flush(gundb.site_clock(), 'shop', '1 min')";
+    assert_eq!(world.warnings("hub", flush), "");
+    shop.run("SELECT gundb.set_retention('sales', '1 s', 'hub')").await;
+    until(&shop, "SELECT count(*) = 1 FROM sales").await;
+    has(world.warnings("hub", flush), "may have dropped old ones of: sales");
+    let compared = "SELECT result, common, only_here, only_there FROM gundb.compare('shop') WHERE name = 'sales'";
+    assert_eq!(world.hub.rows(compared).await, [["dropped", "1", "9", "0"]]);
+    has(world.warnings("shop", "SELECT gundb.retire_site('hub')"), "only known holder of the old events of: sales");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_hub_warns_of_the_events_of_a_broken_till_and_collects_those_that_it_could_send() {
+    let mut world = World::new().await;
+    let [broken, stolen, till] = [world.enrol("broken").await, world.enrol("stolen").await, world.enrol("till").await];
+    let backup = world.back_up().await;
+    for (device, stream) in [(&broken, "sales"), (&broken, "prices"), (&stolen, "sales")] {
+        world.device(device, &["append", stream, "Noted", "--key", device]);
+        has(world.sync(device), "everything was exchanged");
+    }
+    world.sync(&till);
+    world.restore(backup).await;
+    assert_eq!(world.warnings("hub", "SELECT gundb.grant_peer('gundb_broken', push => '{sales}')"), "");
+    world.hub.run("SELECT gundb.revoke_site('stolen')").await;
+    world.sync(&till);
+    assert_eq!(world.problem("events_unreceived").await, "");
+    for _ in 0..3 {
+        world.pass(1).await;
+        world.device(&till, &["append", "sales", "Noted", "--key", &till]);
+        world.sync(&till);
+    }
+    has(
+        world.problem("events_unreceived").await,
+        "till: it has shown 1 event that this site lacks, some written by broken",
+    );
+
+    world.hub.run("SELECT gundb.retire_site('broken')").await;
+    has(world.sync(&till), "hub: everything was exchanged");
+    assert_eq!(world.hub.rows("SELECT DISTINCT key FROM sales ORDER BY 1").await, [["broken"], ["till"]]);
+    assert_eq!(world.hub.number("SELECT count(*) FROM prices").await, 0);
+    assert_eq!(world.problem("events_unreceived").await, "");
+    has(
+        world.warnings("hub", "SELECT gundb.grant_peer('gundb_broken', pull => '{prices}')"),
+        "push {*}, not only {sales}",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_with_a_replaced_key_knows_that_it_is_refused_and_counts_no_contact() {
+    let mut world = World::new().await;
+    let [till, ship] = [world.enrol("till").await, world.enrol("ship").await];
+    let backup = world.back_up().await;
+    world.hub.run("SELECT gundb.join(gundb.invite('hub'))").await;
+    let code = world.hub.value("SELECT gundb.recovery_code()").await;
+    world.sync(&till);
+    world.restore(backup).await;
+    world.pass(2).await;
+    has(world.sync(&till), "a key that it has replaced");
+    has(world.problem("key_refused").await, "newer one: till.");
+    has(world.problem("peer_silent").await, "till: no sign of life");
+
+    world.hub.run(&format!("SELECT gundb.join('{code}')")).await;
+    [till, ship].iter().for_each(|device| has(world.sync(device), "hub: everything was exchanged"));
+    assert_eq!([world.problem("key_refused").await, world.problem("peer_silent").await], ["", ""]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn member_holds_up_dropping_without_a_warning_while_it_is_on_time() {
+    let world = World::new().await;
+    world.enrol("ship").await;
+    world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('sales', '1 s')")).await;
+    crate::retention::is_held_up(&world.hub, "site ship").await;
+    world.hub.run("SELECT gundb.expect_contact('ship', '30 days')").await;
+    assert_eq!(world.problem("dropping_held_up").await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn import_that_is_repeated_after_a_cut_is_listed() {
+    let world = World::new().await;
+    let hub = &world.hub;
+    hub.run("CREATE TABLE item (sku text PRIMARY KEY, qty int NOT NULL); INSERT INTO item VALUES ('tea', 0)").await;
+    hub.run("SELECT gundb.track_table_with('item', sum => '{qty}')").await;
+    let [first, second] = [world.enrol("first").await, world.enrol("second").await];
+    let id = "5a1e5000-0000-4000-8000-000000000001";
+    for till in [&first, &second] {
+        world.device(till, &["append", "item", "Updated", r#"{"gundb.add": {"qty": -1}}"#, "--key", "tea", "--id", id]);
+    }
+    world.sync(&first);
+    hub.run("SELECT gundb.retire_site('first'), gundb.retire_site('second')").await;
+    hub.run("DO $$ BEGIN FOR i IN 1 .. 10 LOOP UPDATE item SET qty = qty + 1; COMMIT; END LOOP; END $$").await;
+    Store { at: url(world.server.home(), "postgres", "hub") }.says(&["stream", "close-history", "item", "1s"]);
+    until(hub, "SELECT last_cut IS NOT NULL FROM gundb.retention").await;
+    world.sync(&second);
+    until(hub, "SELECT qty = 8 FROM item").await;
+    assert_eq!(hub.rows("SELECT kind, key, other_id FROM gundb.conflict").await, [["repeated", "tea", id]]);
+    assert_eq!(hub.number("SELECT gundb.close_conflicts('item')").await, 1);
+    assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
+}
