@@ -27,6 +27,19 @@ impl Concerned {
         Ok(Concerned { records: naming.records(log, record.dot.stream)?, naming, events, originals })
     }
 
+    /// Returns true if this site may have dropped events that the order names.
+    pub fn may_be_dropped<L: Log>(&self, log: &L, record: &Record) -> Result<bool, L::Error> {
+        if record.ids(log)?.is_subset(&self.events.iter().map(|event| event.id).collect()) {
+            return Ok(false);
+        }
+        for head in log.clock()?.iter().filter(|head| head.stream == record.dot.stream) {
+            if log.event(&Dot { seq: 1, ..head })?.is_none() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Returns the ids that those of the orders name for which `is_wanted` holds.
     pub fn named_by(&self, records: &[Record], is_wanted: impl Fn(&Record) -> bool) -> BTreeSet<Uuid> {
         let is_of = |event: &Event, record: &Record| (record.id, record.dot.site) == (event.id, event.dot.site);

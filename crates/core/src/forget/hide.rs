@@ -37,6 +37,7 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         is_by_key: order.key.is_some() || order.had_key,
         is_key_inferred: false,
         has_other_keys: false,
+        names_dropped: false,
         key: order.key,
         keep: order.keep,
         // A clock that starts in 1970 must not end the waiting time when it is set.

@@ -60,9 +60,12 @@ pub struct Record {
     /// Sites that wrote the events which the order names, as found then.
     #[serde(with = "as_text::each", default)]
     pub(crate) authors: BTreeSet<SiteId>,
-    /// The first of these events in each lane. A site that holds none of them holds no event of the order.
+    /// The first of these events in each lane. A site that holds none of them holds none of the others.
     #[serde(with = "as_text::each", default)]
     pub(crate) firsts: BTreeSet<Dot>,
+    /// True if the order names more events than were found then, and this site has dropped events of the stream.
+    #[serde(default)]
+    pub(crate) names_dropped: bool,
     /// The result at this site. Only the first order of a request has it.
     #[serde(default)]
     pub(crate) receipt: Option<Receipt>,

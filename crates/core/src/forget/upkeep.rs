@@ -168,6 +168,7 @@ impl<L: LogMut> Upkeep<'_, L> {
         record.doubt = concerned.doubt(request, record);
         record.authors = concerned.events.iter().map(|event| event.dot.site).collect();
         record.firsts = firsts(&concerned.events);
+        record.names_dropped = concerned.may_be_dropped(self.log, record)?;
         record.is_destroyed = concerned.originals.is_empty();
         let (first, originals) = (&request.first, || concerned.originals.values().filter(|event| !is_order(event)));
         record.has_other_keys |=

@@ -227,10 +227,18 @@ impl Members {
                 && !(knows_key && head.site == last.event.dot.site)
         };
         let may_have_more = !is_heard && (first.key.is_some() || first.id != first.request);
+        let heads = || last.context.iter().chain(statement.holds.iter());
+        // A site that has taken the stream may keep events that this one has dropped, and so cannot recall.
+        let may_keep_more = records.iter().any(|record| record.names_dropped && last.needs_recall(request, record))
+            && heads().any(|head| head.stream == first.dot.stream && head.site != last.event.dot.site);
         Some(match worst {
             Some(progress) if progress != Progress::Destroyed => ErasureState::Heard(progress),
-            _ if may_have_more && last.context.iter().chain(statement.holds.iter()).any(is_unseen) => {
-                if self.is_reported_done(request) { ErasureState::Vouched } else { ErasureState::Unseen }
+            _ if may_keep_more || may_have_more && heads().any(is_unseen) => {
+                if self.is_reported_done(request) {
+                    ErasureState::Vouched
+                } else {
+                    ErasureState::Unseen
+                }
             }
             Some(progress) => ErasureState::of(request, progress),
             None if is_absent => ErasureState::Absent,
