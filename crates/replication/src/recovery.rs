@@ -9,12 +9,12 @@
 
 use std::collections::BTreeSet;
 
-use gundb_core::apply::Verdict;
+use gundb_core::apply::{Verdict, firsts};
 use gundb_core::bundle::SignedBundle;
 use gundb_core::forget::{is_blank, is_shortened};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Abridgement, Accept, Hello};
-use gundb_core::{Clock, Event, SiteId, TransactionId};
+use gundb_core::{Clock, Dot, Event, SiteId};
 use gundb_trust::Recovery;
 use gundb_trust::arrears::Shown;
 use gundb_trust::signatures::Announcement;
@@ -117,14 +117,40 @@ impl Wanted<'_> {
         &self,
         store: &S,
         origin: &Origin,
+        delivery: Delivery,
+    ) -> Result<Vec<Verdict>, S::Error> {
+        let has_both =
+            [true, false].map(|own| delivery.transactions.iter().any(|one| (one.id.site == self.site) == own));
+        let spare = (!self.collected.is_empty() && has_both == [true, true]).then(|| delivery.clone());
+        let verdicts = self.apply_once(store, origin, delivery)?;
+        // A collected transaction that is refused takes those with it that depend on it.
+        match spare.filter(|_| verdicts.iter().any(|verdict| matches!(verdict, Verdict::Refuse(_)))) {
+            Some(spare) => Wanted { site: self.site, collected: &Clock::new() }.apply_once(store, origin, spare),
+            None => Ok(verdicts),
+        }
+    }
+
+    fn apply_once<S: Store + ?Sized>(
+        &self,
+        store: &S,
+        origin: &Origin,
         mut delivery: Delivery,
     ) -> Result<Vec<Verdict>, S::Error> {
-        let all = Vec::from_iter(
-            delivery.transactions.iter().map(|one| (one.id.site, self.has_all(one.id.site, &one.events))),
-        );
-        let last_part = |whole: &TransactionId| delivery.transactions.iter().find(|one| one.id == *whole);
-        delivery.completes.take_if(|whole| !self.has_all(whole.site, last_part(whole).map_or(&[], |one| &one.events)));
-        delivery.transactions.retain(|one| self.has_all(one.id.site, &one.events));
+        // What follows a collected transaction that is left out cannot be verified, and would pass for a forgery.
+        let mut held = if self.collected.is_empty() { Clock::new() } else { store.clock()? };
+        let mut all = Vec::new();
+        delivery.transactions.retain(|one| {
+            let follows = |dot: &Dot| dot.seq <= held.get(dot.site, dot.stream, dot.lane) + 1;
+            let is_wanted = self.has_all(one.id.site, &one.events)
+                && (one.id.site == self.site
+                    || delivery.completes.is_some()
+                    || firsts(&one.events).iter().all(follows));
+            held.extend(one.events.iter().filter(|_| is_wanted).map(|event| event.dot));
+            all.push((one.id.site, is_wanted));
+            delivery.left_out.extend((!is_wanted && !held.of_site(one.id.site).is_empty()).then(|| one.clone()));
+            is_wanted
+        });
+        delivery.completes.take_if(|whole| delivery.transactions.iter().all(|one| one.id != *whole));
         delivery.epochs.retain(|record| self.has_any_of(record.epoch.site));
         let mut verdicts = store.apply(origin, delivery)?.into_iter();
         let verdict = |(site, is_wanted)| match if is_wanted { verdicts.next()? } else { Verdict::Held } {

@@ -11,15 +11,26 @@ use gundb_sim::fleet::{
 #[test]
 fn fleet_with_all_features_comes_to_rest() {
     let mut counts = Counts::default();
-    // In the last three, a restored hub recalls events that it has dropped, has forgotten a revoked site, and lacks
-    // events that their author has lost too.
-    for seed in (1..=10).chain([300_783, 301_745, 400_024]) {
+    for seed in 1..=10 {
         counts.add(&run(seed, None, false).unwrap_or_else(|failure| panic!("seed {seed} fails: {failure}")));
     }
     let actions = ["order to forget", "revocation", "restore", "key changed", "stick with a lie", "clock ahead"];
     let outcomes = ["dropped", "reported destroyed", "revoked site refused", "critical site reported", "cut"];
     for kind in Feature::ALL.map(|(_, name)| name).iter().chain(&actions).chain(&outcomes) {
         assert!(counts.hits.contains_key(kind), "never happened: {kind}");
+    }
+}
+
+#[test]
+fn rare_lives_of_a_restored_site_come_to_rest() {
+    for (seed, case) in [
+        (301_745, "it has forgotten a revoked site"),
+        (400_024, "it lacks events that their author has lost too"),
+        (401_016, "it collects a lane with forgotten events"),
+        (401_268, "it keeps a named event that the shop has dropped"),
+        (403_927, "it cannot collect events on which those of their holder depend"),
+    ] {
+        run(seed, None, false).unwrap_or_else(|failure| panic!("{case}: {failure}"));
     }
 }
 

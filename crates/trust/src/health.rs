@@ -56,7 +56,7 @@ fn lost_events<K: Keyring>(
         quantity(lost.total(), "event"),
         names(&holders)
     );
-    let sources = lost.sources().filter(|site| !refusing.contains(site));
+    let sources = lost.sources().filter(|site| !refusing.contains(site) && !register.is_revoked(*site));
     let sources = sources.map(|site| register.name_of(keyring, site)).collect::<Result<Vec<_>, _>>()?;
     if !sources.is_empty() && signatures::Author::read(keyring, register.own)?.refused_event(keyring)?.is_none() {
         message += &format!(" The next exchange takes them back from {}.", names(&sources));

@@ -10,6 +10,8 @@ use gundb_core::{EpochRecord, Event, Transaction, TransactionId};
 pub struct Delivery {
     /// The transactions, in causal order.
     pub transactions: Vec<Transaction>,
+    /// Later transactions that are not to be applied. A proof needs all events that it has come with.
+    pub left_out: Vec<Transaction>,
     /// The epochs that their events refer to.
     pub epochs: Vec<EpochRecord>,
     /// Transactions refused earlier, for [`gundb_core::apply::Receiver::refused`].

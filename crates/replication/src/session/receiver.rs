@@ -459,6 +459,7 @@ impl Receiver {
                 refused,
                 completes,
                 stored_events,
+                left_out: Vec::new(),
                 comes_again: true,
                 signatures,
             })

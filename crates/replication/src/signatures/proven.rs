@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gundb_core::{Clock, Dot, Event, LaneKey, Seq, SiteId, Transaction};
+use gundb_core::{Clock, Dot, Event, LaneKey, Seq, SiteId};
 use gundb_trust::signatures::{Author, Gap, Hash, LaneProof, Leaf, lane_of, outline_hash};
 
 use super::block::StoredProof;
@@ -47,18 +47,18 @@ pub(super) struct Proven {
 
 impl Proven {
     /// Verifies the proofs of new events, and of those that are held without one.
-    pub fn verify<L: SignedLog>(
+    pub fn verify<'e, L: SignedLog>(
         &mut self,
         log: &L,
         held: &Clock,
         authors: &mut BTreeMap<SiteId, Author>,
-        transactions: &[Transaction],
+        events: impl Iterator<Item = &'e Event>,
         mut proofs: Vec<LaneProof>,
     ) -> Result<(), L::Error> {
         proofs.retain(|proof| authors.get(&proof.first.site).is_some_and(|author| author.keys.contains(&proof.key)));
         proofs.sort_by_key(|proof| proof.first);
         let mut delivered = BTreeMap::<LaneKey, Vec<Mark>>::new();
-        for event in transactions.iter().flat_map(|transaction| &transaction.events).filter(|_| !proofs.is_empty()) {
+        for event in events.filter(|_| !proofs.is_empty()) {
             delivered.entry(lane_of(&event.dot)).or_default().push(Mark::of(event));
         }
         let (mut valid, mut failures, mut tried) = (BTreeSet::new(), 0, Clock::new());

@@ -104,9 +104,9 @@ impl Verifier {
     /// Takes the refused transactions out of a delivery of whole ones, and gives the others the ends and the epochs
     /// that their authors have signed. Returns the writes to make before they are judged.
     pub fn check<L: SignedLog>(&mut self, log: &L, delivery: &mut Delivery) -> Result<Writes, L::Error> {
-        let Delivery { transactions, epochs, refused, signatures, .. } = delivery;
+        let Delivery { transactions, left_out, epochs, refused, signatures, .. } = delivery;
         self.proven.contexts.read(log, epochs.iter().map(|record| record.epoch))?;
-        self.verify(log, transactions, epochs, signatures)?;
+        self.verify(log, transactions, left_out, epochs, signatures)?;
         self.examined.reserve(transactions.len());
         for transaction in transactions.iter_mut() {
             let mut examined = Examined::default();
@@ -138,7 +138,7 @@ impl Verifier {
         let told = || epochs.iter().map(|record| record.epoch);
         self.proven.contexts.read(log, told())?;
         self.of_parts.0.extend(told().filter(|epoch| self.proven.contexts.get(epoch).is_none()));
-        self.verify(log, transactions, epochs, signatures)?;
+        self.verify(log, transactions, &[], epochs, signatures)?;
         self.of_parts.1 |= !epochs.iter().all(|record| self.is_known(record));
         let (mut examined, mut writes) = (self.examined.pop().unwrap_or_default(), Writes::default());
         for transaction in transactions.iter() {
@@ -247,6 +247,7 @@ impl Verifier {
         &mut self,
         log: &L,
         transactions: &[Transaction],
+        left_out: &[Transaction],
         epochs: &[EpochRecord],
         signatures: &mut Signatures,
     ) -> Result<(), L::Error> {
@@ -262,7 +263,9 @@ impl Verifier {
                 author.learn(log, &signatures.declarations)?;
             }
         }
-        self.proven.verify(log, &self.held, &mut self.authors, transactions, std::mem::take(&mut signatures.proofs))
+        let unheld = left_out.iter().flat_map(|one| &one.events).filter(|event| !self.held.covers(&event.dot));
+        let events = transactions.iter().flat_map(|one| &one.events).chain(unheld);
+        self.proven.verify(log, &self.held, &mut self.authors, events, std::mem::take(&mut signatures.proofs))
     }
 
     /// Examines a transaction, or its next part, up to the first event that is refused.

@@ -31,11 +31,12 @@ impl Fleet {
             for at in self.present() {
                 self.attend(at)?;
                 if round >= PATIENT_ROUNDS {
-                    awaits_events |= self.take_back_lost_events(at, &self.present());
+                    let has_named = self.take_back_lost_events(at, &self.present());
+                    if !has_named || round >= 3 * PATIENT_ROUNDS {
+                        self.give_up_lost_events(at)?;
+                    }
+                    awaits_events |= has_named;
                     self.repeat_ignored_revocations(at)?;
-                }
-                if round >= 3 * PATIENT_ROUNDS {
-                    self.give_up_lost_events(at)?;
                 }
                 if quiet_rounds > 0 {
                     self.keep_what_others_have_lost(at)?;
