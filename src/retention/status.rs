@@ -7,6 +7,7 @@ use crate::forget::members;
 use crate::log::{clock_at, run};
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
+use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::site::{Site, tables};
 use crate::{catalog, sql_function};
@@ -62,8 +63,15 @@ sql_function! {
         let key = call.required(call.text(1), "key")?;
         let table = catalog::current_streams()?.by_id(stream).map(|table| table.table);
         let may_read = table.map_or(Ok(false), |table| catalog::has_privilege(table, "SELECT"))?;
-        let dropped = if may_read { catalog::dropped_of_key(stream, key)?.ok() } else { None };
-        Ok(dropped.map_or_else(|| call.null(), |dropped| ret::int8(dropped.cast_signed())))
+        match may_read.then(|| catalog::dropped_of_key(stream, key)).transpose()? {
+            Some(Ok(dropped)) => return Ok(ret::int8(dropped.cast_signed())),
+            Some(Err(why)) => boundary::warning_with_hint(
+                format!("the version counts only the events that are held: {why}"),
+                "Ask a site that keeps all events.",
+            )?,
+            None => {}
+        }
+        Ok(call.null())
     }
 }
 

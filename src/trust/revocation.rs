@@ -20,6 +20,8 @@ sql_function! {
             }
         } else if !decide(|keys| revocation::revoke(keys, name))? {
             boundary::notice(format!("site \"{name}\" is revoked already"))?;
+        } else if let Some(warning) = keyring::read(|keys| gundb_trust::arrears::revocation_warning(keys, name))? {
+            boundary::warning_with_hint(warning, "See gundb.import_bundle and gundb.restore_revoked.")?;
         }
         transaction::with(|t| t.peers_changed = true);
         Ok(call.void())

@@ -198,6 +198,22 @@ pub fn only_at<K: Keyring>(keyring: &K, site: SiteId) -> Result<u64, K::Error> {
     Ok(theirs.into_iter().map(|one| one.recounted(&elsewhere, 0).count).sum())
 }
 
+/// Returns the warning for revoking a site of which others have shown events that have not arrived.
+pub fn revocation_warning<K: Keyring>(keyring: &K, name: &str) -> Result<Option<String>, K::Error> {
+    let (register, held) = (Register::read(keyring)?, arrived(keyring)?);
+    let authors = register.named(keyring, name)?;
+    for (_, Arrears { site, shown, .. }) in all(keyring)? {
+        if shown.events.difference(&held).origins().any(|(author, _)| author != site && authors.contains(&author)) {
+            let holder = register.name_of(keyring, site)?;
+            return Ok(Some(format!(
+                "the revocation excludes events of \"{name}\" that \"{holder}\" holds and this site lacks; to get them, \
+                 import a bundle of \"{holder}\", and restore the revoked events"
+            )));
+        }
+    }
+    Ok(None)
+}
+
 /// Adds their arrears to this site's links.
 pub fn add_to<K: Keyring>(keyring: &K, links: &mut [Link]) -> Result<(), K::Error> {
     let intervals =

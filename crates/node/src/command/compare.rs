@@ -62,44 +62,54 @@ impl Compare {
                 json!(problem),
             ]);
         }
-        if rows.is_empty() {
-            let events = count_held(context, &ours, site.as_ref(), other.as_deref())?;
+        let dropped_here = dropped_by(site.as_ref(), &ours)?;
+        let dropped_there = other.as_deref().map(|other| dropped_by(other, &theirs)).transpose()?.unwrap_or_default();
+        let (all_here, all_there, mut streams) = (covered_by(&ours), covered_by(&theirs), Vec::new());
+        for (stream, all) in all_here.iter().filter(|(stream, _)| all_there.contains_key(stream)) {
+            let [here, there] = [&dropped_here, &dropped_there].map(|counts| counts.get(stream).copied().unwrap_or(0));
+            if here != there {
+                let name = site.stream_name(*stream)?.unwrap_or_else(|| stream.to_string());
+                let problem =
+                    if here > there { "old events were dropped here" } else { "old events were dropped there" };
+                if !rows.is_empty() {
+                    context.warn(&format!("stream {name}: {problem}"));
+                }
+                streams.push(vec![json!(name), json!(all - here), json!(all_there[stream] - there), json!(problem)]);
+            }
+        }
+        if other.is_none() && rows.is_empty() {
+            context.note("a clock does not show whether its site has dropped old events");
+        }
+        if rows.is_empty() && streams.is_empty() {
+            let events = all_here.values().sum::<u64>() - dropped_here.values().sum::<u64>();
             return context.out.tell(
                 json!({ "differs": 0, "events": events }),
                 format!("both hold the same {}", quantity(events, "event")),
             );
         }
-        context.out.table(&["stream", "site", "lane", "here", "there", "problem"], &rows)?;
+        let (columns, rows, unit): (&[&str], _, _) = match rows.is_empty() {
+            true => (&["stream", "here", "there", "problem"], streams, "stream"),
+            false => (&["stream", "site", "lane", "here", "there", "problem"], rows, "lane"),
+        };
+        context.out.table(columns, &rows)?;
         context.out.flush()?;
-        Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, "lane"))))
+        Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, unit))))
     }
 }
 
-/// Returns the number of events at two sites with this clock. Fails if one has dropped events that the other holds.
-fn count_held(context: &mut Context, clock: &Clock, here: &dyn Site, there: Option<&dyn Site>) -> Result<u64> {
+/// Returns the number of events in each stream of a clock.
+fn covered_by(clock: &Clock) -> BTreeMap<StreamId, u64> {
     let mut covered = BTreeMap::<StreamId, u64>::new();
-    clock.iter().for_each(|head| *covered.entry(head.stream).or_default() += head.seq);
-    let held_by = |site: &dyn Site| -> Result<_> {
-        let mut held = covered.clone();
-        for stream in site.streams()? {
-            held.entry(StreamId::of_name(&stream.name)).and_modify(|count| *count = stream.events.min(*count));
-        }
-        Ok(held)
-    };
-    let ours = held_by(here)?;
-    let theirs = there.map_or(Ok(covered.clone()), held_by)?;
-    let mut rows = Vec::new();
-    for ((stream, ours), theirs) in ours.iter().zip(theirs.values()).filter(|((_, ours), theirs)| ours != theirs) {
-        let problem = if ours < theirs { "old events were dropped here" } else { "old events were dropped there" };
-        rows.push(vec![json!(here.stream_name(*stream)?), json!(ours), json!(theirs), json!(problem)]);
+    for head in clock.iter() {
+        let count = covered.entry(head.stream).or_default();
+        *count = count.saturating_add(head.seq);
     }
-    if there.is_none() {
-        context.note("a clock does not show whether its site has dropped old events");
-    }
-    if rows.is_empty() {
-        return Ok(ours.values().sum());
-    }
-    context.out.table(&["stream", "here", "there", "problem"], &rows)?;
-    context.out.flush()?;
-    Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, "stream"))))
+    covered
+}
+
+/// Returns the number of events in each stream of a site's clock that it does not hold.
+fn dropped_by(site: &dyn Site, clock: &Clock) -> Result<BTreeMap<StreamId, u64>> {
+    let covered = covered_by(clock);
+    let held = site.streams()?.into_iter().map(|stream| (StreamId::of_name(&stream.name), stream.events));
+    Ok(held.filter_map(|(stream, held)| Some((stream, covered.get(&stream)?.saturating_sub(held)))).collect())
 }

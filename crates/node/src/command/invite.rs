@@ -13,7 +13,6 @@ use crate::error::Result;
 use crate::peers::invite::{InviteOptions, invite};
 use crate::peers::peer;
 use crate::site::postgres::connection::{Connection, Value};
-use crate::site::trust::Trust;
 
 /// Modules of white around a QR code, which readers need.
 const QUIET_ZONE: i32 = 4;
@@ -80,7 +79,7 @@ impl Invite {
         let connection = Connection::dial(url, None)?;
         let code = connection.transaction(|| {
             if self.replace {
-                connection.revoke_site(&self.name, false)?;
+                connection.rows("SELECT FROM gundb.revoke_site($1, false)", &[Value::Text(&self.name)])?;
             }
             connection.value("SELECT gundb.invite($1, $2, $3, $4, $5, $6::interval)", &values)
         })?;
@@ -90,7 +89,7 @@ impl Invite {
     fn at_edge(&self, context: &Context) -> Result<(String, Vec<String>)> {
         if self.replace {
             let site = context.writable()?;
-            site.revoke_site(&self.name, false)?;
+            site.revoke_site(&self.name, false)?.iter().for_each(|warning| context.warn(warning));
             site.close()?;
         }
         let edge = context.open_beside_daemon()?;

@@ -115,7 +115,7 @@ impl Sites {
 impl Revoke {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = writable(context)?;
-        site.revoke_site(&self.site, self.undo)?;
+        site.revoke_site(&self.site, self.undo)?.iter().for_each(|warning| context.warn(warning));
         show(context, &REVOCATION_COLUMNS, site.revocations()?)
     }
 }

@@ -112,8 +112,9 @@ impl Request<'_> {
             if starts == known || begun.elapsed() > self.options.timeout {
                 for (stream, start) in starts {
                     let (start, peer) = (start.time_text(), &outcome.peer);
-                    outcome.said +=
-                        &format!("; stream {stream} starts at {start}, since {peer} has dropped older events");
+                    outcome.said += &format!(
+                        "; stream {stream} starts at {start}, since {peer} has dropped older events, so it takes no expected version"
+                    );
                 }
                 return Ok(Some(outcome));
             }

@@ -4,7 +4,7 @@ use gundb_core::timestamp::Micros;
 use gundb_core::{Clock, Hlc};
 use gundb_replication::Counts;
 use gundb_replication::courier::envelope::open_imported;
-use gundb_trust::{Denial, Expected, Key, late, lost, parcel, revocation, signatures};
+use gundb_trust::{Denial, Expected, Key, arrears, late, lost, parcel, revocation, signatures};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -29,7 +29,8 @@ pub trait Trust {
     fn site_key(&self) -> Result<Key>;
     fn recovery_code(&self) -> Result<String>;
     fn sites(&self) -> Result<Rows>;
-    fn revoke_site(&self, name: &str, undo: bool) -> Result<()>;
+    /// Returns the warnings.
+    fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>>;
     fn revocations(&self) -> Result<Rows>;
     fn revoked_events(&self, name: &str) -> Result<Rows>;
     fn restore_revoked(&self, name: &str, before_ms: Option<u64>, ids: Option<&[Uuid]>) -> Result<u64>;
@@ -73,10 +74,13 @@ impl Trust for Edge {
         Ok(rows)
     }
 
-    fn revoke_site(&self, name: &str, undo: bool) -> Result<()> {
+    fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {
         match undo {
-            true => self.decide(|keys| revocation::withdraw(keys, name)).map(drop),
-            false => self.decide(|keys| revocation::revoke(keys, name)).map(drop),
+            true => self.decide(|keys| revocation::withdraw(keys, name)).map(|_| Vec::new()),
+            false => self.decide(|keys| {
+                let (_, changes) = revocation::revoke(keys, name)?;
+                Ok((Vec::from_iter(arrears::revocation_warning(keys, name)?), changes))
+            }),
         }
     }
 
@@ -185,8 +189,8 @@ impl Trust for Connection {
         texts(self, statement, &[], SITE_COLUMNS.len(), None)
     }
 
-    fn revoke_site(&self, name: &str, undo: bool) -> Result<()> {
-        self.rows(&format!("SELECT FROM gundb.revoke_site($1, {undo})"), &[Value::Text(name)]).map(drop)
+    fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {
+        self.rows(&format!("SELECT FROM gundb.revoke_site($1, {undo})"), &[Value::Text(name)]).map(|_| self.warnings())
     }
 
     fn revocations(&self) -> Result<Rows> {

@@ -115,9 +115,9 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
         Statement::Restore(id) => number = Some(edge.restore_forgotten(*id)?),
         Statement::Invite(options, replaced) => {
             outcome.code = Some(invite(edge, configuration, options)?);
-            replaced.iter().try_for_each(|site| edge.revoke_site(site, false))?;
+            replaced.iter().try_for_each(|site| edge.revoke_site(site, false).map(drop))?;
         }
-        Statement::Revoke { site, undo } => edge.revoke_site(site, *undo)?,
+        Statement::Revoke { site, undo } => drop(edge.revoke_site(site, *undo)?),
         Statement::Retire(site) => edge.retire_site(site)?,
     }
     outcome.notes.extend(number.and_then(|number| counted(statement, number)));

@@ -16,7 +16,7 @@ struct World {
     server: Cluster,
     hub: Session,
     directory: TempDir,
-    days: i64,
+    hours: i64,
 }
 
 impl World {
@@ -25,7 +25,7 @@ impl World {
         let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
         let hub = site(&server, "hub").await;
         hub.run("SELECT gundb.create_stream('sales'), gundb.create_stream('prices')").await;
-        World { machine, server, hub, directory: TempDir::new().expect("a directory"), days: 0 }
+        World { machine, server, hub, directory: TempDir::new().expect("a directory"), hours: 0 }
     }
 
     /// Returns a device that has joined with a role of its own.
@@ -54,9 +54,13 @@ impl World {
     }
 
     async fn pass(&mut self, days: i64) {
-        self.days += days;
-        self.machine.set_clock(self.days * 86_400);
-        self.machine.skip_to(self.days * 86_400);
+        self.pass_hours(days * 24).await;
+    }
+
+    async fn pass_hours(&mut self, hours: i64) {
+        self.hours += hours;
+        self.machine.set_clock(self.hours * 3_600);
+        self.machine.skip_to(self.hours * 3_600);
         self.hub.run("SELECT pg_reload_conf()").await;
     }
 
@@ -123,6 +127,15 @@ async fn checks_before_wiping_a_keeper_tell_of_the_events_that_only_it_holds() {
     has(world.warnings("hub", flush), "may have dropped old ones of: sales");
     let compared = "SELECT result, common, only_here, only_there FROM gundb.compare('shop') WHERE name = 'sales'";
     assert_eq!(world.hub.rows(compared).await, [["dropped", "1", "9", "0"]]);
+    world.hub.run("SELECT gundb.pause_peer('shop')").await;
+    let compare = || {
+        let [hub, shop] = ["hub", "shop"].map(|name| url(world.server.home(), "postgres", name));
+        let output = Store { at: hub }.command(&["compare", &shop]).output().expect("it runs");
+        String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
+    };
+    has(compare(), "old events were dropped there");
+    shop.run("SELECT gundb.append('prices', 'Set')").await;
+    has(compare(), "old events were dropped there");
     has(world.warnings("shop", "SELECT gundb.retire_site('hub')"), "only known holder of the old events of: sales");
 }
 
@@ -138,11 +151,13 @@ async fn restored_hub_warns_of_the_events_of_a_broken_till_and_collects_those_th
     world.sync(&till);
     world.restore(backup).await;
     assert_eq!(world.warnings("hub", "SELECT gundb.grant_peer('gundb_broken', push => '{sales}')"), "");
-    world.hub.run("SELECT gundb.revoke_site('stolen')").await;
+    world.hub.run("SELECT gundb.expect_contact(name, '2 hours') FROM unnest('{till, broken}'::text[]) name").await;
+    world.sync(&till);
+    has(world.warnings("hub", "SELECT gundb.revoke_site('stolen')"), "events of \"stolen\" that \"till\" holds");
     world.sync(&till);
     assert_eq!(world.problem("events_unreceived").await, "");
     for _ in 0..3 {
-        world.pass(1).await;
+        world.pass_hours(1).await;
         world.device(&till, &["append", "sales", "Noted", "--key", &till]);
         world.sync(&till);
     }
@@ -199,15 +214,17 @@ async fn import_that_is_repeated_after_a_cut_is_listed() {
     hub.run("SELECT gundb.track_table_with('item', sum => '{qty}')").await;
     let [first, second] = [world.enrol("first").await, world.enrol("second").await];
     let id = "5a1e5000-0000-4000-8000-000000000001";
-    for till in [&first, &second] {
+    let import = |till: &str| {
         world.device(till, &["append", "item", "Updated", r#"{"gundb.add": {"qty": -1}}"#, "--key", "tea", "--id", id]);
-    }
-    world.sync(&first);
+        has(world.sync(till), "everything was exchanged");
+    };
+    import(&first);
+    until(hub, "SELECT qty = -1 FROM item").await;
     hub.run("SELECT gundb.retire_site('first'), gundb.retire_site('second')").await;
     hub.run("DO $$ BEGIN FOR i IN 1 .. 10 LOOP UPDATE item SET qty = qty + 1; COMMIT; END LOOP; END $$").await;
     Store { at: url(world.server.home(), "postgres", "hub") }.says(&["stream", "close-history", "item", "1s"]);
     until(hub, "SELECT last_cut IS NOT NULL FROM gundb.retention").await;
-    world.sync(&second);
+    import(&second);
     until(hub, "SELECT qty = 8 FROM item").await;
     assert_eq!(hub.rows("SELECT kind, key, other_id FROM gundb.conflict").await, [["repeated", "tea", id]]);
     assert_eq!(hub.number("SELECT gundb.close_conflicts('item')").await, 1);

@@ -86,7 +86,7 @@ impl Trust for Served {
         self.edge.sites()
     }
 
-    fn revoke_site(&self, name: &str, undo: bool) -> Result<()> {
+    fn revoke_site(&self, name: &str, undo: bool) -> Result<Vec<String>> {
         self.run(&Task::RevokeSite { name: name.to_owned(), undo })
     }
 
