@@ -29,6 +29,7 @@ fn rare_lives_of_a_restored_site_come_to_rest() {
         (401_016, "it collects a lane with forgotten events"),
         (401_268, "it keeps a named event that the shop has dropped"),
         (403_927, "it cannot collect events on which those of their holder depend"),
+        (500_225, "it collects the events of a device that has joined after the backup"),
     ] {
         run(seed, None, false).unwrap_or_else(|failure| panic!("{case}: {failure}"));
     }

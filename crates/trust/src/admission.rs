@@ -258,7 +258,8 @@ impl Case<'_> {
         let is_invited = self.register.terms_of(self.visitor.site).is_some();
         let mut invited = None;
         if let Some(request) = proof.requests.iter().find(is_for_us) {
-            match enrol(keyring, self.register, self.visitor.site, &proof.key, request)? {
+            let has_always_signed = self.visitor.announcement.as_ref().is_some_and(|said| said.has_always_signed);
+            match enrol(keyring, self.register, self.visitor.site, &proof.key, request, has_always_signed)? {
                 Ok((terms, changes)) => {
                     self.known.former.extend(self.pinned.replace(proof.key).into_iter().chain([request.invitation]));
                     (invited, self.changes) = (Some(terms), changes);

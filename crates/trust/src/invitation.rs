@@ -275,6 +275,7 @@ pub(crate) fn enrol<K: Keyring>(
     site: SiteId,
     key: &Key,
     request: &Request,
+    has_always_signed: bool,
 ) -> Result<Enrolled, K::Error> {
     let fingerprint = request.invitation.fingerprint();
     let mut own = register.admissions.iter().filter(|admission| register.is_self(admission.dot.site));
@@ -310,7 +311,7 @@ pub(crate) fn enrol<K: Keyring>(
     if site == register.own || is_known && register.key_of(site) != Some(*key) && name != terms.name {
         return Ok(Err(Denial::denied(format!("the code is for \"{}\", not for site \"{name}\"", terms.name))));
     }
-    let admission = Admission { site, key: *key, invitation: fingerprint, terms: terms.clone() };
+    let admission = Admission { site, key: *key, invitation: fingerprint, has_always_signed, terms: terms.clone() };
     let mut changes = vec![Change::Define(ADMITTED, json(&admission))];
     if let Some(role) = role {
         if !is_verifier(&request.verifier) {

@@ -96,6 +96,9 @@ pub(crate) struct Admission {
     pub key: Key,
     /// Fingerprint of the code's one-time key.
     pub invitation: Fingerprint,
+    /// From the site's hello. Unlike [`Known`], this comes back after a restore.
+    #[serde(default)]
+    pub has_always_signed: bool,
     #[serde(flatten)]
     pub terms: Terms,
 }

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::declaration::{Declaration, History, declaration_id};
 use super::{lane_of, policy};
 use crate::keyring::{json, parse, read_note};
-use crate::register::{Known, Register};
+use crate::register::{ADMITTED, Admission, Known, Register, of_type};
 use crate::{Change, Key, Keyring};
 
 const AUTHOR: &str = "author/";
@@ -108,8 +108,17 @@ impl Author {
         Ok(self.has_declared()
             || match self.site() == keyring.site() {
                 true => !self.keys.is_empty() && !keyring.is_updated()?,
-                false => Known::read(keyring, self.site())?.signing.has_always_signed,
+                false => {
+                    Known::read(keyring, self.site())?.signing.has_always_signed
+                        || self.was_admitted_signing(keyring)?
+                }
             })
+    }
+
+    fn was_admitted_signing<K: Keyring>(&self, keyring: &K) -> Result<bool, K::Error> {
+        let admissions = of_type::<Admission>(&keyring.definitions()?, ADMITTED);
+        let mut own = admissions.iter().filter(|one| one.dot.site == keyring.site());
+        Ok(own.any(|one| one.data.site == self.site() && one.data.has_always_signed))
     }
 
     /// Returns the site's declarations.
