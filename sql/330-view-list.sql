@@ -2,10 +2,6 @@
 -- gundb: the list of views
 -- ====================================================================================================================
 
-CREATE FUNCTION gundb.partial_before(stream text) RETURNS timestamptz
-    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_partial_before';
-COMMENT ON FUNCTION gundb.partial_before(text) IS 'Returns the column partial_before of gundb.view for a stream.';
-
 CREATE VIEW gundb.view AS
     SELECT d.relation AS view, d.stream, d.key, d.columns, d.types, d.filter, d.deletes AS delete, d.strict,
            gundb.view_rows(d.relation) AS rows,

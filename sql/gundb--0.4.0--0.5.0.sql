@@ -15,6 +15,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 140-version.sql
 
+-- include 329-partial-views.sql
+
 -- replace 330-view-list.sql
 
 -- replace 410-shared-tables.sql table_sequences

@@ -149,7 +149,9 @@ pub(crate) fn with_hello<K: Keyring>(
     let carried = carried.restrict(|site, stream| site != register.own && !dropped.contains(&stream));
     let mut due = if accepts_any { carried.clone() } else { carried.of_site(visitor.site) };
     let mut collected = Clock::new();
-    let is_overdue = stored.as_ref().is_some_and(|one| one.since_ms + DAY_MS <= keyring.now_ms());
+    // Their time begins anew with each bundle, which must not end the collecting.
+    let is_overdue =
+        stored.as_ref().is_some_and(|one| one.collected_by.is_some() || one.since_ms + DAY_MS <= keyring.now_ms());
     let overdue = if is_overdue { noted.events.difference(&held) } else { Clock::new() };
     for author in BTreeSet::from_iter(carried.difference(&due).origins().map(|(site, _)| site)) {
         let events = of_third_site(keyring, register, shown, author)?.meet(&carried);

@@ -13,6 +13,8 @@ const SELL: &str = "INSERT INTO sales (type) SELECT 'Sold' FROM generate_series(
 
 struct World {
     machine: Arc<Machine>,
+    /// Its timers do not skip, or each wait of a command would take that much longer.
+    devices: Machine,
     server: Cluster,
     hub: Session,
     directory: TempDir,
@@ -25,7 +27,14 @@ impl World {
         let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
         let hub = site(&server, "hub").await;
         hub.run("SELECT gundb.create_stream('sales'), gundb.create_stream('prices')").await;
-        World { machine, server, hub, directory: TempDir::new().expect("a directory"), hours: 0 }
+        World {
+            machine,
+            devices: Machine::new(),
+            server,
+            hub,
+            directory: TempDir::new().expect("a directory"),
+            hours: 0,
+        }
     }
 
     /// Returns a device that has joined with a role of its own.
@@ -38,7 +47,7 @@ impl World {
     /// Runs a command at a device, and returns all that it prints.
     fn device(&self, name: &str, arguments: &[&str]) -> String {
         let store = Store { at: self.directory.path().join(name).display().to_string() };
-        let output = store.command(arguments).envs(self.machine.environment()).output().expect("it runs");
+        let output = store.command(arguments).envs(self.devices.environment()).output().expect("it runs");
         String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
     }
 
@@ -60,6 +69,7 @@ impl World {
     async fn pass_hours(&mut self, hours: i64) {
         self.hours += hours;
         self.machine.set_clock(self.hours * 3_600);
+        self.devices.set_clock(self.hours * 3_600);
         self.machine.skip_to(self.hours * 3_600);
         self.hub.run("SELECT pg_reload_conf()").await;
     }
@@ -215,7 +225,8 @@ async fn import_that_is_repeated_after_a_cut_is_listed() {
     let [first, second] = [world.enrol("first").await, world.enrol("second").await];
     let id = "5a1e5000-0000-4000-8000-000000000001";
     let import = |till: &str| {
-        world.device(till, &["append", "item", "Updated", r#"{"gundb.add": {"qty": -1}}"#, "--key", "tea", "--id", id]);
+        let data = r#"{"gundb.add": {"qty": -1}}"#;
+        world.device(till, &["append", "item", "Updated", "--data", data, "--key", "tea", "--id", id]);
         has(world.sync(till), "everything was exchanged");
     };
     import(&first);

@@ -1,0 +1,7 @@
+-- ====================================================================================================================
+-- gundb: views that lack old events
+-- ====================================================================================================================
+
+CREATE FUNCTION gundb.partial_before(stream text) RETURNS timestamptz
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_partial_before';
+COMMENT ON FUNCTION gundb.partial_before(text) IS 'Returns the column partial_before of gundb.view for a stream.';
