@@ -212,3 +212,23 @@ fn order_that_arrives_under_a_clock_that_is_ahead_is_carried_out_in_time() {
     pass_a_week(&mut fleet, true);
     assert!(fleet.nodes[GATEWAY].site.forgetting.originals.is_empty());
 }
+
+#[test]
+fn dropping_a_peer_that_has_never_answered_waits_a_day_and_its_answer_does_not() {
+    for is_dropped in [true, false] {
+        let mut fleet = Fleet::new(1, None, false);
+        let device = fleet.add(HUB, false).unwrap();
+        assert!(fleet.retain(device, STREAM, A_DAY, None).unwrap());
+        write(&mut fleet, device, "a", 5);
+        pass_a_week(&mut fleet, false);
+        if is_dropped {
+            fleet.nodes[device].site.peering.as_mut().unwrap().peer = None;
+        } else {
+            fleet.sync(device).unwrap();
+        }
+        fleet.pass(DAY_MS / 2);
+        fleet.work(device).unwrap();
+        assert_eq!(held(&fleet, device, "a"), 5);
+        retention_says(&fleet, device, if is_dropped { "never got them was dropped" } else { "held up: site site0" });
+    }
+}

@@ -192,3 +192,19 @@ async fn late_event_from_before_the_window_is_passed_on_and_changes_no_view() {
     assert_eq!(gateway.value("SELECT count(*) FROM totals").await, "0");
     until(&hub, "SELECT count(*) = 1 FROM totals WHERE key = 'late' AND n = 3").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_that_keeps_less_is_no_keeper_and_drops_once_its_silent_member_is_retired() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, gateway) = hub_and_gateway(&server, &server).await;
+    hub.run("SELECT gundb.set_retention('readings', '1 s')").await;
+    until(&gateway, "SELECT count(*) > 0 FROM gundb.definition WHERE type = 'RetentionSet'").await;
+    assert_eq!(gateway.refusal("SELECT gundb.set_retention('readings', '1 day', 'hub')").await, "55000");
+    gateway.run("SELECT gundb.drop_peer('hub')").await;
+    until(&hub, "SELECT count(*) = 0 FROM gundb.peer_status WHERE state = 'connected'").await;
+    write(&hub, "a", 5).await;
+    is_held_up(&hub, "site gateway").await;
+    has(&hub, 5).await;
+    hub.run("SELECT gundb.retire_site('gateway')").await;
+    has(&hub, 1).await;
+}

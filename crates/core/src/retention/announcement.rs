@@ -90,6 +90,7 @@ impl Announcement {
             Delay::Setting => "The retention is new, or keeps less than before.",
             Delay::Copy => "This site was restored, copied or updated.",
             Delay::Clock => "The system clock has jumped ahead, or this site was off for days.",
+            Delay::Peer => "A peer that has never got them was dropped.",
             Delay::Probation => {
                 "Some were that old when they arrived, as from a wrong clock, or when the retention was set."
             }

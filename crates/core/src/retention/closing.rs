@@ -97,6 +97,8 @@ impl<'a> ClosedHistory<'a> {
             // The events that came before the closing have gone wherever it has, unless a filter stops them.
             if has_events || !self.closing.has_events {
                 let theirs = consent.iter().fold(seen, |seen, consent| seen.join(&consent.own));
+                // The late events of a revoked site may never come here, and are reverted if they do.
+                let theirs = theirs.restrict(|author, _| !self.members.is_revoked(author));
                 let is_here = log.site() != self.site() || theirs <= self.held;
                 limits.push((self.limit_of(log, site)?.filter(|_| is_here).unwrap_or(Hlc::MIN), site));
             }

@@ -3,6 +3,8 @@
 //! Invariants, unless the owner approves: a shorter `keep`, a restore or a copy deletes nothing for a day. Without a
 //! keeper, an event stays for its *probation* after it has come here, and its age counts by the believed time.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -28,6 +30,8 @@ pub enum Delay {
     Copy,
     /// The system clock has jumped ahead.
     Clock,
+    /// A peer was dropped before it had answered.
+    Peer,
     /// The events were old when their probation began.
     Probation,
 }
@@ -49,6 +53,9 @@ pub struct Gate {
     has_keeper: bool,
     /// The place of the store, as its host describes it.
     place: Option<String>,
+    /// The peers that had never answered, with the number of sites that this one had met then.
+    #[serde(default)]
+    unanswered: (BTreeSet<String>, usize),
     time: CountedTime,
     /// The counted time before which nothing is deleted, with the reason.
     closed_until: Option<(u64, Delay)>,
@@ -116,6 +123,7 @@ impl Gate {
             keep_ms: u64::MAX,
             has_keeper: false,
             place: None,
+            unanswered: Default::default(),
             time: CountedTime::new(now_ms),
             closed_until: None,
             ripe: Clock::new(),
@@ -130,6 +138,20 @@ impl Gate {
         let former = self.place.replace(place);
         self.is_changed |= former != self.place;
         if former.is_some() && former != self.place { self.close(log, Delay::Copy) } else { Ok(()) }
+    }
+
+    /// Notes the peers that have never answered. One that is missing without a new site in its place was dropped.
+    pub(super) fn await_peers<L: RetainedLog>(
+        &mut self,
+        log: &L,
+        peers: BTreeSet<String>,
+        sites: usize,
+    ) -> Result<(), L::Error> {
+        let sites = if peers.is_empty() && self.unanswered.0.is_empty() { self.unanswered.1 } else { sites };
+        let former = std::mem::replace(&mut self.unanswered, (peers, sites));
+        self.is_changed |= former != self.unanswered;
+        let missing = former.0.difference(&self.unanswered.0).count();
+        if missing > sites.saturating_sub(former.1) { self.close(log, Delay::Peer) } else { Ok(()) }
     }
 
     /// Lets all events go that are held now, and takes the system clock for right.

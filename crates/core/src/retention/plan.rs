@@ -104,7 +104,17 @@ impl Plan {
             let mut witnessed_ms = None;
             match settings.problem(log, members, &plan.setting)? {
                 Some(problem) => plan.limits.insert(0, (Blocker::Problem(problem), Clock::new())),
-                None => witnessed_ms = plan.add_witnesses(plan.witnesses(log, members, settings, stated)?),
+                None => {
+                    witnessed_ms = plan.add_witnesses(plan.witnesses(log, members, settings, stated)?);
+                    let peers = plan.limits.iter().filter_map(|(blocker, _)| match blocker {
+                        Blocker::Peer(name) => Some(name.clone()),
+                        _ => None,
+                    });
+                    if let Some(gate) = plan.gate.as_mut().filter(|_| plan.setting.keeper.is_none()) {
+                        let met = members.sites().filter(|site| members.has_met(*site)).count();
+                        gate.await_peers(log, peers.collect(), met)?;
+                    }
+                }
             }
             plan.since = match witnessed_ms {
                 Some(witnessed_ms) => Some(window_at(now_ms.min(witnessed_ms), keep_ms)),
