@@ -11,4 +11,4 @@ mod tables;
 mod views;
 
 pub use health::finding_row;
-pub use tables::{ensure_exchangeable, ensure_readable, sees_all, why_unreadable};
+pub use tables::{ensure_exchangeable, ensure_readable, may_quote, reads_all_of, sees_all, why_unreadable};

@@ -222,10 +222,16 @@ sql_function! {
 }
 
 /// Returns whether the caller may read all rows of a table.
-pub(super) fn reads_all_of(table: Oid) -> Result<bool> {
+pub fn reads_all_of(table: Oid) -> Result<bool> {
     // SAFETY: a cache lookup.
     let row_security = unsafe { pg_sys::check_enable_rls(table, Oid::INVALID, true) };
     Ok(row_security != CheckEnableRlsResult::RLS_ENABLED as i32 && catalog::has_privilege(table, "SELECT")?)
+}
+
+/// Returns whether health may show the caller keys and values of a table.
+pub fn may_quote(table: Oid) -> Result<bool> {
+    // SAFETY: reads the current user and the rights of roles.
+    Ok(unsafe { pg_sys::has_privs_of_role(pg_sys::GetUserId(), catalog::owner()?) } || reads_all_of(table)?)
 }
 
 /// Returns the UUIDs of the streams of which the caller may read all events.

@@ -2,7 +2,7 @@
 
 use crate::error::Result;
 use crate::log::{restore, run};
-use crate::monitoring::{ensure_readable, finding_row};
+use crate::monitoring::{ensure_readable, finding_row, may_quote};
 use crate::view::batch::BETWEEN;
 use crate::{catalog, settings, sql_function};
 use gundb_core::health::{Finding, Tool};
@@ -74,7 +74,8 @@ sql_function! {
 pub fn check() -> Result<Finding> {
     ensure_readable(&["walk", "differing_key", "view_definition", "view_begin", "view_upcast"])?;
     let checked = |Listed { relation, number, record }| {
-        let keys = if record.differing > 0 { catalog::differing_keys(relation)? } else { Vec::new() };
+        let is_shown = record.differing > 0 && may_quote(relation)?;
+        let keys = if is_shown { catalog::differing_keys(relation)? } else { Vec::new() };
         let keys = keys.iter().take(EXAMPLES).map(|key| key.join(BETWEEN)).collect();
         Ok(Checked { name: catalog::quoted_table(relation)?, is_view: number != 0, record, keys })
     };

@@ -1,6 +1,7 @@
 //! The health check `tables`: the problems of tracked tables.
 
 use crate::error::Result;
+use crate::monitoring::may_quote;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi;
@@ -44,6 +45,7 @@ fn all_problems() -> Result<Vec<Problem>> {
             let label = catalog::quoted_table(table)?;
             found.push(Problem::locked(format!("Table {label} is locked and cannot be checked now.")));
         } else if let Some(tracked) = table::find(table)? {
+            found.extend(failure(table)?);
             spi::as_table_owner(table, || {
                 with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &own, &mut found))
             })?;
@@ -56,16 +58,20 @@ fn all_problems() -> Result<Vec<Problem>> {
     Ok(all)
 }
 
-/// Adds the problems of a table.
+/// Returns the problem of a table that the worker cannot maintain.
+fn failure(table: pg_sys::Oid) -> Result<Option<Problem>> {
+    let Some(error) = catalog::table_failure(table)? else { return Ok(None) };
+    let error = if may_quote(table)? { &error } else { "the error may quote values, so it needs SELECT on the table" };
+    let message = format!("The worker cannot maintain table {}: {error}.", catalog::quoted_table(table)?);
+    let advice = "Remove the cause of that error. The worker tries again every second.";
+    Ok(Some(Problem::critical(Code::TableFailing, message).advise(advice)))
+}
+
+/// Adds the other problems of a table.
 fn problems(histories: &Histories, own: &BTreeSet<SiteId>, found: &mut Vec<Problem>) -> Result<()> {
     let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;
-    if let Some(failure) = catalog::table_failure(tracked.table)? {
-        let problem =
-            Problem::critical(Code::TableFailing, format!("The worker cannot maintain table {label}: {failure}."));
-        found.push(problem.advise("Remove the cause of that error. The worker tries again every second."));
-    }
     if let Some(site) = catalog::tracked_at(&tracked.stream)?.filter(|_| tracked.is_blank()) {
         found.push(blank_problem(tracked, &label, &catalog::name_of_site(&site)?)?);
         return Ok(());

@@ -37,4 +37,28 @@ ALTER TABLE totals OWNER TO gundb_watcher;
 SET ROLE gundb_watcher;
 SELECT kind, key FROM gundb.pending p WHERE p::text LIKE '%secret%' ORDER BY kind;
 ROLLBACK;
+
+-- The same goes for health: keys of rows that differ, and errors of the worker.
+CREATE TABLE patient (name text PRIMARY KEY, age integer);
+SELECT FROM gundb.track_table('patient');
+INSERT INTO patient VALUES ('secret key', 1);
+BEGIN;
+UPDATE pg_trigger SET tgenabled = 'D' WHERE tgrelid = 'patient'::regclass;
+UPDATE pg_class SET relname = relname WHERE oid = 'patient'::regclass;
+UPDATE patient SET age = 2;
+UPDATE pg_trigger SET tgenabled = 'A' WHERE tgrelid = 'patient'::regclass;
+UPDATE pg_class SET relname = relname WHERE oid = 'patient'::regclass;
+COMMIT;
+SELECT differing FROM gundb.self_check('patient');
+BEGIN;
+INSERT INTO gundb.table_failure VALUES ('patient', 'secret value');
+PREPARE quoted AS SELECT "check", status, message LIKE '%secret%' AS quotes FROM gundb.health
+                   WHERE "check" IN ('tables', 'self_check') ORDER BY 1;
+SET ROLE gundb_watcher;
+EXECUTE quoted;
+RESET ROLE;
+GRANT SELECT ON patient TO gundb_watcher;
+SET ROLE gundb_watcher;
+EXECUTE quoted;
+ROLLBACK;
 DROP ROLE gundb_watcher;
