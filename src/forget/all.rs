@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result, state};
 use crate::forget::reach::{Action, Reach};
-use crate::forget::request::{Giver, new_id};
+use crate::forget::request::{Giver, new_id, warn_of_reparented};
 use crate::pg::boundary::warning_with_hint;
 use crate::pg::call::{Call, ret};
 use crate::{catalog, sql_function, tracking};
@@ -99,7 +99,7 @@ fn reach(call: Call) -> Result<Reach> {
             "Its events lack a generated or excluded column. Forget such rows by their own keys.",
         )?;
     }
-    Ok(reach)
+    warn_of_reparented(&reach.reparented).map(|()| reach)
 }
 
 /// Parses the paths that stay, by the names of streams.

@@ -56,6 +56,15 @@ pub struct FormerChild {
     pub owns_key: bool,
 }
 
+/// The rows in a history that have referred to the parents.
+#[derive(Default)]
+pub struct Referrers {
+    /// The rows that did so last, key by key.
+    pub children: Vec<FormerChild>,
+    /// The keys of those that have got another parent since. No order forgets what they said before.
+    pub reparented: BTreeSet<String>,
+}
+
 impl<'a> Claims<'a> {
     /// Reads the claims. `table` describes the table of the parents, if it has a history.
     pub fn read(
@@ -89,26 +98,29 @@ impl<'a> Claims<'a> {
         self.present.iter().map(|(texts, parent)| (self.values(texts), *parent)).unzip()
     }
 
-    /// Returns the rows in the history of the referring table that last referred to the parents, key by key. It takes
-    /// one query, and a lookup in the index for each key that has ever referred to them.
-    pub fn former_children(&self, child: &Tracked) -> Result<Vec<FormerChild>> {
+    /// Searches the history of the referring table. It takes one query, and a lookup in the index for each key that has
+    /// ever referred to the parents.
+    pub fn referrers(&self, child: &Tracked) -> Result<Referrers> {
         let properties = self.foreign_key.pairs.iter().map(|pair| property_at(child, pair.child_place));
-        let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(Vec::new()) };
-        let (mut reader, mut children) = (Lives::new(self.log, StreamId::of_name(&child.stream)), Vec::new());
+        let Some(properties) = properties.collect::<Option<Vec<_>>>() else { return Ok(Referrers::default()) };
+        let (mut reader, mut found) = (Lives::new(self.log, StreamId::of_name(&child.stream)), Referrers::default());
         for key in self.keys_with(child, properties.iter().copied().enumerate())? {
             let (mut lives, mut is_last, mut is_taken) = (Vec::new(), false, false);
             for life in reader.of_key(&key)? {
-                let parent =
-                    life.last_values(child, &properties).filter(|_| !life.has_moved).and_then(|(texts, written)| {
-                        if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
-                    });
+                let mut values = if life.has_moved { Vec::new() } else { life.values(child, &properties) };
+                let parent = values.pop().flatten().and_then(|(texts, written)| {
+                    if life.is_alive { self.present.get(&texts).copied() } else { self.holder(&texts, written) }
+                });
+                if parent.is_none() && values.iter().flatten().any(|(texts, at)| self.holder(texts, *at).is_some()) {
+                    found.reparented.insert(key.clone());
+                }
                 is_last = parent.is_some();
                 is_taken |= parent.is_none() && life.is_alive;
                 lives.extend(parent.map(|parent| (life, parent)));
             }
-            children.extend((!lives.is_empty()).then_some(FormerChild { lives, owns_key: is_last && !is_taken }));
+            found.children.extend((!lives.is_empty()).then_some(FormerChild { lives, owns_key: is_last && !is_taken }));
         }
-        Ok(children)
+        Ok(found)
     }
 
     /// Adds the claims of the parents' events, and those of other rows to the same values.

@@ -31,17 +31,22 @@ impl Life {
         self.events.iter().map(|(event, _)| event)
     }
 
-    /// Returns the last values of these properties, unless one is NULL, with the stamp of their last write.
-    pub fn last_values(&self, table: &Tracked, properties: &[&str]) -> Option<(Vec<String>, Hlc)> {
+    /// Returns the values that these properties have had, in order, each with the stamp of their write. None stands for
+    /// values of which one is NULL.
+    pub fn values(&self, table: &Tracked, properties: &[&str]) -> Vec<Option<(Vec<String>, Hlc)>> {
         let first = properties.iter().map(|property| ((*property).to_owned(), first_text(table, property)));
-        let (mut values, mut written) = (first.collect::<BTreeMap<_, _>>(), Hlc::MIN);
+        let (mut values, mut all) = (first.collect::<BTreeMap<_, _>>(), Vec::new());
         for (event, _) in self.events.iter().filter(|(event, stands)| *stands || event.kind == INSERTED) {
-            for (property, text) in texts_of(&event.data).into_iter().filter(|one| properties.contains(&&*one.0)) {
-                values.insert(property, text);
-                written = event.hlc;
+            let mut texts = texts_of(&event.data);
+            texts.retain(|property, _| properties.contains(&property.as_str()));
+            let written = if texts.is_empty() { Hlc::MIN } else { event.hlc };
+            if all.is_empty() || !texts.is_empty() {
+                values.append(&mut texts);
+                let texts = properties.iter().map(|property| values.get(*property)?.clone());
+                all.push(texts.collect::<Option<_>>().map(|texts| (texts, written)));
             }
         }
-        Some((properties.iter().map(|property| values.get(*property)?.clone()).collect::<Option<_>>()?, written))
+        all
     }
 }
 

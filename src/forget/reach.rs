@@ -4,7 +4,7 @@
 
 use crate::catalog::{self, ForeignKey, StreamTable, Values};
 use crate::error::{Error, Result, state};
-use crate::forget::claims::{Claims, FormerChild, Parent};
+use crate::forget::claims::{Claims, FormerChild, Parent, Referrers};
 use crate::forget::lives::{Lives, events_of_key};
 use crate::forget::log::Database;
 use crate::tracking;
@@ -16,7 +16,7 @@ use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Event, StreamId};
 use pgrx::pg_sys::Oid;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use uuid::Uuid;
 
@@ -46,6 +46,9 @@ pub enum Action {
     Unlink,
 }
 
+/// Keys of rows that have got another parent, by their tables.
+pub type Reparented = BTreeMap<u32, BTreeSet<String>>;
+
 #[derive(Default)]
 pub struct Reach {
     pub items: Vec<Item>,
@@ -55,6 +58,8 @@ pub struct Reach {
     pub unrelated: Vec<String>,
     /// Tables whose deleted rows cannot be searched, each with its foreign key, whose values are not in the events.
     pub unsearchable: BTreeSet<(String, String)>,
+    /// Keys of the rows that once referred to a row in the list and are not in it, by their tables.
+    pub reparented: Reparented,
     /// Keys that the rows with the key have had before, and no other rows.
     former_keys: Vec<String>,
     /// Table and key, or table and identity, of the rows that were found.
@@ -105,6 +110,9 @@ impl Reach {
                 }
             }
         }
+        for (table, keys) in &mut reach.reparented {
+            keys.retain(|key| !reach.found.contains(&(*table, key.clone())));
+        }
         Ok(reach)
     }
 
@@ -143,7 +151,9 @@ impl Reach {
         if foreign_key.pairs.iter().any(|pair| property_at(&child, pair.child_place).is_none()) {
             self.unsearchable.insert((catalog::quoted_table(table)?, foreign_key.name.clone()));
         }
-        for former in claims.former_children(&child)? {
+        let Referrers { children, mut reparented } = claims.referrers(&child)?;
+        self.reparented.entry(table.to_u32()).or_default().append(&mut reparented);
+        for former in children {
             added.extend(self.add_former_child(log, &child, former, name)?);
         }
         Ok(added)

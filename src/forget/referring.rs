@@ -7,6 +7,7 @@ use crate::catalog::{self, ForeignKey, StreamTable};
 use crate::error::Result;
 use crate::forget::claims::{Claims, Parent};
 use crate::forget::log::Database;
+use crate::forget::reach::Reparented;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
 use crate::tracking::forget::{property_at, readable_key, tracked_by};
@@ -32,7 +33,7 @@ pub fn add_obstacles(log: &Database, stream: &StreamTable, requests: &mut [Reque
         keys.extend(is_gone.then(|| key.clone()));
         unrestored.extend((is_gone || first.decision != Some(Decision::Approve)).then(|| key.clone()));
     }
-    let mut tables = log.reading(|| tables_referring(&stream.name, &keys, &unrestored))?;
+    let mut tables = log.reading(|| search(&stream.name, &keys, &unrestored))?.0;
     let waiting = waiting_keys(stream.stream, of_stream().flat_map(|request| &request.records));
     for key in log.reading(|| catalog::noted_references(stream.stream))?.into_iter().filter_map(|event| event.key) {
         // The worker has yet to see that the last row is gone.
@@ -62,8 +63,8 @@ pub fn drop_notes(log: &Database, stream: &StreamTable) -> Result<()> {
     for key in records.iter().filter_map(|record| record.key.as_ref()).filter(|key| noted.contains(key)) {
         keys.extend(log.events_of_key(stream.stream, key, 1)?.is_empty().then(|| key.clone()));
     }
-    let search = || log.reading(|| tables_referring(&stream.name, &keys, &BTreeSet::new()));
-    let Ok(tables) = attempt(LockTimeout::Short, search)? else { return Ok(()) };
+    let referring = || log.reading(|| search(&stream.name, &keys, &BTreeSet::new()));
+    let Ok((tables, _)) = attempt(LockTimeout::Short, referring)? else { return Ok(()) };
     notes.retain(|event| event.key.as_ref().is_none_or(|key| !tables.contains_key(key)));
     catalog::delete_noted_references(&notes)
 }
@@ -75,18 +76,18 @@ fn waiting_keys<'a>(stream: StreamId, records: impl Iterator<Item = &'a Record>)
 }
 
 /// Returns the tables with rows that refer to the forgotten rows with these `keys`. The stream's own table is among
-/// them if it is no longer tracked, and has a row with one of the `own_keys`.
-pub fn tables_referring(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>) -> Result<Tables> {
+/// them if it is no longer tracked, and has a row with one of the `own_keys`. Also returns the rows that once did.
+pub fn search(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeSet<String>) -> Result<(Tables, Reparented)> {
     // The caller's log may be open for one stream only, and would show the histories of other tables as empty.
     let log = &Database::for_reading()?;
-    let (_settings, mut tables) = (Settings::pin(), Tables::new());
+    let (_settings, mut tables, mut reparented) = (Settings::pin(), Tables::new(), Reparented::new());
     if let Some(tracked) = spi::as_owner(|| tracked_by(stream))? {
-        add_children(log, &tracked, keys, &mut tables)?;
+        add_children(log, &tracked, keys, &mut tables, &mut reparented)?;
     } else if let Some(table) = spi::as_owner(|| untracked::table_of_stream(stream))? {
         let mut of_children = Tables::new();
         add(table, " (no longer tracked)", own_keys, &mut tables, || {
             let Some(described) = spi::as_owner(|| untracked::describe(table))? else { return Ok(Vec::new()) };
-            add_children(log, &described, keys, &mut of_children)?;
+            add_children(log, &described, keys, &mut of_children, &mut reparented)?;
             let parents = parents(&described, own_keys)?;
             let values: Vec<_> = parents.iter().map(|parent| parent.values.clone()).collect();
             let found = spi::as_table_owner(table, || catalog::key_as_foreign_key(table)?.referred(&values))?;
@@ -94,15 +95,21 @@ pub fn tables_referring(stream: &str, keys: &BTreeSet<String>, own_keys: &BTreeS
         })?;
         of_children.into_iter().for_each(|(key, mut more)| tables.entry(key).or_default().append(&mut more));
     }
-    Ok(tables)
+    Ok((tables, reparented))
 }
 
-fn add_children(log: &Database, table: &Tracked, keys: &BTreeSet<String>, tables: &mut Tables) -> Result<()> {
+fn add_children(
+    log: &Database,
+    table: &Tracked,
+    keys: &BTreeSet<String>,
+    tables: &mut Tables,
+    reparented: &mut Reparented,
+) -> Result<()> {
     let foreign_keys = if keys.is_empty() { Vec::new() } else { catalog::foreign_keys_to(table.table)? };
     let parents = if foreign_keys.is_empty() { Vec::new() } else { parents(table, keys)? };
     for foreign_key in foreign_keys.iter().filter(|_| !parents.is_empty()) {
         add(foreign_key.child, "", keys, tables, || {
-            Ok(keys_at(&parents, referred(log, foreign_key, table, &parents)?))
+            Ok(keys_at(&parents, referred(log, foreign_key, table, &parents, reparented)?))
         })?;
     }
     Ok(())
@@ -130,7 +137,13 @@ fn add(
 }
 
 /// Returns the indexes of the forgotten parents to which rows refer, or did when they were deleted.
-fn referred(log: &Database, foreign_key: &ForeignKey, table: &Tracked, parents: &[Parent]) -> Result<Vec<usize>> {
+fn referred(
+    log: &Database,
+    foreign_key: &ForeignKey,
+    table: &Tracked,
+    parents: &[Parent],
+    reparented: &mut Reparented,
+) -> Result<Vec<usize>> {
     let claims = spi::as_table_owner(table.table, || Claims::read(log, foreign_key, Some(table), parents))?;
     let child = spi::as_owner(|| untracked::with_history(foreign_key.child))?.filter(|_| !foreign_key.unlinks());
     // Events have no values of generated and excluded columns.
@@ -141,8 +154,9 @@ fn referred(log: &Database, foreign_key: &ForeignKey, table: &Tracked, parents: 
     let found = spi::as_table_owner(foreign_key.child, || foreign_key.referred(&values))?;
     let mut found: Vec<usize> = found.into_iter().map(|index| indexes[index]).collect();
     if let Some(child) = child {
-        let children = spi::as_table_owner(child.stream_table()?, || claims.former_children(&child))?;
-        found.extend(children.iter().flat_map(|child| &child.lives).map(|(_, parent)| *parent));
+        let mut referrers = spi::as_table_owner(child.stream_table()?, || claims.referrers(&child))?;
+        found.extend(referrers.children.iter().flat_map(|child| &child.lives).map(|(_, parent)| *parent));
+        reparented.entry(foreign_key.child.to_u32()).or_default().append(&mut referrers.reparented);
     }
     Ok(found)
 }

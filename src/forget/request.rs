@@ -4,9 +4,10 @@ use crate::catalog::{self, StreamTable};
 use crate::error::{Error, Result, state};
 use crate::forget::lives::Lives;
 use crate::forget::log::Database;
-use crate::forget::reach::stream_table;
+use crate::forget::reach::{Reparented, stream_table};
 use crate::forget::referring;
 use crate::log::run;
+use crate::monitoring::reads_all_of;
 use crate::pg::attempt::LockTimeout;
 use crate::pg::boundary::{notice, warn_client, warning_with_hint};
 use crate::pg::call::{Call, ret};
@@ -14,10 +15,14 @@ use crate::pg::{datum, random, spi};
 use crate::replication::keyring;
 use crate::{sql_function, tracking, view};
 use gundb_core::forget::{self, Decision, ForgetError, Forgotten, Keep, Log, Orders, Request, Target};
+use gundb_core::quantity;
 use gundb_core::retention::cut_to_restore;
-use pgrx::pg_sys::{self, Datum};
+use pgrx::pg_sys::{self, Datum, Oid};
 use std::collections::BTreeSet;
 use uuid::Uuid;
+
+/// Maximum keys in a warning.
+const KEYS_NAMED: usize = 20;
 
 /// A stream that is locked for the orders of one call.
 pub struct Giver {
@@ -58,7 +63,8 @@ impl Giver {
     fn warn_of_references(&self, target: &Target) -> Result<()> {
         let Target::Key(key) = target else { return Ok(()) };
         let keys = BTreeSet::from([key.clone()]);
-        let tables = spi::with_latest_snapshot(|| referring::tables_referring(&self.table.name, &keys, &keys))?;
+        let (tables, reparented) = spi::with_latest_snapshot(|| referring::search(&self.table.name, &keys, &keys))?;
+        warn_of_reparented(&reparented)?;
         let tables: Vec<String> = tables.into_values().flatten().collect();
         if tables.is_empty() {
             return Ok(());
@@ -67,6 +73,21 @@ impl Giver {
                     gundb.forget_all() removes them.";
         warning_with_hint(format!("rows of {} refer to the forgotten row", tables.join(", ")), hint)
     }
+}
+
+/// Warns of rows whose histories go on telling of a forgotten row. Their keys are shown to whoever may read them.
+pub fn warn_of_reparented(reparented: &Reparented) -> Result<()> {
+    for (table, keys) in reparented.iter().filter(|(_, keys)| !keys.is_empty()) {
+        let (table, rows) = (Oid::from(*table), quantity(keys.len() as u64, "row"));
+        let label = catalog::quoted_table(table)?;
+        let named = Vec::from_iter(keys.iter().take(KEYS_NAMED).map(|key| format!("\"{key}\"")));
+        let named = if reads_all_of(table)? { format!(": {}", named.join(", ")) } else { String::new() };
+        let message = format!("the history of {label} keeps what {rows} said before getting another parent{named}");
+        let hint = "A DELETE and an INSERT of one key in one transaction count as such a change. To destroy that \
+                    history, forget the row by its key, and insert it again.";
+        warn_client(Error::new(b"01000", message).hint(hint))?;
+    }
+    Ok(())
 }
 
 /// Returns the id for an order.

@@ -26,6 +26,16 @@ UPDATE letter SET patient = 3 WHERE id = 21;
 DELETE FROM letter;
 SELECT stream, row_key, action FROM gundb.forget_preview('2');
 
+-- A DELETE and an INSERT of one key are one change, so the history keeps what the row said about its former parent.
+INSERT INTO patient VALUES (4, 'fourth'), (5, 'fifth');
+INSERT INTO letter VALUES (22, 'to the fourth', 4);
+BEGIN;
+DELETE FROM letter;
+INSERT INTO letter VALUES (22, 'to the fifth', 5);
+COMMIT;
+SELECT stream, row_key, action FROM gundb.forget_preview('4');
+SELECT events FROM gundb.forget('patient', key => '4');
+
 -- Events lack a generated column.
 CREATE TABLE form (id integer PRIMARY KEY, fields jsonb,
                    patient integer GENERATED ALWAYS AS ((fields->>'patient')::integer) STORED REFERENCES patient);

@@ -368,3 +368,20 @@ async fn retired_site_that_began_a_table_apart_holds_up_no_cut() {
     all_show(&[&hub], "1:a:10 2:a:10 3:a:10").await;
     assert_eq!(hub.value(tables).await, "OK");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keeper_forgets_a_row_under_the_former_key_whose_events_the_ordering_site_has_dropped() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    hub.run("UPDATE stock SET name = 'Ada' WHERE id = 1").await;
+    hub.run("UPDATE stock SET id = 7 WHERE id = 1").await;
+    sell(&hub).await;
+    let north = shop(&server, "north", "").await;
+    cut(&hub).await;
+    until(&north, IS_CUT).await;
+    north.run(KEEP).await;
+    until(&north, HAS_DROPPED).await;
+    north.run("SELECT gundb.forget('stock', '7')").await;
+    all_show(&[&hub, &north], "2:a:10 3:a:10").await;
+    until(&hub, "SELECT count(*) = 0 FROM tracked.stock e WHERE e.key = '1' OR e::text LIKE '%Ada%'").await;
+}

@@ -40,6 +40,8 @@ pub struct Forgotten {
     former_keys: Vec<String>,
     /// Former keys whose events this site has dropped.
     dropped_keys: BTreeSet<String>,
+    /// Earlier requests that this one makes stricter, and of which late events may still come.
+    open_requests: Vec<Uuid>,
 }
 
 /// Reason why an owner's action is refused. Nothing was done.
@@ -84,11 +86,11 @@ impl Forgotten {
         self.former_keys.iter().map(|key| format!("the row is also forgotten under its former key \"{key}\""))
     }
 
-    /// Returns the messages and hints for former keys that are not forgotten.
+    /// Returns the messages and hints for former keys that this site cannot forget.
     pub fn dropped_key_warnings(&self) -> impl Iterator<Item = (String, &'static str)> {
         self.dropped_keys.iter().map(|key| {
             let message = format!("this site no longer has the events of the row's former key \"{key}\"");
-            (message, "If another site keeps more history, forget that key there, unless another row has it now.")
+            (message, "A site that keeps them forgets them too. If it runs 0.4.0 or earlier, forget that key there.")
         })
     }
 
@@ -97,8 +99,13 @@ impl Forgotten {
         let unused = self.unused.iter().map(|path| {
             (format!("none of the events has \"{path}\""), "The path applies only to events that are yet to arrive.")
         });
+        let open = self.open_requests.iter().map(|id| {
+            let message = format!("order {id} is still open, and its late events will keep all that it keeps");
+            (message, "Repeat this call once all sites have destroyed the content of that order.")
+        });
         let hint = "Check the key. The order stands for events that other sites have written.";
         unused
+            .chain(open)
             .chain(self.dropped_key_warnings())
             .chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint)))
             .collect()
@@ -213,7 +220,17 @@ impl Orders {
             unused,
             dropped_keys,
             former_keys: former.into_iter().map(|other| other.key).collect(),
+            open_requests: self.open_requests(log, target)?,
         })
+    }
+
+    /// Returns the earlier requests by key among some ids, if other sites may still have late events for them.
+    fn open_requests<L: Log>(&self, log: &L, target: &Target) -> Result<Vec<Uuid>, L::Error> {
+        let Target::Ids(ids) = target else { return Ok(Vec::new()) };
+        let firsts = self.earlier.iter().map(|request| &request.first);
+        let open = firsts.filter(|first| first.key.is_some() && ids.contains(&first.request));
+        let has_others = log.clock()?.origins().any(|(site, _)| site != log.site());
+        Ok(open.filter(|_| has_others).map(|first| first.request).collect())
     }
 
     /// Returns the order for a target, and the events that it names.

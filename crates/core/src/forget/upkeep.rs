@@ -15,6 +15,7 @@ use super::{
     DAY_MS, Decision, Keep, LogMut, Order, Progress, Receipt, Record, Request, Target, has_seen, is_order,
     is_shortened, only_key, requests,
 };
+use crate::tracked::Carried;
 use crate::{Dot, Event, StreamId};
 
 /// Orders that one call reviews or destroys, so that its transaction stays short.
@@ -204,8 +205,10 @@ impl<L: LogMut> Upkeep<'_, L> {
         give(self.log, self.stream, order, request, self.situation.now_ms)
     }
 
-    /// Forgets a row under the other keys that late events have given it, or taken from it. Returns true if there are
-    /// any. The author of such an event does this, and the site of the request, for authors that lack the request.
+    /// Forgets a row under the other keys that the site of the request did not know. Returns true if there are any.
+    ///
+    /// Any site follows the former keys whose events that site has dropped. The keys of a late event are followed by
+    /// its author, and by the site of the request, for authors that lack the request.
     fn follow_changed_keys<'e>(
         &mut self,
         request: &Request,
@@ -213,18 +216,22 @@ impl<L: LogMut> Upkeep<'_, L> {
         originals: impl Iterator<Item = &'e Event>,
     ) -> Result<bool, L::Error> {
         let (first, site, now_ms) = (&request.first, self.log.site(), self.situation.now_ms);
-        let may_follow = record.id != first.id && first.id == first.request && request.suspect(first).is_none();
+        let may_follow = first.id == first.request && request.suspect(first).is_none();
         if !may_follow || first.key.is_none() || first.decision.is_some() {
             return Ok(false);
         }
         let Some(order) = self.log.event(&first.dot)? else { return Ok(false) };
         let context = self.log.epoch_clock(&order.epoch_id())?.unwrap_or_default();
-        let is_late = |event: &&Event| {
-            event.key == first.key
-                && [event.dot.site, first.dot.site].contains(&site)
-                && !has_seen(&order, &context, &event.dot, event.hlc)
-        };
-        let others = other_keys(self.log, originals.filter(is_late).cloned().collect(), Follow::EarlierAndLater)?;
+        let (seen, mut late): (Vec<&Event>, _) = originals
+            .filter(|event| event.key == first.key)
+            .partition(|event| has_seen(&order, &context, &event.dot, event.hlc));
+        late.retain(|event| record.id != first.id && [event.dot.site, first.dot.site].contains(&site));
+        let mut others = other_keys(self.log, late.into_iter().cloned().collect(), Follow::EarlierAndLater)?;
+        others.extend(other_keys(
+            self.log,
+            seen.into_iter().cloned().map(Carried::as_insert).collect(),
+            Follow::Earlier,
+        )?);
         let mut has_given = false;
         for other in &others {
             let (key, events) = match &other.target {

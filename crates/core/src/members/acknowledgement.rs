@@ -46,6 +46,9 @@ pub struct Statement {
     /// State of orders that wait for more than time, by their ids; that of recalls by their dots.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     problems: BTreeMap<String, Progress>,
+    /// Members that a direct peer may not know and that are not done, each with the stamp of its oldest open request.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) awaited: BTreeMap<Uuid, Since>,
     /// Results that no earlier acknowledgement has told, by the ids of their requests.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) receipts: BTreeMap<String, Receipt>,
@@ -56,6 +59,10 @@ pub struct Statement {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) consents: BTreeMap<String, Consent>,
 }
+
+/// The stamp from which on something holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Since(#[serde(with = "as_text")] pub Hlc);
 
 /// A member's word that it reads the cuts of a table, and reverts nothing in its closed history.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -207,6 +214,7 @@ impl Members {
         let is_done = |request| self.recalls.iter().any(|held| held.recall.done && held.recall.request == request);
         let dropped = self.recalls.iter().filter(|held| held.is_dropped() && !is_done(held.recall.request));
         statement.dropped = dropped.map(|held| held.dot).collect();
+        statement.awaited = self.awaited_strangers(requests);
         self.add_lacked_orders(&mut statement);
         statement
     }

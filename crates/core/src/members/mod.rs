@@ -13,6 +13,7 @@
 //! | `restored` | orders whose content was appended again |
 //! | `retirement` | the end of a membership |
 //! | `standing` | state of a request at each site |
+//! | `strangers` | members that a peer does not know |
 //! | `stability` | the time up to which all members hold all events |
 
 mod acknowledgement;
@@ -24,6 +25,7 @@ mod restored;
 mod retirement;
 mod stability;
 mod standing;
+mod strangers;
 #[cfg(test)]
 mod tests;
 
@@ -103,6 +105,10 @@ impl Members {
     /// Returns true for this site, and for those whose hellos have come here.
     pub(crate) fn has_met(&self, site: SiteId) -> bool {
         site == self.own || self.roll.met.contains(&site) || self.roll.peers.contains_key(&site)
+    }
+
+    pub(crate) fn is_revoked(&self, site: SiteId) -> bool {
+        self.roll.revoked.contains(&site)
     }
 
     /// Returns true if a site is retired or revoked.

@@ -35,6 +35,8 @@ pub enum ErasureState {
     Lost,
     /// A site that can tell has said that the site is done.
     Vouched,
+    /// The site is done, and waits for a member that this site does not know.
+    Relaying,
     /// The site was retired before it was done.
     Retired,
     /// The site runs this software, which passes over orders.
@@ -107,12 +109,13 @@ impl ErasureState {
             ErasureState::HeldUp(obstacle) => return Some(obstacle.reason()),
             ErasureState::Unmatched => "no event had the key; check its spelling",
             ErasureState::Absent => "it does not have the stream",
-            ErasureState::Unconcerned => "it has none of the events",
+            ErasureState::Unconcerned => "it had none of the events, and is not told the key",
             ErasureState::Recalled => "it does not get the stream, and has not acknowledged the recall of its events",
             ErasureState::Unseen => "it does not get the order, and has events of the stream that have not come here",
             ErasureState::Unknown => "only sites that get the stream know; ask there",
             ErasureState::Lost => "the order was lost in a restore, and only its recall is left",
             ErasureState::Vouched => "a site that gets the stream says so",
+            ErasureState::Relaying => "it waits for a site whose events do not come here; ask there",
             ErasureState::Retired => "it was retired, and may still have the content",
             ErasureState::Unable(software) => return Some(format!("{software} cannot forget; update it")),
             ErasureState::Silent => "it has not acknowledged the order",
@@ -142,8 +145,8 @@ impl Acknowledgement {
     }
 
     /// Returns true if the site holds the first order of a request. A site that takes only its peers' own events may
-    /// never get that. It then needs the orders of each author concerned whose events it may hold: all of them, since
-    /// each names other events.
+    /// get nothing of that order's author. It then needs the orders of each author concerned whose events it may hold:
+    /// all of them, since each names other events.
     fn has_heard_enough(&self, Request { first, records, .. }: &Request) -> bool {
         let is_heard = |record: &Record| self.statement.heard.covers(&record.dot);
         // The answer to a recall names only what was recalled.
@@ -157,7 +160,8 @@ impl Acknowledgement {
             let of_author = |record: &&Record| record.dot.site == *author && record.recalled_by.is_none();
             records.iter().filter(of_author).map(is_heard).min() == Some(true)
         };
-        is_heard(first) || records.iter().any(is_repeated) && authors.all(has_orders_of)
+        let is_out_of_reach = || self.context.of_site(first.dot.site).is_empty();
+        is_heard(first) || is_out_of_reach() && records.iter().any(is_repeated) && authors.all(has_orders_of)
     }
 }
 
@@ -175,7 +179,12 @@ impl Members {
                 Some(hearsay) => Some(hearsay.clone()),
                 None => last.first().and_then(|last| self.standing_at(request, last)),
             };
+            let is_relaying = || {
+                !self.roll.retired.contains(&site)
+                    && last.first().is_some_and(|last| self.awaits_stranger(request, last))
+            };
             let standing = match (said, self.roll.peers.get(&site)) {
+                (Some(said), _) if said.is_destroyed() && hearsay.is_none() && is_relaying() => ErasureState::Relaying,
                 (Some(said), _) if said.is_destroyed() => said,
                 _ if self.roll.retired.contains(&site) => ErasureState::Retired,
                 (Some(said), _) => said,

@@ -247,3 +247,42 @@ async fn values_that_a_view_cannot_use_stay_out_of_the_log() {
     assert_eq!(fleet.hub.number("SELECT count(*) FROM gundb.pending WHERE reason ~ 'Xanthippe'").await, 2);
     assert_eq!(fleet.server.log_count("Xanthippe"), 0);
 }
+
+#[tokio::test]
+async fn peer_is_open_while_it_waits_for_a_device_that_is_no_member_here() {
+    let fleet = Fleet::start().await;
+    fleet.hub.run(ANN).await;
+    let van = fleet.device("van", "").await;
+    let partner = fleet.server.database("partner").await;
+    let hub = url(fleet.server.home(), "postgres", "hub");
+    fleet.hub.run("SELECT gundb.grant_peer('postgres')").await;
+    partner.run("SELECT gundb.set_site_name('partner'), gundb.create_stream('s')").await;
+    partner.run(&format!("SELECT gundb.add_peer('hub', '{hub}', accept => 'own')")).await;
+    until(&partner, "SELECT count(*) = 1 FROM s").await;
+    fleet.hub.run("SELECT gundb.forget('s', 'ann')").await;
+    until(
+        &partner,
+        "SELECT count(*) = 1 FROM gundb.forgotten WHERE state = 'open' AND reason LIKE 'it waits for a site%'",
+    )
+    .await;
+    assert!(shows(&van, "Ann"));
+    fleet.sync_until(&[&van], STATES, "hub destroyed, partner destroyed, van destroyed").await;
+    until(&partner, &format!("SELECT ({STATES}) = 'hub destroyed, partner destroyed'")).await;
+}
+
+#[tokio::test]
+async fn stricter_order_warns_while_late_events_of_the_first_can_come() {
+    let fleet = Fleet::start().await;
+    fleet.hub.run(ANN).await;
+    let van = fleet.device("van", "").await;
+    let first = fleet.hub.value("SELECT id FROM gundb.forget('s', 'ann', keep => '{name}')").await;
+    let warnings = || {
+        let stricter = format!("SELECT gundb.forget('s', ids => '{{{first}}}')");
+        let output = fleet.server.client("psql").args(["-X", "-d", "hub", "-c", &stricter]).output().expect("psql");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stderr).expect("text")
+    };
+    assert!(warnings().contains(&format!("order {first} is still open")));
+    fleet.sync_until(&[&van], "SELECT bool_and(state = 'destroyed' AND key IS NULL) FROM gundb.forgotten", "t").await;
+    assert_eq!(warnings(), "");
+}
