@@ -51,7 +51,7 @@ UPDATE pg_class SET relname = relname WHERE oid = 'patient'::regclass;
 COMMIT;
 SELECT differing FROM gundb.self_check('patient');
 BEGIN;
-INSERT INTO gundb.table_failure VALUES ('patient', 'secret value');
+INSERT INTO gundb.table_failure VALUES ('patient'::regclass, 'secret value');
 PREPARE quoted AS SELECT "check", status, message LIKE '%secret%' AS quotes FROM gundb.health
                    WHERE "check" IN ('tables', 'self_check') ORDER BY 1;
 SET ROLE gundb_watcher;
