@@ -401,12 +401,14 @@ sql_function! {
         let database = shared::database()?;
         let running = database.running();
         let run = gundb_core::Run::new(running.run).map(|run| ret::text(&run.to_string()));
+        // The first append after a start goes on from the stored mark.
+        let next = if running.run == 0 { catalog::stored_mark()?.max(database.hlc()) } else { database.hlc() };
         call.row(&[
             Some(ret::bool(database.worker_pid() != 0)),
             Some(ret::text(env!("CARGO_PKG_VERSION"))),
             run,
             Some(ret::hlc(database.hlc())),
-            Some(ret::int8((database.hlc().millis() as i64) - run::now_ms() as i64)),
+            Some(ret::int8((next.millis() as i64) - run::now_ms() as i64)),
             Some(ret::int8(i64::from(database.lane_floor()))),
             Some(ret::bool(database.is_restoring())),
         ])

@@ -64,7 +64,7 @@ pub fn store_flushed(peer: &str, answer: &Flushed) -> Result<()> {
 pub fn flushed_since(peer: &str, moment: i64) -> Result<Option<Flushed>> {
     let args = [arg::text(peer), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))];
     let statement = "SELECT (report->>'clock')::gundb.clock, report->'is_on_disk' = 'true' FROM gundb.comparison
-                      WHERE token = hashtextextended($1, 0) AND made > $2";
+                      WHERE token = hashtextextended($1, 0) AND made > $2 AND made <= pg_catalog.clock_timestamp()";
     as_owner(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {

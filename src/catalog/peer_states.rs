@@ -275,18 +275,19 @@ fn with_latest_clocks(links: Vec<(i64, PeerProgress)>) -> Vec<PeerProgress> {
     links.into_iter().zip(clocks).map(with_clock).collect()
 }
 
-/// Returns whether everything was exchanged with a peer at some time after `moment`, in microseconds since 2000.
-pub fn was_synced_after(name: &str, moment: i64) -> Result<bool> {
+/// Returns the time at which everything was last exchanged with a peer, if that is after `moment`, in microseconds
+/// since 2000.
+pub fn synced_after(name: &str, moment: i64) -> Result<Option<String>> {
     read_unlogged(|| {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "SELECT FROM gundb.peer_state WHERE name = $1 AND role = '' AND synced > $2",
+                    "SELECT synced::text FROM gundb.peer_state WHERE name = $1 AND role = '' AND synced > $2",
                     &[arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))],
                     Mode::Read,
                     1,
                 )?;
-                Ok(!rows.is_empty())
+                Ok(rows.first().and_then(|row| row.text(1)))
             })
         })
     })
@@ -298,7 +299,8 @@ pub fn peer_error_after(name: &str, moment: i64) -> Result<Option<String>> {
         spi::with_latest_snapshot(|| {
             spi::connect(|spi| {
                 let rows = spi.run(
-                    "SELECT last_error FROM gundb.peer_state WHERE name = $1 AND role = '' AND last_error_at > $2",
+                    "SELECT last_error FROM gundb.peer_state
+                      WHERE name = $1 AND role = '' AND last_error_at > $2 AND last_error_at <= pg_catalog.clock_timestamp()",
                     &[arg::text(name), arg::of(pg_sys::TIMESTAMPTZOID, Some(Datum::from(moment)))],
                     Mode::Read,
                     1,

@@ -134,14 +134,16 @@ sql_function! {
         }
         copy_detection::refuse_held()?;
         let database = shared::database()?;
-        let (asked, started_ms) = (database.ask_sync(), run::now_ms());
+        // After the clock was set back, the last exchange seems to lie ahead.
+        let stale = catalog::synced_after(&peer.name, Inquiry::begin(&peer.name).since)?;
+        let (asked, begun) = (database.ask_sync(), Instant::now());
         let mut is_done = false;
         wait_until(timeout_ms, || {
-            is_done = catalog::was_synced_after(&peer.name, asked)?;
+            is_done = catalog::synced_after(&peer.name, asked)?.is_some_and(|at| Some(&at) != stale.as_ref());
             Ok(is_done || database.was_refused_after(&peer.name, asked))
         })?;
         let why = match is_done {
-            true => wait_until_applied(&peer, timeout_ms - run::now_ms().saturating_sub(started_ms) as i64)?,
+            true => wait_until_applied(&peer, timeout_ms - begun.elapsed().as_millis() as i64)?,
             false => catalog::peer_error_after(&peer.name, asked)?.map(|why| format!("last error: {why}")),
         };
         if let Some(why) = &why {
@@ -156,7 +158,7 @@ sql_function! {
 /// if the time is over first. Only a peer that this site dials can be asked.
 fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
-    let Some(confirmed) = known.map(|known| known.holds) else { return Ok(None) };
+    let Some((confirmed, site)) = known.map(|known| (known.holds, known.site)) else { return Ok(None) };
     if let why @ Some(_) = why_own_events_lack(peer, &confirmed)? {
         return Ok(why);
     }
@@ -169,6 +171,9 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
             "events that a peer has dropped are missing here; see the check retention of gundb.health".into(),
         ));
     }
+    // Read before the peer is asked, since it may write more meanwhile.
+    let held = as_owner(|| with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot)))?;
+    let of_peer = held.zip(site).map(|(held, site)| held.of_site(site)).unwrap_or_default();
     let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));
     let mut obstacle = None;
     wait_until(timeout_ms, || {
@@ -176,6 +181,13 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
         let there = match inquiry.as_ref().map(|inquiry| inquiry.answer(&confirmed)).transpose()? {
             Some(None) => "it has not said whether it has applied the events",
             Some(Some((_, false))) => "events wait there in gundb.pending, or for a synchronous standby",
+            Some(Some((answer, true)))
+                if !peer_holds(&(peer.name.clone(), String::new()), &of_peer, Some(&answer.clock))? =>
+            {
+                let why = "it lacks events that it wrote and has dropped; they go back after its server's next start";
+                obstacle = Some(why.to_owned());
+                return Ok(true);
+            }
             None | Some(Some((_, true))) => {
                 inquiry = None;
                 return Ok(obstacle.is_none());

@@ -785,7 +785,9 @@ impl Database {
     /// Returns whether a peer has refused this site's connection since `moment`, in microseconds since 2000.
     pub fn was_refused_after(&self, peer: &str, moment: i64) -> bool {
         let refusals = *self.refusals.lock();
-        refusals.into_iter().any(|(name, at)| at > moment && name.text() == peer)
+        // SAFETY: reads the clock.
+        let now = unsafe { pg_sys::GetCurrentTimestamp() };
+        refusals.into_iter().any(|(name, at)| at > moment && at <= now && name.text() == peer)
     }
 
     /// Reports a protocol violation to the worker, since the session's transaction will be rolled back.

@@ -69,6 +69,20 @@ async fn site_that_lacks_its_own_dropped_events_is_not_in_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn peer_that_lacks_its_own_dropped_events_is_not_in_sync() {
+    let server = Cluster::start(&Postgres::fifteen(), &[("gundb.reconnect_max", "1")]);
+    let (shop, hub) = (site(&server, "shop").await, site(&server, "hub").await);
+    link(&shop, &hub, &server).await;
+    hub.run(WRITE).await;
+    assert_synced(&shop, "hub", &shop, 5).await;
+    hub.run("SELECT gundb.drop_stream('moves')").await;
+    assert_synced(&shop, "hub", &shop, 5).await;
+    hub.run("SELECT gundb.create_stream('moves')").await;
+    until(&shop, "SELECT to_send = 5 FROM gundb.peer_status").await;
+    assert_eq!(shop.value("SELECT gundb.sync_now('hub', '60 s')").await, "f");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn pauses_do_not_grow_while_a_breaking_line_carries_events() {
     let (server, device) = (Cluster::start(&Postgres::fifteen(), &[]), tempfile::tempdir().expect("a directory"));
     let (hub, shop) = (site(&server, "hub").await, site(&server, "shop").await);

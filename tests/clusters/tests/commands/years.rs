@@ -241,3 +241,21 @@ async fn import_that_is_repeated_after_a_cut_is_listed() {
     assert_eq!(hub.number("SELECT gundb.close_conflicts('item')").await, 1);
     assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn start_with_a_corrected_clock_warns_at_once_and_trusts_no_sync_from_the_future() {
+    let mut world = World::new().await;
+    site(&world.server, "shop").await;
+    world.hub.run(&dial(&world.server, "shop")).await;
+    world.machine.set_clock(400 * 86_400);
+    until(&world.hub, "SELECT gundb.sync_now('shop')").await;
+    world.hub.run(SELL).await;
+    world.hub.run("ALTER DATABASE shop ALLOW_CONNECTIONS false; SELECT gundb.pause_peer('shop')").await;
+    world.server.stop(Stop::Fast);
+    world.machine.set_clock(0);
+    world.server.launch();
+    world.hub = world.server.connect("hub").await;
+    has(world.problem("clock_ahead").await, "ahead of the system clock");
+    world.hub.run("SELECT gundb.resume_peer('shop')").await;
+    assert_eq!(world.hub.value("SELECT gundb.sync_now('shop', '1 s')").await, "f");
+}
