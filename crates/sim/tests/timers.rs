@@ -232,3 +232,38 @@ fn dropping_a_peer_that_has_never_answered_waits_a_day_and_its_answer_does_not()
         retention_says(&fleet, device, if is_dropped { "never got them was dropped" } else { "held up: site site0" });
     }
 }
+
+#[test]
+fn day_that_a_wrong_year_counts_for_deletes_nothing_by_itself() {
+    let mut fleet = Fleet::new(1, None, false);
+    assert!(fleet.retain(HUB, STREAM, A_DAY, None).unwrap());
+    write(&mut fleet, HUB, "a", 5);
+    for skew_ms in [0, FIFTEEN_YEARS_MS, 0] {
+        fleet.set_clock(HUB, skew_ms);
+        fleet.pass(4 * DAY_MS / 24);
+        fleet.work(HUB).unwrap();
+        assert_eq!(held(&fleet, HUB, "a"), 5);
+    }
+    pass_a_week(&mut fleet, false);
+    assert_eq!(held(&fleet, HUB, "a"), 1);
+}
+
+#[test]
+fn restored_keeper_accepts_no_gap_that_a_device_is_about_to_fill() {
+    let mut fleet = Fleet::new(1, None, false);
+    let [author, holder] = [(); 2].map(|()| fleet.add(HUB, false).unwrap());
+    assert!(fleet.retain(author, STREAM, A_DAY, Some(HUB)).unwrap());
+    fleet.pass_days(1, true).unwrap();
+    fleet.back_up(HUB);
+    write(&mut fleet, author, "a", 5);
+    pass_a_week(&mut fleet, true);
+    assert_eq!([held(&fleet, author, "a"), held(&fleet, holder, "a")], [1, 5]);
+    fleet.restore(HUB);
+    (0..2).for_each(|_| fleet.pass_days(0, true).unwrap());
+    retention_says(&fleet, HUB, "CRITICAL");
+    let refusal = gundb_site::retention::accept_gap(&mut fleet.nodes[HUB].site, STREAM).unwrap_err();
+    assert!(refusal.detail.contains("\"site2\" has shown events of the gap"), "{refusal}");
+    (0..2).for_each(|_| fleet.pass_days(1, true).unwrap());
+    assert_eq!(held(&fleet, HUB, "a"), 5);
+    retention_says(&fleet, HUB, "OK");
+}

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use gundb_core::forget::{Log, NewEvent, UpkeepInput};
 use gundb_core::members::{Members, Statement};
-use gundb_core::retention::{self, ClosedHistory, Keeper, RetainedLog, RetentionError, Setting, Settings};
+use gundb_core::retention::{self, ClosedHistory, Hole, Keeper, RetainedLog, RetentionError, Setting, Settings};
 use gundb_core::sync::filter::Filter;
 use gundb_core::{Dot, Hlc, SiteId, StreamId, quantity};
 use gundb_replication::{ConfiguredLink, left_streams};
@@ -84,9 +84,25 @@ pub fn set<B: Backend>(site: &mut B, wanted: NewSetting<'_>) -> Result<(), B::Er
 }
 
 /// Gives up the events of a stream that this site lacks and a peer has dropped. Returns the stamp before which events
-/// may be missing; None if no peer has reported any.
+/// may be missing; None if no peer has reported any. Fails while another site is about to bring them.
 pub fn accept_gap<B: Backend>(site: &mut B, stream: &str) -> Result<Option<Hlc>, B::Error> {
-    give_up_gap(site, stream, false)
+    match about_to_fill_gap(site, stream)? {
+        Some(holder) => Err(RetentionError::Obtainable(holder).into()),
+        None => give_up_gap(site, stream, false),
+    }
+}
+
+/// Returns the name of a site that holds events of a stream's gap, and may still bring them.
+pub fn about_to_fill_gap<B: Backend>(site: &B, stream: &str) -> Result<Option<String>, B::Error> {
+    site.in_snapshot(|| {
+        let (log, keys) = (&*site.log()?, &*site.keys()?);
+        let (held, holes) = (log.clock()?, log.holes(Some(StreamId::of_name(stream)))?);
+        let missing = holes.iter().filter(|hole| !hole.is_taken()).map(Hole::last).filter(|last| !held.covers(last));
+        let (holders, settings) = (arrears::about_to_bring(keys, &Vec::from_iter(missing))?, Settings::read(log)?);
+        let members = B::members(log)?;
+        let holder = holders.into_iter().find(|one| settings.keeps_all(*one, stream) && !members.is_gone(*one));
+        holder.map(|holder| Ok(keys.name_of(holder)?.unwrap_or_else(|| holder.to_string()))).transpose()
+    })
 }
 
 /// Like [`accept_gap`], for a site that has just joined. Its views then begin at that stamp.

@@ -47,7 +47,10 @@ pub fn dropped<E>(
     key: &str,
     counts: impl FnOnce(&[i64]) -> Result<Counts, E>,
 ) -> Result<Result<u64, UnknownVersion>, E> {
-    let Some(hole) = holes.iter().find(|hole| hole.is_taken()) else { return Ok(Ok(0)) };
+    let Some(hole) = holes.first() else { return Ok(Ok(0)) };
+    if !holes.iter().all(Hole::is_taken) {
+        return Ok(Err(UnknownVersion::Uncounted));
+    }
     let entry = entry_of(hole.anchor.stream, key);
     let counts = counts(&[EVENTS, KEYS, entry])?;
     let in_holes = dropped_by(holes, &holes.iter().map(Hole::last).collect());

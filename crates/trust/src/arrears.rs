@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::forget::DAY_MS;
 use gundb_core::report::{Link, Unreceived};
 use gundb_core::sync::filter::{Filter, Flow};
-use gundb_core::{Clock, SiteId, StreamId, as_text};
+use gundb_core::{Clock, Dot, SiteId, StreamId, as_text};
 use serde::{Deserialize, Serialize};
 
 use crate::admission::GRANT;
@@ -22,6 +22,8 @@ use crate::{AuthMethod, Change, Keyring, PeerIdentity};
 
 /// Start of the names of the notes.
 const ARREARS: &str = "arrears/";
+/// Time for which shown events are not given up. Collecting begins after a day, and needs a session then.
+const PATIENCE_MS: u64 = 3 * DAY_MS;
 
 /// The events in a hello that this site lacks, and that the sender's filter lets out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -198,6 +200,14 @@ pub fn only_at<K: Keyring>(keyring: &K, site: SiteId) -> Result<u64, K::Error> {
         all(keyring)?.into_iter().map(|(_, now)| now).partition(|one| one.site == site);
     let elsewhere = others.iter().fold(arrived(keyring)?, |all, one| all.join(&one.shown.events));
     Ok(theirs.into_iter().map(|one| one.recounted(&elsewhere, 0).count).sum())
+}
+
+/// Returns the sites that have shown one of these events, and have not had the time to bring it yet.
+pub fn about_to_bring<K: Keyring>(keyring: &K, events: &[Dot]) -> Result<Vec<SiteId>, K::Error> {
+    let may_bring = |one: &Arrears| {
+        keyring.now_ms() < one.since_ms + PATIENCE_MS && events.iter().any(|dot| one.shown.events.covers(dot))
+    };
+    Ok(all(keyring)?.into_iter().map(|(_, now)| now).filter(may_bring).map(|one| one.site).collect())
 }
 
 /// Returns the warning for revoking a site of which others have shown events that have not arrived.

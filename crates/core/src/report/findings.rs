@@ -93,12 +93,17 @@ fn of_link(link: &Link, now_ms: u64, tool: Tool) -> Option<Problem> {
             .command("If it may be silent for longer, set that time:", expect)
             .command("If it is gone for good, drop the peer, and run", tool.call("retire_site", "retire", &link.name)),
         Code::EventsUnreceived => {
-            let problem = with_details(problem, tool).advise("Look at the last exchange at the peer too.");
-            link.unreceived.iter().filter_map(|one| one.author.as_ref()).fold(problem, |problem, author| {
-                let lead =
-                    format!("Let {author} connect. If it is gone, its signed events are taken from others after");
-                problem.command(lead, tool.call("retire_site", "retire", author))
-            })
+            let problem = with_details(problem, tool)
+                .advise("Look at the last exchange at the peer too, or import a bundle that it exports.");
+            // A courier brings only its own events, whatever has become of their author.
+            link.unreceived.iter().filter(|_| !link.is_courier).filter_map(|one| one.author.as_ref()).fold(
+                problem,
+                |problem, author| {
+                    let lead =
+                        format!("Let {author} connect. If it is gone, its signed events are taken from others after");
+                    problem.command(lead, tool.call("retire_site", "retire", author))
+                },
+            )
         }
         _ => with_details(problem, tool),
     })

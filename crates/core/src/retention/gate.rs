@@ -17,7 +17,7 @@ use crate::{Clock, Dot, SiteId, as_text};
 pub(super) const HOUR_MS: u64 = DAY_MS / 24;
 /// The probation, unless `keep` is shorter.
 const PROBATION_MAX_MS: u64 = 7 * DAY_MS;
-/// Jump of the clock after which a site with a keeper waits too. A shorter one is a device that was off.
+/// Jump of the clock after which nothing is deleted for a day. A shorter one may be a device that was off.
 const ABSENCE_MAX_MS: u64 = 366 * DAY_MS;
 
 /// The reason why a gate keeps old events.
@@ -107,7 +107,7 @@ impl Gate {
             gate.close(log, Delay::Copy)?;
         } else if keep_ms < gate.keep_ms || gate.has_keeper && !has_keeper {
             gate.close(log, Delay::Setting)?;
-        } else if has_keeper && advance_ms > ABSENCE_MAX_MS {
+        } else if advance_ms > ABSENCE_MAX_MS {
             gate.close(log, Delay::Clock)?;
         }
         gate.is_changed |= (gate.keep_ms, gate.has_keeper) != (keep_ms, has_keeper);

@@ -6,7 +6,7 @@ use crate::{Dot, Hlc, StreamId};
 
 /// Returns the stamp before which the views of a stream may lack events, given its window and its holes.
 pub fn partial_before(since: Option<Hlc>, holes: &[Hole]) -> Option<Hlc> {
-    since.max(holes.iter().filter(|hole| hole.is_taken()).map(|hole| hole.hlc).max())
+    since.max(holes.iter().map(|hole| hole.hlc).max())
 }
 
 /// Returns a problem for each stream whose window hides events from its views, unless the owner has agreed to that.

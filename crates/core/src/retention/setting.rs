@@ -107,6 +107,8 @@ pub enum RetentionError {
     ReliedOn(String),
     #[error("these views would show only the events that are kept: {}", .0.join(", "))]
     Views(Vec<String>),
+    #[error("site \"{0}\" has shown events of the gap, and drops none")]
+    Obtainable(String),
 }
 
 impl RetentionError {
@@ -115,6 +117,10 @@ impl RetentionError {
         match self {
             Self::KeeperKeepsLess(_) | Self::ReliedOn(_) => Some(
                 "A keeper must keep events at least as long as its sites do, and longer if it has a keeper itself.",
+            ),
+            Self::Obtainable(_) => Some(
+                "It brings them in its first session after a day. Or import a bundle of that site. If they do not \
+                 come, the gap can be accepted after three days.",
             ),
             Self::Tracked => Some("Call gundb.close_history at one site that tracks the table."),
             Self::KeeperLacksStream(_) => Some("Let the filters at both ends pass the stream, or name another keeper."),
@@ -288,6 +294,11 @@ impl Settings {
     pub fn of(&self, stream: &str) -> Setting {
         let keeps_all = || Setting { stream: stream.to_owned(), ..Setting::default() };
         self.own().find(|setting| setting.stream == stream).cloned().unwrap_or_else(keeps_all)
+    }
+
+    /// Returns true if a site has never stated that it does without events of a stream.
+    pub fn keeps_all(&self, site: SiteId, stream: &str) -> bool {
+        !self.all.contains_key(&(site, stream.to_owned()))
     }
 
     /// Returns the members whose keeper this site is for a stream, with their settings.

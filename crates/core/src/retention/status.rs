@@ -166,7 +166,7 @@ pub fn blockers<L: RetainedLog>(
     let mut judged_at = |blocker: &Blocker| {
         let intervals = known.take().map_or_else(&intervals, Ok)?;
         let (contacts, interval_ms) = match blocker {
-            Blocker::Keeper(name) => (CONTACTS_TO_DROP, intervals.of_keeper(name)),
+            Blocker::Keeper(name) | Blocker::Peer(name) => (CONTACTS_TO_DROP, intervals.of_keeper(name)),
             Blocker::Member(site) => (CONTACTS_TO_DROP, intervals.of_member(members.has_met(*site))),
             Blocker::MemberOfCut(site) => (CONTACTS_TO_CUT, intervals.of_member(members.has_met(*site))),
             _ => (0, 0),
@@ -180,7 +180,9 @@ pub fn blockers<L: RetainedLog>(
         let blocker = match plan.blocker(log, now_ms)? {
             _ if plan.awaits_cut() => Some(Blocker::AwaitedCut),
             _ if setting.keep_ms.is_none() => continue,
-            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_))) => plan.overdue_at(log, judged_at(&site)?)?,
+            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_) | Blocker::Peer(_))) => {
+                plan.overdue_at(log, judged_at(&site)?)?
+            }
             blocker => blocker,
         };
         all.insert(setting.stream.clone(), blocker);
@@ -232,7 +234,7 @@ pub fn finding(
         );
         Problem::critical(Code::RetentionGap, message)
             .about(stream)
-            .advise("Connect a site that still has them.")
+            .advise("Connect a site that still has them. A device brings those of other sites only after a day.")
             .command("To do without them, run", tool.call("accept_gap", "stream accept-gap", stream))
     };
     let held_up = |(stream, blocker): (&String, &Option<Blocker>)| {

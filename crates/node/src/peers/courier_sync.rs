@@ -406,7 +406,11 @@ impl CourierSync {
             other => {
                 // A complete export leaves out only what is withheld from the peer.
                 let is_incomplete = mine.clock.difference(&other?).iter().any(|dot| ships(&dot)) && !round.more;
-                round.withheld = theirs.as_ref().filter(|_| is_incomplete && !is_silent).map(withheld::reason);
+                let reason = |theirs| match self.addressing.is_invited {
+                    true => "old events were dropped here, so later ones go once the device has joined".to_owned(),
+                    false => withheld::reason(theirs),
+                };
+                round.withheld = theirs.as_ref().filter(|_| is_incomplete && !is_silent).map(reason);
             }
         }
         let mine = withheld::with_notice(mine, round.withheld.as_ref().and(theirs.as_ref()).and_then(withheld::notice));

@@ -166,6 +166,7 @@ impl Fleet {
         for problem in findings.iter().flat_map(|finding| &finding.problems) {
             let (site, stream) = (&mut self.nodes[at].site, problem.subject.as_deref().unwrap_or_default());
             let what = match problem.code {
+                HealthCode::RetentionGap if retention::about_to_fill_gap(site, stream)?.is_some() => "gap awaited",
                 HealthCode::RetentionGap => {
                     retention::accept_gap(site, stream)?;
                     self.ledger.with_gaps.insert(at);

@@ -6,7 +6,7 @@ use gundb_core::{Clock, Dot, StreamId};
 
 use super::check::{can_read, describe};
 use super::people::SEEN;
-use super::{Fleet, HUB, STREAM};
+use super::{Fleet, HUB, STREAM, TABLE};
 use crate::Failure;
 use crate::retention::ensure;
 use crate::site::Site;
@@ -30,6 +30,9 @@ impl Fleet {
             self.pass_days(ROUND_DAYS, quiet_rounds < 2)?;
             for at in self.present() {
                 self.attend(at)?;
+                for stream in [STREAM, TABLE] {
+                    awaits_events |= gundb_site::retention::about_to_fill_gap(&self.nodes[at].site, stream)?.is_some();
+                }
                 if round >= PATIENT_ROUNDS {
                     let has_named = self.take_back_lost_events(at, &self.present());
                     if !has_named || round >= 3 * PATIENT_ROUNDS {
