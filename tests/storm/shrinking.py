@@ -4,10 +4,13 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
+from typing import TypeVar
 
 from storm.application import TABLES
 from storm.life import SITES, Life
 from storm.writes import Statement
+
+T = TypeVar("T")
 
 
 def shrink(life: Life, still_fails: Callable[[Life], bool], seconds: float) -> None:
@@ -27,6 +30,16 @@ def shrink(life: Life, still_fails: Callable[[Life], bool], seconds: float) -> N
             else:
                 place += 1
             tried.add(candidate)
+
+
+def shrink_steps(steps: tuple[T, ...], still_fails: Callable[[tuple[T, ...]], bool], seconds: float) -> None:
+    """Does the same for a life of any kind, of which only steps can be left out."""
+    deadline = time.monotonic() + seconds
+    for count in (8, 4, 2, 1):
+        for end in range(len(steps), 0, -count):
+            shorter = steps[: max(end - count, 0)] + steps[end:]
+            if time.monotonic() < deadline and still_fails(shorter):
+                steps = shorter
 
 
 def without_kinds(life: Life) -> Iterator[Life]:

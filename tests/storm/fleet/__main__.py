@@ -17,10 +17,11 @@ import psycopg
 from storm.dice import Dice, seeds
 from storm.fleet import oracles
 from storm.fleet.database import PREPARE_TEMPLATE
-from storm.fleet.life import OPTIONAL, Life, draw_life
+from storm.fleet.life import OPTIONAL, Life, Step, draw_life
 from storm.fleet.world import World
 from storm.holdings import count_cuts
 from storm.server import CRASH, TIMEOUT, Server, Session, holds_within
+from storm.shrinking import shrink_steps
 from storm.verdict import Finding, Verdict
 
 VERDICTS = (*oracles.Breach, Verdict.LOST_EVENT, Verdict.ERROR, Verdict.STUCK, Verdict.CRASH)
@@ -129,6 +130,7 @@ def live(life: Life, servers: Servers, program: Path) -> Outcome:
             carry_out(life, world)
             outcome.counts.update(devices=len(world.joined()), orders=len(world.orders))
             outcome.counts.update(revocations=len(world.revocations))
+            outcome.counts.update({"events about forgotten persons": world.written_again})
             dropped = oracles.count_dropped(world) if life.has_retention else 0
             outcome.counts.update({"cuts": count_cuts(world.hub.session), "dropped events": dropped})
         except Finding as finding:
@@ -146,15 +148,15 @@ def live(life: Life, servers: Servers, program: Path) -> Outcome:
 
 def shrunk(life: Life, outcome: Outcome, servers: Servers, arguments: argparse.Namespace) -> Outcome:
     """Returns the outcome of the shortest life with the same verdict that is found in time."""
-    deadline = time.monotonic() + arguments.shrink
-    for count in (8, 4, 2, 1):
-        for end in range(len(life.steps), 0, -count):
-            if time.monotonic() > deadline:
-                return outcome
-            shorter = replace(life, steps=life.steps[: max(end - count, 0)] + life.steps[end:])
-            again = live(shorter, servers, arguments.program)
-            if again.finding and outcome.finding and again.finding.verdict == outcome.finding.verdict:
-                life, outcome = shorter, again
+
+    def still_fails(steps: tuple[Step, ...]) -> bool:
+        nonlocal outcome
+        again = live(replace(life, steps=steps), servers, arguments.program)
+        if again.finding and outcome.finding and again.finding.verdict == outcome.finding.verdict:
+            outcome = again
+        return outcome is again
+
+    shrink_steps(life.steps, still_fails, arguments.shrink)
     return outcome
 
 

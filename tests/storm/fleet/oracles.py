@@ -19,6 +19,7 @@ class Breach(Enum):
     """The value is the label of a line in the summary."""
 
     NOT_DESTROYED = "text that shows while all sites say destroyed"
+    NEW_LIFE = "event that was forgotten although its writer had the order"
     LEAK = "event that a revoked device got"
     SILENT_SITE = "site that is silent for too long beside a green health"
     NOT_ONCE = "id that a consumer got twice, or never"
@@ -29,6 +30,7 @@ class Breach(Enum):
 
 def check_step(world: World) -> None:
     destroyed_texts_show_nowhere(world)
+    new_lives_stay(world)
     revoked_devices_get_nothing(world)
     silence_is_reported(world)
     consumers_get_ids_once(world)
@@ -58,6 +60,13 @@ def lasting_places(member: Member, marker: str) -> list[str]:
     if places == ["gundb.forget_original"] and holds_within(lambda: not member.places_with(marker), WORKER_SECONDS):
         return []
     return places
+
+
+def new_lives_stay(world: World) -> None:
+    forgotten = "SELECT concat_ws(' ', id, meta) FROM visits WHERE id = ANY (%s) AND meta ? 'gundb.forgotten'"
+    for site in (world.hub, world.north):
+        if events := site.session.ask(forgotten, list(world.new_lives)):
+            raise Finding(Breach.NEW_LIFE, f"{site.name} has forgotten {', '.join(events)}")
 
 
 def revoked_devices_get_nothing(world: World) -> None:

@@ -58,6 +58,10 @@ class World:
         self.patients: set[int] = set()
         # The id of the order for each text that has been forgotten.
         self.orders: dict[str, str] = {}
+        # The ids of events that no order may cover, since their writer held all orders for their key; with that key.
+        self.new_lives: dict[UUID, str] = {}
+        # The number of events that sites wrote about a person after they had got the order, or had reported on it.
+        self.written_again = 0
         # Orders, each with a site that has reported on it. A restored hub no longer knows them.
         self.reports: set[tuple[str, str]] = set()
         self.revocations: dict[Device, Revocation] = {}
@@ -102,10 +106,11 @@ class World:
     # --- The application ----------------------------------------------------------------------------------------------
 
     def may_write(self, member: Member, marker: str) -> bool:
-        """A site writes no more about a person once it holds the order, or has reported that it has nothing to forget.
+        """Returns whether a text is not forgotten, or its order would still cover it if this member wrote it now.
 
-        So the order covers each such text. A restored site has lost both, and may write again if it still has an event
-        about the person. Once the key is removed from the order, any other site would begin a new life of it.
+        That ends once the member holds the order, or has reported that it has nothing to forget. A restored site has
+        lost both, and is covered again if it still has an event about the person. Once the key is removed from the
+        order, any other site begins a new life of it.
         """
         if marker not in self.orders:
             return True
@@ -125,8 +130,17 @@ class World:
             writer = self.members()[member]
             if dice.chance("price", 20):
                 writer.append("prices", "tea", {"serial": self.serial}, event)
-            elif self.may_write(writer, marker := f"Visitor{person}x"):
-                writer.append("visits", f"P-{person}", {"name": marker, "serial": self.serial, "lines": lines}, event)
+                continue
+            # Each life of a key has a text of its own, which needs an order of its own.
+            markers = [f"Visitor{person}x"]
+            while not self.may_write(writer, markers[-1]):
+                markers.append(f"Visitor{person}life{len(markers)}x")
+            *former, marker = markers
+            self.written_again += bool(former)
+            has_orders = former and {self.orders[text] for text in former} <= writer.orders()
+            if has_orders and marker not in self.orders and copies == 1:
+                self.new_lives[event] = f"P-{person}"
+            writer.append("visits", f"P-{person}", {"name": marker, "serial": self.serial, "lines": lines}, event)
 
     def write_twice(self, dice: Dice) -> None:
         self.write(dice, copies=2)
@@ -163,6 +177,7 @@ class World:
         if subjects:
             stream, key, marker = dice.pick("subject", subjects)
             [self.orders[marker]] = site.session.run(f"SELECT id FROM gundb.forget('{stream}', key => '{key}')")
+            self.new_lives = {event: other for event, other in self.new_lives.items() if other != key}
 
     # --- Devices ------------------------------------------------------------------------------------------------------
 
