@@ -4,13 +4,14 @@
 #   storm.sh [ARGUMENT ...]         random lives of an application with tracked tables
 #   storm.sh fleet [ARGUMENT ...]   random lives of a hub with its devices
 #   storm.sh production [ARGUMENT ...]   random lives of a hub with a standby, a pool, rewrites and odd settings
+#   storm.sh years [ARGUMENT ...]   random lives of sites that drop old events, over months of faked time
 #
 #   JOBS=N   lives at a time, each with a PostgreSQL 15 and an 18 of its own; by default one more than there are cores
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 module=storm
-if [[ ${1-} == fleet || ${1-} == production ]]; then
+if [[ ${1-} == fleet || ${1-} == production || ${1-} == years ]]; then
     module=storm.$1
     shift
 fi
@@ -33,6 +34,8 @@ cp -r "$locales" "$cluster_home/locales"
 chmod -R a+rX "$cluster_home/locales"
 export LOCPATH=$cluster_home/locales
 
+[[ $module != storm.years ]] || cc -O2 -shared -fPIC tests/clusters/src/machine.c -o "$cluster_home/machine.so"
+
 settings=(fsync=off synchronous_commit=off full_page_writes=off wal_level=minimal max_wal_senders=0 autovacuum=off
     jit=off shared_buffers=16MB max_connections=40 max_worker_processes=16 timezone=UTC)
 for version in 15 18; do
@@ -40,6 +43,12 @@ for version in 15 18; do
         # Each life starts copies of this server.
         cluster_start "$version" "$version" fsync=off jit=off shared_buffers=16MB max_connections=20 wal_keep_size=1GB \
             gundb.reconnect_max=1
+        cluster_stop "$version"
+        continue
+    fi
+    if [[ $module == storm.years ]]; then
+        # Each site starts a copy of this server. It syncs, since health would warn otherwise.
+        cluster_start "$version" "$version" jit=off shared_buffers=16MB max_connections=20 autovacuum=off timezone=UTC
         cluster_stop "$version"
         continue
     fi

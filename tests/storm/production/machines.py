@@ -29,9 +29,10 @@ default_pool_size = 1
 
 
 class Machines:
-    def __init__(self, template: Path, directory: Path) -> None:
+    def __init__(self, template: Path, directory: Path, environment: dict[str, str] | None = None) -> None:
         """`template` is the directory of a server that was stopped."""
         self.template = template
+        self.environment = environment
         self.directory = directory
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         self.connections: list[psycopg.Connection[Any]] = []
@@ -52,7 +53,9 @@ class Machines:
 
     def start(self, port: int, command: list[str]) -> None:
         with (self.directory / "log").open("ab") as log:
-            self.running[port] = subprocess.Popen(command, stderr=log, user=USER, cwd=self.directory)
+            self.running[port] = subprocess.Popen(
+                command, stderr=log, user=USER, cwd=self.directory, env=self.environment
+            )
 
         def answers() -> bool:
             try:
@@ -68,6 +71,12 @@ class Machines:
         if process := self.running.pop(port, None):
             process.send_signal(signal.SIGKILL if port == POOL else signal.SIGQUIT)
             process.wait(TIMEOUT)
+
+    def shut_down(self, port: int) -> None:
+        """Ends a server in order, so that it loses no commit."""
+        process = self.running.pop(port)
+        process.send_signal(signal.SIGINT)
+        process.wait(TIMEOUT)
 
     def connect(self, port: int, user: str = "postgres") -> psycopg.Connection[Any]:
         self.connections.append(psycopg.connect(self.url(port, user), autocommit=True, prepare_threshold=None))
