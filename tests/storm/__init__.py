@@ -21,5 +21,5 @@ These carry a life out, and judge it:
     holdings      the events that a site holds and lacks
     retention     steps that cut and drop history, and the check that no other event is lost
 
-The package fleet has lives of another kind, on the same servers.
+The packages fleet, production and years have lives of other kinds.
 """

@@ -153,7 +153,8 @@ class Database(Site):
         self.note(f"-- is on PostgreSQL {version}")
         self.machines = Machines(setup.home / str(version), self.directory, self.environment)
         self.address = self.machines.url(1)
-        self.notices: list[str] = []
+        # True if the last statement of the story gave a warning.
+        self.has_warned = False
         self.dump: str | None = None
 
     def start(self) -> None:
@@ -161,7 +162,12 @@ class Database(Site):
             self.machines.create("data")
         self.machines.start_server("data", 1)
         self.connection = self.machines.connect(1)
-        self.connection.add_notice_handler(lambda notice: self.notices.append(str(notice.severity_nonlocalized)))
+        self.connection.add_notice_handler(self.take_notice)
+
+    def take_notice(self, notice: psycopg.errors.Diagnostic) -> None:
+        if notice.severity_nonlocalized == "WARNING":
+            self.has_warned = True
+            self.note(f"-- warns: {notice.message_primary}")
 
     def stop(self) -> None:
         self.machines.shut_down(1)
@@ -173,6 +179,7 @@ class Database(Site):
 
     def run(self, sql: str) -> Any:
         self.note(sql)
+        self.has_warned = False
         return next(iter(self.ask(sql)), None)
 
     def work(self, now: int) -> None:

@@ -173,15 +173,18 @@ class World:
                 self.look(site)
 
     def compare_databases(self, shop: Database) -> None:
-        """Makes the checks that the manual asks for before a site is wiped."""
-        self.ledger.observe("hub", self.hub.held())
-        self.ledger.observe(shop.name, shop.held())
+        """Makes the checks that the manual asks for before a site is wiped. A worker may drop sales meanwhile."""
+        before = {site.name: site.held() for site in (self.hub, shop)}
         result = shop.run("SELECT result FROM gundb.compare('hub') WHERE name = 'sales'")
-        is_hidden = self.setup.plant == "dropped-is-equal" and result == "dropped"
-        self.oracles.judge_comparison(shop, result == "equal" or is_hidden)
-        shop.notices.clear()
-        if shop.run("SELECT gundb.wait_for_flush(gundb.site_clock(), 'hub', '1 s')"):
-            self.oracles.judge_flush(shop, "WARNING" in shop.notices and self.setup.plant != "silent-flush")
+        is_flushed = shop.run("SELECT gundb.wait_for_flush(gundb.site_clock(), 'hub', '1 s')")
+        has_warned = shop.has_warned and self.setup.plant != "silent-flush"
+        for site in (self.hub, shop):
+            self.ledger.observe(site.name, site.held())
+        if all(self.ledger.accounts[name].held == held for name, held in before.items()):
+            is_hidden = self.setup.plant == "dropped-is-equal" and result == "dropped"
+            self.oracles.judge_comparison(shop, result == "equal" or is_hidden)
+            if is_flushed:
+                self.oracles.judge_flush(shop, has_warned)
 
     # --- Settings and clocks ------------------------------------------------------------------------------------------
 
