@@ -362,7 +362,7 @@ class World:
         if code == "clock_ahead":
             self.ledger.restamp(site.name)
             site.gundb("restamp", "--force")
-        elif code == "events_pending" and "clock" in self.oracles.troubles:
+        elif code == "events_pending":
             site.gundb("pending", "--dismiss", *(["--force"] if is_last_resort else []), may_end_with=(1,))
         elif code == "deletion_unapproved":
             self.ledger.approve(site.name)
@@ -370,8 +370,9 @@ class World:
         elif code == "events_lost" and is_last_resort:
             site.gundb("take-back", "--give-up")
         elif code == "retention_gap" and is_last_resort:
-            self.ledger.accounts[site.name].waived |= self.ledger.stamps.keys()
-            site.gundb("stream", "accept-gap", "sales")
+            # The site refuses for some days if a peer may still bring the events.
+            if site.gundb("stream", "accept-gap", "sales", may_end_with=(5,)):
+                self.ledger.accounts[site.name].waived |= self.ledger.stamps.keys()
         elif code == "events_unreceived" and is_last_resort and shown_by:
             bundles = site.directory / f"bundles-{problem.subject}-{self.ledger.now}"
             shown_by[0].gundb("bundle", "export", str(bundles))
