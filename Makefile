@@ -155,11 +155,11 @@ sim-retention: ## Seeds of the simulator for sites that drop old events, on all 
 sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, fleet, production, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
-	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet production))
+storm: ## Random lives on real servers: KIND=tables, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet production years))
 
 storm-%:
-	@echo "unknown KIND=$*; choose tables, fleet or production" >&2; exit 2
+	@echo "unknown KIND=$*; choose tables, fleet, production or years" >&2; exit 2
 
 .PHONY: storm-tables
 storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
@@ -175,11 +175,17 @@ storm-production: $(VERSIONS:%=extension-%) ## Random lives of a hub with a sync
 	@$(PROGRAM)
 	@tests/storm.sh production --seeds $(or $(SEEDS),1-$(or $(LIVES),200))
 
+.PHONY: storm-years
+storm-years: $(VERSIONS:%=extension-%) ## Random lives over faked months: retention, wrong clocks, slips, restores (LIVES=200, or SEEDS=7,20-29)
+	@$(PROGRAM)
+	@tests/storm.sh years --seeds $(or $(SEEDS),1-$(or $(LIVES),200))
+
 test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together have every feature
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,16,18,22,90,226,335 --shrink 20
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
 	@JOBS=2 tests/storm.sh production --seeds 1-4
+	@JOBS=1 tests/storm.sh years --seeds 167 --steps 3 --shrink 20
 
 .PHONY: test-load
 test-load: extension-15 ## Lines that break, busy rows, old rows, many tables: small, and judged by counts (TESTS=… for some)
