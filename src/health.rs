@@ -6,11 +6,13 @@ use crate::catalog::lock_wait;
 use crate::error::{Error, Failure, Result, internal, state};
 use crate::log::run;
 use crate::monitoring::finding_row;
+use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
 use crate::{catalog, forget, replication, retention, self_check, sql_function, tracking, trust};
 use gundb_core::health::{Check, Code, Finding, Problem, Tool};
+use std::collections::BTreeSet;
 
 sql_function! {
     /// `health_checks()`
@@ -71,12 +73,15 @@ fn run_check(check: Check) -> Result<Finding> {
         | Check::Standing => Ok(Finding::of(check, catalog::server_problems(check)?, "")),
         Check::Clock
         | Check::Disk
-        | Check::Skew
         | Check::Pending
         | Check::Copies
         | Check::Clocks
         | Check::Rebuild
-        | Check::Consumers => Ok(catalog::health_facts(check)?.judge(Tool::Sql)),
+        | Check::Consumers => Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql)),
+        Check::Skew => {
+            let gone = if_possible(|| spi::as_owner(trust::status::gone_sites))?;
+            Ok(catalog::health_facts(check, &gone)?.judge(Tool::Sql))
+        }
         Check::Peers => replication::reports::check_peers(),
         Check::Reports => replication::reports::check_reports(),
         Check::Transfers => replication::reports::check_transfers(),

@@ -4,15 +4,18 @@ use super::private::ask;
 use crate::catalog::has_function;
 use crate::error::{Result, internal};
 use crate::pg::spi::{self, Mode, Spi, arg};
+use gundb_core::SiteId;
 use gundb_core::health::{Check, Facts, Finding, Problem, Status};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
 
 /// The lead in milliseconds from which the events of other sites wait.
 const AHEAD_MAX_MS: &str = "(SELECT setting::bigint * 1000 FROM pg_settings WHERE name = 'gundb.max_time_drift')";
 
-/// Returns the facts of a check that edge nodes have too.
-pub fn health_facts(check: Check) -> Result<Facts> {
+/// Returns the facts of a check that edge nodes have too. The clocks of the sites that are `gone` do not count.
+pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
+    let gone = Vec::from_iter(gone.iter().map(|site| site.0.to_string())).join(",");
     let query = match check {
         Check::Clock => &format!(
             "SELECT json_build_object('ahead_ms', greatest(s.drift_ms, 0), 'ahead_max_ms', {AHEAD_MAX_MS})
@@ -28,7 +31,7 @@ pub fn health_facts(check: Check) -> Result<Facts> {
             "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {AHEAD_MAX_MS},
                                       'peer', (array_agg(coalesce(p.site_name, p.name)
                                                          ORDER BY abs(p.skew_ms) DESC NULLS LAST))[1])
-               FROM gundb.peer_states() p"
+               FROM gundb.peer_states() p WHERE p.state = 'connected' OR (p.site = ANY ('{{{gone}}}')) IS NOT TRUE"
         ),
         Check::Pending => {
             "SELECT json_build_object('entries', count(*) FILTER (WHERE n.kind <> 'unknown'),

@@ -267,3 +267,23 @@ fn restored_keeper_accepts_no_gap_that_a_device_is_about_to_fill() {
     assert_eq!(held(&fleet, HUB, "a"), 5);
     retention_says(&fleet, HUB, "OK");
 }
+
+#[test]
+fn slip_that_is_corrected_within_the_day_ends_no_probation() {
+    let mut fleet = Fleet::new(1, None, false);
+    assert!(fleet.retain(HUB, STREAM, A_MONTH, None).unwrap());
+    let till = fleet.add(HUB, false).unwrap();
+    fleet.set_clock(till, -FIFTEEN_YEARS_MS);
+    write(&mut fleet, till, "a", 5);
+    fleet.set_clock(till, 0);
+    (0..2).for_each(|_| fleet.pass_days(1, true).unwrap());
+    for keep_ms in [Some(90_000), A_MONTH] {
+        assert!(fleet.retain(HUB, STREAM, keep_ms, None).unwrap());
+        fleet.pass(DAY_MS / 2);
+        fleet.work(HUB).unwrap();
+    }
+    (0..3).for_each(|_| fleet.pass_days(1, true).unwrap());
+    assert_eq!(held(&fleet, HUB, "a"), 5);
+    pass_a_week(&mut fleet, true);
+    assert_eq!(held(&fleet, HUB, "a"), 1);
+}

@@ -183,10 +183,13 @@ impl Gate {
 
     /// Ends the probations that are over, and begins that of new events, at most eight times in a probation.
     fn note_arrivals(&mut self) {
-        let over = self.arrivals.partition_point(|arrival| self.wait_ms(arrival) == 0);
+        // A slip of `keep` that is corrected while the gate is closed must not end any.
+        let is_closed = self.closed_for().is_some();
+        let pause_ms = step_ms(self.probation_ms()).max(if is_closed { HOUR_MS } else { 0 });
+        let over = self.arrivals.partition_point(|arrival| !is_closed && self.wait_ms(arrival) == 0);
         self.ripe =
             self.arrivals.drain(..over).fold(self.ripe.clone(), |ripe, one| ripe.join(&one.heads)).meet(&self.held);
-        let is_due = |last: &Arrival| last.counted_ms + step_ms(self.probation_ms()) <= self.time.last.counted_ms;
+        let is_due = |last: &Arrival| last.counted_ms + pause_ms <= self.time.last.counted_ms;
         if let Some(new) = self.unnoted().filter(|_| self.arrivals.last().is_none_or(is_due)) {
             self.arrivals.push(new);
             self.is_changed = true;

@@ -195,6 +195,7 @@ fn device_keeps_old_events_for_a_peer_that_has_never_answered() {
     let (_, stick) = medium(root.path(), "stick");
     let [hub, mast, probe] = ["hub", "mast", "probe"].map(|name| Site::new(root.path(), name, &["readings"]));
     mast.says(&["peer", "add", "hub", &stick]);
+    mast.says(&["peer", "expect", "hub", "1s"]);
     mast.says(&["peer", "add", "office", &stick, "--push", "invoices"]);
     // This device has its peer in a file that only the exchange reads.
     let elsewhere = root.path().join("probe.toml");

@@ -259,3 +259,14 @@ async fn start_with_a_corrected_clock_warns_at_once_and_trusts_no_sync_from_the_
     world.hub.run("SELECT gundb.resume_peer('shop')").await;
     assert_eq!(world.hub.value("SELECT gundb.sync_now('shop', '1 s')").await, "f");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clock_of_a_retired_device_raises_no_alarm() {
+    let world = World::new().await;
+    let till = world.enrol("till").await;
+    world.devices.set_clock(-86_400);
+    world.sync(&till);
+    until(&world.hub, "SELECT status = 'WARNING' FROM gundb.check_health('skew')").await;
+    world.hub.run("SELECT gundb.retire_site('till')").await;
+    until(&world.hub, "SELECT status = 'OK' FROM gundb.check_health('skew')").await;
+}
