@@ -31,7 +31,7 @@ pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
             "SELECT json_build_object('skew_ms', max(abs(p.skew_ms)), 'ahead_max_ms', {AHEAD_MAX_MS},
                                       'peer', (array_agg(coalesce(p.site_name, p.name)
                                                          ORDER BY abs(p.skew_ms) DESC NULLS LAST))[1])
-               FROM gundb.peer_states() p WHERE p.state = 'connected' OR (p.site = ANY ('{{{gone}}}')) IS NOT TRUE"
+               FROM gundb.peer_states() p WHERE (p.site = ANY ('{{{gone}}}')) IS NOT TRUE"
         ),
         Check::Pending => {
             "SELECT json_build_object('entries', count(*) FILTER (WHERE n.kind <> 'unknown'),
