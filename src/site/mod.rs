@@ -57,7 +57,9 @@ impl From<RetentionError> for Failure {
             }
             _ => (state::WRONG_STATE, error.hint()),
         };
-        hint.into_iter().fold(Error::new(sqlstate, format!("cannot set the retention: {error}")), Error::hint).into()
+        let action =
+            if matches!(error, RetentionError::Obtainable(_)) { "accept the gap" } else { "set the retention" };
+        hint.into_iter().fold(Error::new(sqlstate, format!("cannot {action}: {error}")), Error::hint).into()
     }
 }
 

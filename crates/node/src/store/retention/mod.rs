@@ -48,7 +48,9 @@ impl From<RetentionError> for Error {
             }
             _ => (Kind::Conflict, error.hint()),
         };
-        hint.into_iter().fold(Error::new(kind, format!("cannot set the retention: {error}")), Error::hint)
+        let action =
+            if matches!(error, RetentionError::Obtainable(_)) { "accept the gap" } else { "set the retention" };
+        hint.into_iter().fold(Error::new(kind, format!("cannot {action}: {error}")), Error::hint)
     }
 }
 
