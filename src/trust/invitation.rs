@@ -114,10 +114,14 @@ sql_function! {
         catalog::conceal_statement(c"SELECT gundb.join(...)");
         let code: Code = call.required(call.text(0), "code")?.parse()?;
         call.text(1).map(url::check).transpose()?;
+        let warning = keyring::read(|keys| gundb_trust::recovery_warning(keys, &code))?;
         if let Some(joining) = decide(|keys| gundb_trust::join(keys, &code))? {
             add_inviter(&joining, call.text(1))?;
         } else if matches!(code, Code::Recovery(..)) {
             restore_passwords()?;
+        }
+        if let Some(warning) = warning {
+            boundary::warning_with_hint(warning, "Give each peer that stays silent a new code from gundb.invite.")?;
         }
         // Sessions begin again, with the new key or the request.
         transaction::with(|t| t.peers_changed = true);

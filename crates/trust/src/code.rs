@@ -13,7 +13,7 @@ use gundb_core::limits::is_name;
 use uuid::Uuid;
 use zeroize::Zeroizing;
 
-use crate::{Denial, Fingerprint, Secret};
+use crate::{Denial, Fingerprint, Lineage, Secret};
 
 const INVITE: u8 = 1;
 const INVITE_WITH_PASSWORD: u8 = 2;
@@ -40,8 +40,8 @@ static BASE32: LazyLock<Encoding> = LazyLock::new(|| {
 pub enum Code {
     /// A code that lets one device join.
     Invite(Invite),
-    /// The secret key of a site.
-    Recovery(SiteId, Secret),
+    /// The secret key of a site, with the earlier keys by which peers that were away recognise it.
+    Recovery(SiteId, Secret, Lineage),
 }
 
 /// The content of a code that lets one device join.
@@ -109,7 +109,9 @@ impl Code {
                 let texts = texts.map(String::as_str).collect::<Vec<_>>().join("\n");
                 [&[kind][..], &invite.inviter.0, &*invite.seed, texts.as_bytes()].concat()
             }
-            Code::Recovery(site, secret) => [&[RECOVERY][..], site.0.as_bytes(), &secret.0].concat(),
+            Code::Recovery(site, secret, lineage) => {
+                [&[RECOVERY][..], site.0.as_bytes(), &secret.0, &lineage.encode()].concat()
+            }
         };
         bytes.extend(checksum(&bytes));
         let text: Vec<char> = BASE32.encode(&bytes).chars().collect();
@@ -120,7 +122,10 @@ impl Code {
         let (kind, rest) = bytes.split_first()?;
         let (first, rest) = rest.split_first_chunk()?;
         if *kind == RECOVERY {
-            return Some(Code::Recovery(SiteId(Uuid::from_bytes(*first)), Secret(rest.try_into().ok()?)));
+            let (secret, lineage) = rest.split_first_chunk()?;
+            let (site, secret) = (SiteId(Uuid::from_bytes(*first)), Secret(*secret));
+            let lineage = Lineage::decode(lineage, site, secret.key())?;
+            return Some(Code::Recovery(site, secret, lineage));
         }
         let (seed, texts) = rest.split_first_chunk().filter(|_| [INVITE, INVITE_WITH_PASSWORD].contains(kind))?;
         let mut texts = str::from_utf8(texts).ok()?.splitn(3, '\n').map(str::to_owned);

@@ -61,6 +61,10 @@ pub(crate) struct Voucher {
     verifier: String,
 }
 
+/// The earlier keys of a site, the oldest first, each with its voucher for the next key.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Lineage(pub(crate) Vec<Voucher>);
+
 /// Verified credentials of a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Signer {
@@ -117,6 +121,29 @@ impl Voucher {
     pub fn verify(&self, site: SiteId, key: &Key) -> Option<Key> {
         let by = Key(self.key.as_slice().try_into().ok()?);
         by.verifies(&self.statement(site, key), &self.signature).then_some(by)
+    }
+}
+
+impl Lineage {
+    /// Returns each key followed by its signature.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        self.0.iter().flat_map(|voucher| voucher.key.iter().chain(&voucher.signature)).copied().collect()
+    }
+
+    /// Returns None unless the vouchers lead to this key of the site.
+    pub(crate) fn decode(bytes: &[u8], site: SiteId, key: Key) -> Option<Lineage> {
+        let (links, []) = bytes.as_chunks::<{ size_of::<Key>() + SIGNATURE_BYTES }>() else { return None };
+        let voucher = |link: &[u8]| {
+            let (key, signature) = link.split_at(size_of::<Key>());
+            Voucher { key: key.to_vec(), signature: signature.to_vec(), ..Voucher::default() }
+        };
+        let vouchers = Vec::from_iter(links.iter().map(|link| voucher(link)));
+        vouchers.iter().try_rfold(key, |next, voucher| voucher.verify(site, &next))?;
+        Some(Lineage(vouchers))
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = Key> {
+        self.0.iter().filter_map(|voucher| voucher.key.as_slice().try_into().ok().map(Key))
     }
 }
 

@@ -194,21 +194,22 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K>
     };
     let invite = match code {
         Code::Invite(invite) => invite,
-        Code::Recovery(other, _) if *other != site => {
+        Code::Recovery(other, ..) if *other != site => {
             let why = format!("the recovery code is for site {other}, but this is site {site}");
             return Err(Denial::invalid(why).hint("Restore that site first.").into());
         }
-        Code::Recovery(_, secret) if present.as_ref().is_some_and(|own| own.secret().as_ref() == Ok(secret)) => {
+        Code::Recovery(_, secret, _) if present.as_ref().is_some_and(|own| own.secret().as_ref() == Ok(secret)) => {
             return Ok((None, Vec::new()));
         }
-        Code::Recovery(_, secret) if Known::read(keyring, site)?.former.contains(&secret.key()) => {
+        Code::Recovery(_, secret, _) if Known::read(keyring, site)?.former.contains(&secret.key()) => {
             let why = "the recovery code has a key that this site has replaced since";
             return Err(Denial::conflict(why).hint("Use a later one, or a new code from a peer.").into());
         }
-        Code::Recovery(_, secret) => {
-            // A peer that was away knows only the key of the backup.
-            let succeeded = present.map(|mut secrets| secrets.succeed(secret).map(|()| secrets)).transpose()?;
-            return Ok((None, store(succeeded.unwrap_or_else(|| Secrets::new(site, secret)))?));
+        Code::Recovery(_, secret, lineage) => {
+            let mut known = Known::read(keyring, site)?;
+            known.former.extend(lineage.keys());
+            known.pin(secret.key());
+            return Ok((None, vec![Secrets::recover(present, site, secret, lineage)?.change(), known.change()]));
         }
     };
     let name = keyring.name_of(site)?;
@@ -254,6 +255,17 @@ pub fn join<K: Keyring>(keyring: &K, code: &Code) -> Decided<Option<Joining>, K>
     changes.extend((name.as_ref() != Some(&invite.name)).then(|| Change::Name(invite.name.clone())));
     obsolete_peers.retain(|peer| *peer != invite.inviter_name);
     Ok((Some(Joining { invite: invite.clone(), secret, obsolete_peers }), changes))
+}
+
+/// Returns a warning if the key in a recovery code will have no signature by the key of the restored dump. Call it
+/// before [`join`].
+pub fn recovery_warning<K: Keyring>(keyring: &K, code: &Code) -> Result<Option<&'static str>, K::Error> {
+    let Code::Recovery(_, secret, lineage) = code else { return Ok(None) };
+    let dumped = Known::read(keyring, keyring.site())?.key.filter(|key| *key != secret.key());
+    let is_unsigned = dumped.is_some_and(|dumped| lineage.keys().all(|earlier| earlier != dumped));
+    let warning = "the key in the recovery code is not signed by the key that this site had at its dump, so peers \
+                   that have missed the change refuse it";
+    Ok((is_unsigned && Secrets::read(keyring)?.is_none()).then_some(warning))
 }
 
 /// Returns the password of the role that a peer has made when it invited this site. Returns None if the peer has not

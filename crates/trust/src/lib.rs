@@ -60,12 +60,13 @@ pub mod tls;
 pub use admission::{Admitted, AuthMethod, Claim, PeerIdentity, Recipient, admit, receiver, recipient, refused_key};
 pub use channel::Channel;
 pub use code::{Code, Invite};
-pub use credentials::{Proof, Signer};
+pub use credentials::{Lineage, Proof, Signer};
 pub use denial::{Denial, DenialKind};
 pub use gundb_core::health::Tool;
 pub use health::finding;
 pub use invitation::{
-    Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier, usual_terms,
+    Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier,
+    recovery_warning, usual_terms,
 };
 pub use key::{Expected, Fingerprint, Key, Secret};
 pub use keyring::{Change, DEFINITIONS_KEY, Decided, Keyring, noted_requirement, reset_peer};

@@ -14,7 +14,7 @@ use crate::key::hex;
 use crate::keyring::{json, parse};
 use crate::register::{Known, Register};
 use crate::signatures::Author;
-use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Secret, password_verifier};
+use crate::{Change, Code, Decided, Denial, Invite, Key, Keyring, Lineage, Secret, password_verifier};
 
 /// Maximum number of earlier keys by which a peer that was away recognises the site.
 const SUCCESSIONS_MAX: usize = 8;
@@ -123,6 +123,22 @@ impl Secrets {
         Ok(())
     }
 
+    /// Returns the secrets of a site that gets this key back. `present` are those of its backup, unless that is a dump.
+    pub fn recover(present: Option<Secrets>, site: SiteId, key: &Secret, lineage: &Lineage) -> Result<Secrets, Denial> {
+        let mut secrets = Secrets::new(site, key);
+        if let Some(present) = present {
+            let backed_up = present.secret()?.key();
+            secrets = present;
+            secrets.succeed(key)?;
+            // A peer that was away may know only the key of the backup.
+            if lineage.keys().all(|earlier| earlier != backed_up) {
+                return Ok(secrets);
+            }
+        }
+        secrets.successions = lineage.0.iter().map(|voucher| HEXLOWER.encode(&voucher.encode_to_vec())).collect();
+        Ok(secrets)
+    }
+
     /// Returns the vouchers of each earlier key for the next, the oldest first.
     pub fn successions(&self) -> impl DoubleEndedIterator<Item = Voucher> {
         let voucher = |text: &String| Voucher::decode(HEXLOWER.decode(text.as_bytes()).ok()?.as_slice()).ok();
@@ -217,7 +233,8 @@ pub fn own_keys<K: Keyring>(keyring: &K) -> Decided<OwnKeys, K> {
 /// Returns the code that gives a restored site its key back.
 pub fn recovery_code<K: Keyring>(keyring: &K) -> Decided<Code, K> {
     let (own, changes) = own_keys(keyring)?;
-    Ok((Code::Recovery(keyring.site(), own.secret.ok_or_else(Denial::lost_key)?), changes))
+    let successions = Vec::from_iter(own.vouchers.into_iter().filter(Voucher::is_succession));
+    Ok((Code::Recovery(keyring.site(), own.secret.ok_or_else(Denial::lost_key)?, Lineage(successions)), changes))
 }
 
 /// Returns the changes by which a copy of this site becomes the site `new`, and forgets the secret key of the original.

@@ -98,7 +98,7 @@ async fn devices_join_by_postgres_with_a_password_that_ends_with_the_code() {
         until(&clinic, "SELECT to_regclass('moves') IS NOT NULL").await;
         until_events(&clinic, 2).await;
         let recovery = hub.value("SELECT gundb.recovery_code()").await;
-        let Ok(Code::Recovery(_, secret)) = recovery.parse() else { panic!("no recovery code") };
+        let Ok(Code::Recovery(_, secret, _)) = recovery.parse() else { panic!("no recovery code") };
         let secret = secret.reveal().map(|byte| format!("{byte:02x}")).concat();
         server.restart();
         let (hub, clinic) = (server.connect("hub").await, server.connect("clinic").await);

@@ -48,7 +48,7 @@ impl Join {
             Some(url) => with_transfers(
                 context.out.is_json(),
                 || transfers_of_database(url),
-                || self.at_database(url, &request),
+                || self.at_database(context, url, &request),
             )?,
             None => at_edge(context, &request)?,
         };
@@ -63,7 +63,7 @@ impl Join {
         context.out.tell(document, format!("{name} joins {inviter_name}: {said}"))
     }
 
-    fn at_database(&self, url: &str, request: &Request<'_>) -> Result<Option<Outcome>> {
+    fn at_database(&self, context: &Context, url: &str, request: &Request<'_>) -> Result<Option<Outcome>> {
         let Request { code, retentions, .. } = request;
         let peer = request.invite().zip(request.address());
         let connection = Connection::dial(url, None)?;
@@ -74,6 +74,9 @@ impl Join {
             .row("SELECT gundb.join($1, $2)", &[Value::Text(&code.reveal()), Value::Maybe(self.address.as_deref())])?;
         retentions.iter().try_for_each(|new| connection.set_retention(new).map(drop))?;
         connection.commit()?;
+        if peer.is_none() {
+            connection.warnings().iter().for_each(|warning| context.warn(warning));
+        }
         let Some((Invite { inviter_name: name, .. }, address)) = peer else { return Ok(None) };
         if !address.starts_with("postgres") {
             let (mut outcome, names) = (None, [name.clone()]);

@@ -91,7 +91,7 @@ impl Key {
         if self.recovery {
             let mut text = site.recovery_code()?;
             if self.age
-                && let Code::Recovery(_, secret) = text.parse()?
+                && let Code::Recovery(_, secret, _) = text.parse()?
             {
                 text = for_age("age-secret-key-", secret.opener())?.to_uppercase();
             }

@@ -181,6 +181,41 @@ fn recovery_code_strands_no_device_that_has_missed_the_change_of_the_key() {
 }
 
 #[test]
+fn recovery_code_has_the_earlier_keys_that_an_old_backup_lacks() {
+    let mut hub = Site::new("hub");
+    let mut ship = hub.enrol("ship");
+    assert_eq!(ship.refusal(&mut hub, stick("hub")), "");
+    let (backup, mut dump) = (hub.clone(), hub.clone());
+    dump.secrets = None;
+    // One ship for each of the hub's three keys.
+    let mut ships = vec![ship.clone()];
+    for _ in 0..2 {
+        let code = hub.invite(&terms("hub"));
+        hub.join(&code).unwrap();
+        assert_eq!(ship.refusal(&mut hub, stick("hub")), "");
+        ships.push(ship.clone());
+    }
+    let recovery: Code = hub.decide(gundb_trust::recovery_code).unwrap().reveal().parse().unwrap();
+    for mut restored in [backup.clone(), dump.clone()] {
+        assert_eq!(gundb_trust::recovery_warning(&restored, &recovery), Ok(None));
+        restored.join(&recovery).unwrap();
+        for ship in &ships {
+            assert_eq!(ship.clone().refusal(&mut restored, stick("hub")), "");
+        }
+        says(restored.health(&[]), "OK");
+    }
+
+    // A code of 0.4.0 has no earlier keys.
+    let Code::Recovery(site, secret, lineage) = recovery else { panic!() };
+    let old = Code::Recovery(site, secret, Default::default());
+    assert_eq!(gundb_trust::recovery_warning(&backup, &old), Ok(None));
+    says(gundb_trust::recovery_warning(&dump, &old).unwrap().unwrap(), "is not signed by");
+
+    let of_other_key = Code::Recovery(site, gundb_trust::Secret::new([7; 32]), lineage);
+    says(of_other_key.reveal().parse::<Code>().unwrap_err().message, "invalid code");
+}
+
+#[test]
 fn old_key_vouches_for_the_new_one_and_is_then_refused() {
     let mut hub = Site::new("hub");
     let mut paris = hub.enrol("paris");
@@ -253,7 +288,7 @@ fn parcels_are_sealed_for_a_code_until_it_is_used() {
     assert!(office.admit(&PeerIdentity { expected, ..ship.visitor(stick("ship")) }).is_ok());
     assert_eq!(recipient(&office, "ship", expected), Ok(Ok(Recipient::Known(ship.key()))));
     let mut finder = Site::numbered("ship", 1);
-    finder.join(&Code::Recovery(finder.id, invite.one_time())).unwrap();
+    finder.join(&Code::Recovery(finder.id, invite.one_time(), Default::default())).unwrap();
     says(
         office.admit(&PeerIdentity { expected, ..finder.visitor(stick("ship")) }).unwrap_err().message,
         "one-time key",
@@ -273,7 +308,7 @@ fn heir(name: &str, code: impl FnOnce(&Site) -> Code) -> Site {
 fn old_secret_vouches_for_no_other_site() {
     let (mut office, mut ship) = (Site::new("office"), Site::new("ship"));
     let Code::Invite(invite) = office.invite(&terms("camp")) else { panic!() };
-    let mut finder = heir("camp", |site| Code::Recovery(site.id, invite.one_time()));
+    let mut finder = heir("camp", |site| Code::Recovery(site.id, invite.one_time(), Default::default()));
     let expected = Some(Expected::Key(invite.one_time().key()));
     says(
         office.admit(&PeerIdentity { expected, ..finder.visitor(stick("camp")) }).unwrap_err().message,
@@ -282,8 +317,8 @@ fn old_secret_vouches_for_no_other_site() {
 
     let expected = Some(Expected::Key(ship.key()));
     assert!(office.admit(&PeerIdentity { expected, ..ship.visitor(stick("ship")) }).is_ok());
-    let Ok(Code::Recovery(_, secret)) = ship.decide(gundb_trust::recovery_code) else { panic!() };
-    let mut thief = heir("ship", |site| Code::Recovery(site.id, secret));
+    let Ok(Code::Recovery(_, secret, _)) = ship.decide(gundb_trust::recovery_code) else { panic!() };
+    let mut thief = heir("ship", |site| Code::Recovery(site.id, secret, Default::default()));
     for _ in 0..2 {
         let visitor = PeerIdentity { expected, ..thief.visitor(stick("ship")) };
         says(office.admit(&visitor).unwrap_err().message, "has the key of another site");
