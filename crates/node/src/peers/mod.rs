@@ -12,6 +12,7 @@
 //! | [`embedded`] | the exchange inside another program |
 //! | `session_worker` | a peer that is dialled |
 //! | `connection` | the connection to a dialled peer |
+//! | `confirmation` | the question whether a dialled peer has applied the events |
 //! | `inbox` | events for a peer's thread |
 //! | [`grants`] | grants for inbound connections |
 //! | [`server`] | inbound sessions |
@@ -37,6 +38,7 @@
 
 pub mod application;
 pub mod config;
+mod confirmation;
 mod connection;
 pub mod contacts;
 pub mod courier_store;

@@ -2,12 +2,13 @@
 //!
 //! Invariant: a failure ends this peer's session and is recorded with its reason. It affects nothing else.
 
+use crate::peers::confirmation::{Confirmation, Step, doubtful};
 use crate::peers::connection::{Connection, ConnectionEvent};
 use crate::peers::inbox::{Event, Inbox, Slot};
 use crate::peers::now_ms;
 use crate::peers::state::{Phase, States, refusal};
 use gundb_core::Clock;
-use gundb_core::bundle::WireLimits;
+use gundb_core::bundle::{WireLimits, decode_answer, encode_question};
 use gundb_core::sync::message::{Abridgement, Hello};
 use gundb_replication::session::bridge::End;
 use gundb_replication::session::client::CallId;
@@ -34,6 +35,8 @@ pub(super) struct SessionWorker {
     /// The key that the peer must have.
     pub(super) key: Option<Expected>,
     pub(super) gather_ms: u64,
+    /// True if an exchange is over only when the peer has said whether it has applied the events.
+    pub(super) confirms: bool,
     pub(super) store: SharedStore,
     pub(super) states: States,
     pub(super) network: Handle,
@@ -58,6 +61,7 @@ struct Peer {
     heard: Instant,
     redial: Redial,
     settle: Settle,
+    confirmation: Confirmation,
     violations: Violations,
     is_paused: bool,
 }
@@ -77,6 +81,7 @@ impl SessionWorker {
             heard: Instant::now(),
             redial: Redial::now(),
             settle: Settle::default(),
+            confirmation: Confirmation::default(),
             violations: Violations::default(),
             is_paused: false,
         }
@@ -150,6 +155,9 @@ impl Peer {
 
     fn replied(&mut self, function: Function, bytes: Option<Vec<u8>>) {
         self.heard = Instant::now();
+        if function == Function::Compare {
+            return self.confirmed(bytes.unwrap_or_default());
+        }
         let Some(call) = self.asked.pop_front() else {
             return self.failed("the peer sent an unexpected answer");
         };
@@ -198,6 +206,29 @@ impl Peer {
         }
     }
 
+    /// Takes the answer to the question of [`Peer::confirm`].
+    fn confirmed(&mut self, bytes: Vec<u8>) {
+        self.worker.states.note(&self.worker.name, |state| state.bytes_received += bytes.len() as u64);
+        let answer = self.session.guard().channel.open(bytes);
+        let answer = answer.and_then(|bytes| decode_answer(&bytes, &self.worker.limits));
+        if !answer.is_ok_and(|answer| self.confirmation.answered(&answer, Instant::now())) {
+            self.failed("the peer sent an unexpected answer");
+        }
+    }
+
+    /// Asks the peer whether it has applied the events, unless that is known.
+    fn confirm(&mut self) -> Result<Step, String> {
+        let doubtful = doubtful(&self.session, &*self.worker.store).map_err(|error| error.to_string())?;
+        let step = self.confirmation.step(doubtful, Instant::now());
+        if let (Step::Ask(question), Some(connection)) = (&step, &self.connection) {
+            let bytes = self.session.guard().channel.seal(encode_question(question));
+            self.worker.states.note(&self.worker.name, |state| state.bytes_sent += bytes.len() as u64);
+            let call = Call { function: Function::Compare, argument: Some(bytes) };
+            connection.call(call).map_err(|fault| sentence(&fault))?;
+        }
+        Ok(step)
+    }
+
     /// Stores a hello without its clock, if its filters are new. Retention waits for a peer that takes a stream.
     fn note_filters(&self, hello: &Hello) -> Result<(), StoreError> {
         // A courier of the same name would take this hello for its own.
@@ -224,6 +255,9 @@ impl Peer {
                 Ok(Next::Call(id, request)) => self.call(id, request),
                 Ok(Next::Wait(until_ms)) => {
                     self.rest();
+                    if self.connected.is_none() {
+                        continue;
+                    }
                     let due = until_ms.map(|until_ms| {
                         // If work is due but the session made no call, it waits for an answer, which will wake the
                         // thread.
@@ -235,7 +269,8 @@ impl Peer {
                         self.failed(&format!("the peer did not answer within {} s", ANSWER_MAX.as_secs()));
                         continue;
                     }
-                    return due.into_iter().chain(answer).chain(self.settle.at()).min();
+                    let timers = [due, answer, self.settle.at(), self.confirmation.wakes_at(Instant::now())];
+                    return timers.into_iter().flatten().min();
                 }
                 Ok(Next::Close(mismatch)) => self.failed(&format!("cannot start a session: {mismatch}")),
                 Err(error) => self.broken(&error),
@@ -281,8 +316,15 @@ impl Peer {
             Ok(streams) => streams,
             Err(error) => return self.failed(&error.to_string()),
         };
+        let is_exchanged = !holds_back && waits.is_none();
+        let step = if is_exchanged && self.worker.confirms { self.confirm() } else { Ok(Step::Done(None)) };
+        let (is_settled, unapplied) = match step {
+            Ok(Step::Done(unapplied)) => (true, unapplied),
+            Ok(Step::Ask(_) | Step::Wait) => (false, None),
+            Err(why) => return self.failed(&why),
+        };
         self.worker.states.note(&self.worker.name, |state| {
-            state.synced = !holds_back && waits.is_none();
+            (state.synced, state.unapplied) = (is_exchanged && is_settled, unapplied);
             (state.waits, state.is_gap) = (waits, is_gap == Some(true));
             state.unsent_streams = unsent_streams;
             if let Some(holds) = holds {
@@ -332,6 +374,7 @@ impl Peer {
         self.connection = None;
         self.session.closed();
         self.asked.clear();
+        self.confirmation = Confirmation::default();
         self.settle.busy();
         let lasted = self.connected.take().map_or(Duration::ZERO, |since| since.elapsed());
         self.redial.failed(lasted, self.worker.reconnect_max);

@@ -40,10 +40,11 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Returns true if it is done, no stream was left out, and no event that has come waits for earlier ones.
+    /// Returns true if it is done, no stream was left out, and no event waits at either end.
     pub(crate) fn is_whole(&self) -> bool {
         let has_unsent = self.details["unsent_streams"].as_array().is_some_and(|streams| !streams.is_empty());
-        self.is_done && !has_unsent && self.details["pending"].as_u64().unwrap_or(0) == 0
+        let waits = self.details["pending"].as_u64().unwrap_or(0) > 0 || self.details["unapplied"].is_string();
+        self.is_done && !has_unsent && !waits
     }
 }
 
@@ -239,6 +240,7 @@ fn sessions(
     let config =
         Config { listen: None, grants: Vec::new(), peers: peers.iter().map(awake).collect(), ..config.clone() };
     let mut daemon = Daemon::new(Arc::clone(store), limits)?;
+    daemon.confirms = true;
     daemon.states().quiet();
     daemon.apply_part(config)?;
     let until = Instant::now() + timeout;
@@ -265,7 +267,7 @@ fn sessions(
 /// Returns the result of a session.
 pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Outcome {
     let said = match (&state.error, state.synced) {
-        (_, true) => match left_streams::warning(&state.unsent_streams) {
+        (_, true) => match left_streams::warning(&state.unsent_streams).or(state.unapplied.map(str::to_owned)) {
             Some(warning) => format!("{warning}. The rest was exchanged"),
             None => "everything was exchanged".to_owned(),
         },
@@ -284,6 +286,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "error": state.error,
         "waits": state.waits,
         "unsent_streams": state.unsent_streams,
+        "unapplied": state.unapplied,
         "clock_ahead_ms": state.ahead_ms,
     });
     Outcome { peer: peer.to_owned(), is_done: state.synced, said, details }

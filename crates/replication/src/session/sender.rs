@@ -420,6 +420,11 @@ impl Sender {
         self.received.join(&self.holds)
     }
 
+    /// Returns the events that the receiver has taken from this end. Some may wait there.
+    pub fn delivered(&self) -> Clock {
+        self.received.difference(&self.initial)
+    }
+
     /// Returns true until the receiver has said all that it holds.
     pub(super) fn awaits_holds(&self) -> bool {
         self.awaits_holds
