@@ -159,7 +159,18 @@ sql_function! {
 fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
     let Some((confirmed, site)) = known.map(|known| (known.holds, known.site)) else { return Ok(None) };
-    if let why @ Some(_) = why_own_events_lack(peer, &confirmed)? {
+    // Read before the peer is asked, since it may write more meanwhile.
+    let (begun, mut held) = (Instant::now(), None);
+    wait_until(timeout_ms, || {
+        held = as_owner(|| with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot)))?;
+        Ok(held.is_some())
+    })?;
+    let Some(held) = held else {
+        return Ok(Some(
+            "a stream is locked, so it is unknown whether both sites have all their own events".to_owned(),
+        ));
+    };
+    if let why @ Some(_) = why_own_events_lack(peer, &confirmed, &held)? {
         return Ok(why);
     }
     let is_missing = |hole: &Hole| !hole.is_taken() && confirmed.covers(&hole.anchor);
@@ -171,12 +182,10 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
             "events that a peer has dropped are missing here; see the check retention of gundb.health".into(),
         ));
     }
-    // Read before the peer is asked, since it may write more meanwhile.
-    let held = as_owner(|| with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot)))?;
-    let of_peer = held.zip(site).map(|(held, site)| held.of_site(site)).unwrap_or_default();
+    let of_peer = site.map(|site| held.of_site(site)).unwrap_or_default();
     let mut inquiry = url::is_dialled(&peer.url).then(|| Inquiry::begin(&peer.name));
     let mut obstacle = None;
-    wait_until(timeout_ms, || {
+    wait_until(timeout_ms - begun.elapsed().as_millis() as i64, || {
         obstacle = catalog::why_staged(&confirmed)?.map(|why| format!("its events wait here in gundb.pending: {why}"));
         let there = match inquiry.as_ref().map(|inquiry| inquiry.answer(&confirmed)).transpose()? {
             Some(None) => "it has not said whether it has applied the events",
@@ -201,16 +210,13 @@ fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
 
 /// Returns a reason if only the peer may hold events of this site's present run, in a stream that this site takes from
 /// it. No peer sends those.
-fn why_own_events_lack(peer: &Peer, theirs: &Clock) -> Result<Option<String>> {
+fn why_own_events_lack(peer: &Peer, theirs: &Clock, held: &Clock) -> Result<Option<String>> {
     let (running, floor) = (shared::database()?.running(), shared::database()?.lane_floor());
     // Only dropping or detaching a stream raises the floor.
     if !peer.accepts_any || floor == 0 {
         return Ok(None);
     }
-    let Some(held) = as_owner(|| with_latest_snapshot(|| heads::clock_now(Visibility::Snapshot)))? else {
-        return Ok(Some("a stream is locked, so it is unknown whether this site has all its own events".to_owned()));
-    };
-    let lacking = theirs.of_site(SiteId(Uuid::from_bytes(running.site))).difference(&held);
+    let lacking = theirs.of_site(SiteId(Uuid::from_bytes(running.site))).difference(held);
     let (streams, pull) = (as_owner(catalog::current_streams)?, Filter::parse(&peer.pull).unwrap_or(Filter::all()));
     let of_run = lacking.iter().filter(|last| last.lane.run().number() == running.run);
     let table = of_run.filter_map(|last| streams.by_id(last.stream)).find(|table| pull.matches(&table.name));
