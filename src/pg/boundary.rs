@@ -81,6 +81,11 @@ impl PgError {
         self.text(|error| error.hint)
     }
 
+    /// True if a function in a procedural language has raised it, so that its text may quote any data.
+    pub fn is_of_language(&self) -> bool {
+        self.text(|error| error.domain.cast_mut()).is_some_and(|domain| !domain.starts_with("postgres"))
+    }
+
     fn text(&self, field: fn(&pg_sys::ErrorData) -> *mut c_char) -> Option<String> {
         // SAFETY: CopyErrorData returned this pointer, and it is never freed before it is rethrown; each text is null
         // or a NUL-terminated string.

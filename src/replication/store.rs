@@ -4,11 +4,11 @@
 //! caller's transaction.
 
 use crate::catalog::{self, CurrentStreams};
-use crate::error::{Failure, Result, internal};
+use crate::error::{Error, Failure, Result, internal};
 use crate::log::{heads, run};
-use crate::pg::attempt;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
+use crate::pg::{attempt, boundary};
 use crate::replication::keyring;
 use crate::replication::{durability, incoming, lanes};
 use crate::state::shared;
@@ -117,7 +117,7 @@ impl Store for Database {
     }
 
     fn apply(&self, origin: &Origin, delivery: Delivery) -> Result<Vec<Verdict>> {
-        incoming::apply(origin, delivery)
+        incoming::apply(origin, delivery).or_else(without_quoted_data)
     }
 
     fn stage(&self, origin: &Origin, stage: Stage) -> Result<()> {
@@ -262,4 +262,19 @@ impl Snapshot for ReadSnapshot {
     fn epochs(&self, epochs: &BTreeSet<Epoch>) -> Result<Vec<EpochRecord>> {
         catalog::epochs_to_send(epochs)
     }
+}
+
+/// Logs the text of an error that a trigger has raised, and fails without it: monitors at both ends see why a session
+/// has ended.
+fn without_quoted_data<T>(failure: Failure) -> Result<T> {
+    let Failure::Postgres(error) = &failure else { return Err(failure) };
+    let Some(sqlstate) = error.sqlstate().into_bytes().first_chunk().copied().filter(|_| error.is_of_language()) else {
+        return Err(failure);
+    };
+    boundary::report(
+        pgrx::PgLogLevel::LOG,
+        Error::new(&sqlstate, format!("cannot apply events: {}", error.message())),
+    )?;
+    let message = format!("a trigger has raised error {}; the log of its server has the text", error.sqlstate());
+    Err(Error::new(&sqlstate, message).into())
 }
