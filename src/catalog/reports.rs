@@ -7,7 +7,7 @@ use crate::pg::datum::varlena;
 use crate::pg::spi::{Mode, Row, arg};
 use crate::state::unwritten::{self, REPORT_BYTES_MAX, REPORTS};
 use gundb_core::SiteId;
-use gundb_core::report::{HeldReport, KEPT_MS, Link, Report};
+use gundb_core::report::{CURRENT_MS, HeldReport, KEPT_MS, Link, Report};
 use pgrx::pg_sys;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -109,6 +109,7 @@ pub fn links() -> Result<Vec<Link>> {
                 coalesce(s.state, 'new') AS state, s.software, s.to_send, s.problem,
                 coalesce(s.problem, s.last_error) AS error, (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
                 {since} AS since_ms, {contact} AS contact_ms, {known} AS known_ms,
+                (s.last_contact > clock_timestamp() + {CURRENT_MS} * interval '1 ms') IS TRUE AS is_contact_ahead,
                 (date_part('epoch', e.within) * 1000)::bigint AS expected_ms,
                 greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
                 -- A session begins without an error, so this one has happened in it.

@@ -94,6 +94,9 @@ pub struct Link {
     pub since_ms: Option<u64>,
     /// Age of the peer's last sign of life.
     pub contact_ms: Option<u64>,
+    /// True if that sign is dated in the future, so that `contact_ms` is only its distance from now.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_contact_ahead: bool,
     /// Time for which the author has been waiting for the peer, which counts until its first sign of life.
     pub known_ms: Option<u64>,
     /// Time within which a sign of life is expected, if somebody has set it.

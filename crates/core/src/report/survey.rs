@@ -234,7 +234,7 @@ impl<'a> Survey<'a> {
             state: verdict.state.name().to_owned(),
             reason: verdict.reason(link, witness.made_ms),
             since_ms: time(link.since_ms),
-            contact_ms: time(link.contact_ms),
+            contact_ms: time(link.contact_ms).filter(|_| !link.is_contact_ahead),
             lacks: link.to_send,
             software: link.software.clone(),
             ..blank(site, name)

@@ -149,7 +149,10 @@ impl Verdict {
     /// Describes the cause. `now_ms` is the time from which the link's ages count, in milliseconds since 1970.
     pub fn reason(self, link: &Link, now_ms: u64) -> Option<String> {
         let since = |age: Option<u64>| age.map(|age| format!(" since {}", time_text(now_ms.saturating_sub(age))));
-        let silence = since(link.silence_ms()).unwrap_or_default();
+        let silence = match link.is_contact_ahead {
+            true => " since the clock was set back".to_owned(),
+            false => since(link.silence_ms()).unwrap_or_default(),
+        };
         let text = match self.cause? {
             Cause::Paused => return link.error.clone(),
             Cause::Refused => return link.refusal.clone(),
@@ -293,6 +296,13 @@ mod tests {
             let verdict = judge_peer(&link);
             assert_eq!((verdict.state, verdict.cause), (state, cause), "{link:?}");
         }
+    }
+
+    #[test]
+    fn sign_of_life_from_the_future_is_given_no_date() {
+        let link = Link { is_contact_ahead: true, ..device("gone", 5_000 * DAY_MS) };
+        let reason = judge_peer(&link).reason(&link, 20_000 * DAY_MS).unwrap();
+        assert!(reason.starts_with("no sign of life since the clock was set back, but"), "{reason}");
     }
 
     #[test]

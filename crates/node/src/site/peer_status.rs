@@ -1,7 +1,7 @@
 //! The state of a peer, for health checks and the console.
 
 use gundb_core::SiteId;
-use gundb_core::report::Link;
+use gundb_core::report::{CURRENT_MS, Link};
 use gundb_transport::url::PeerUrl;
 use gundb_trust::Expected;
 
@@ -68,6 +68,7 @@ impl PeerStatus {
             state: if peer.is_paused { "paused" } else { peer.state.as_deref().unwrap_or("unknown") }.to_owned(),
             since_ms: peer.since_ms.map(|since_ms| now_ms.abs_diff(since_ms)),
             contact_ms: peer.contact_ms.map(|contact_ms| now_ms.abs_diff(contact_ms)),
+            is_contact_ahead: peer.contact_ms > Some(now_ms + CURRENT_MS),
             known_ms: peer.known_ms.map(|known_ms| now_ms.abs_diff(known_ms)),
             expected_ms: peer.expected_ms,
             problem: peer.problem.clone(),
