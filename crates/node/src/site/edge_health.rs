@@ -11,7 +11,7 @@ use gundb_core::report::Link;
 use gundb_core::restamp::{ahead_ms, duration_text};
 use gundb_core::retention::RetainedLog;
 use gundb_core::sync::transfer;
-use gundb_core::{Clock, Dot, Epoch, StreamId, self_check};
+use gundb_core::{Clock, Dot, Epoch, SiteId, StreamId, self_check};
 use gundb_trust::Expected;
 
 use crate::error::{Error, Result};
@@ -76,7 +76,10 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
         Check::Disk => judged(disk(edge, now_ms)?),
         Check::Peers => edge.judge_peers(peers.links.clone())?,
         Check::Skew => {
-            let skews = peers.links.iter().map(|link| (link.skew_ms.map(i64::unsigned_abs), link.name.clone()));
+            // Only the store's owner can read the keys.
+            let gone = edge.gone_sites().unwrap_or_default();
+            let present = peers.links.iter().filter(|link| link.site.is_none_or(|site| !gone.contains(&SiteId(site))));
+            let skews = present.map(|link| (link.skew_ms.map(i64::unsigned_abs), link.name.clone()));
             let (skew_ms, peer) = skews.max().unzip();
             judged(Facts::Skew { skew_ms: skew_ms.flatten(), ahead_max_ms, peer })
         }

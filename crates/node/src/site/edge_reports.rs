@@ -92,7 +92,7 @@ impl Edge {
     }
 
     /// Returns the sites that are retired or revoked.
-    fn gone_sites(&self) -> crate::error::Result<BTreeSet<SiteId>> {
+    pub(super) fn gone_sites(&self) -> crate::error::Result<BTreeSet<SiteId>> {
         self.read_keys(|keys| revocation::gone(keys, keys.log.retired()?))
     }
 

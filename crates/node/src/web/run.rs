@@ -115,10 +115,12 @@ fn at_edge(statement: &Statement, edge: &Edge, directory: &Path, configuration: 
         Statement::Restore(id) => number = Some(edge.restore_forgotten(*id)?),
         Statement::Invite(options, replaced) => {
             outcome.code = Some(invite(edge, configuration, options)?);
-            replaced.iter().try_for_each(|site| edge.revoke_site(site, false).map(drop))?;
+            if let Some(site) = replaced {
+                outcome.notes = edge.revoke_site(site, false)?;
+            }
         }
-        Statement::Revoke { site, undo } => drop(edge.revoke_site(site, *undo)?),
-        Statement::Retire(site) => edge.retire_site(site)?,
+        Statement::Revoke { site, undo } => outcome.notes = edge.revoke_site(site, *undo)?,
+        Statement::Retire(site) => outcome.notes = Forgetting::retire_site(edge, site)?,
     }
     outcome.notes.extend(number.and_then(|number| counted(statement, number)));
     Ok(outcome)
