@@ -67,7 +67,8 @@ CREATE FUNCTION gundb.accept_gap(stream text) RETURNS timestamptz
 COMMENT ON FUNCTION gundb.accept_gap(text) IS
     'Gives up the events of a stream that this site lacks and a peer has dropped, so that the later ones can come. '
     'They are never fetched afterwards. Returns the time before which events may be missing. Error 55000 if the '
-    'check retention of gundb.health reports no such events.';
+    'check retention of gundb.health reports no such events, and for three days if a peer without a retention has '
+    'shown them.';
 
 CREATE FUNCTION gundb.retention_rows()
     RETURNS TABLE (stream text, keep_ms bigint, kept_by text, since gundb.hlc, held_up_by text,

@@ -44,6 +44,8 @@ COMMENT ON TABLE gundb.contact IS
 
 -- include 820-retention.sql approve_deletion
 
+-- replace 820-retention.sql accept_gap
+
 -- include 825-dropped-keys.sql
 
 -- replace 900-administration.sql grant_admin

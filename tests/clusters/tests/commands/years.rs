@@ -270,3 +270,62 @@ async fn clock_of_a_retired_device_raises_no_alarm() {
     world.hub.run("SELECT gundb.retire_site('till')").await;
     until(&world.hub, "SELECT status = 'OK' FROM gundb.check_health('skew')").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn single_sync_says_that_events_wait_at_the_hub() {
+    let world = World::new().await;
+    let till = world.enrol("till").await;
+    world.hub.run("ALTER TABLE sales ADD CONSTRAINT known CHECK (type = 'Sold')").await;
+    world.device(&till, &["append", "sales", "Lost"]);
+    has(world.sync(&till), "hub: the peer has stored the events, but some wait there");
+    world.hub.run("ALTER TABLE sales DROP CONSTRAINT known").await;
+    world.hub.run("SELECT gundb.retry_pending()").await;
+    has(world.sync(&till), "hub: everything was exchanged");
+    assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn single_sync_says_that_the_hub_lacks_its_own_dropped_events() {
+    let world = World::new().await;
+    world.hub.run(SELL).await;
+    let ship = world.enrol("ship").await;
+    world.hub.run("SELECT gundb.grant_peer('gundb_ship', accept => 'any')").await;
+    has(world.sync(&ship), "hub: everything was exchanged");
+    world.hub.run("SELECT gundb.drop_stream('sales')").await;
+    world.hub.run("SELECT gundb.create_stream('sales')").await;
+    has(world.sync(&ship), "hub: the peer lacks events that it wrote and has dropped");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn error_of_a_trigger_that_ends_a_session_has_its_text_only_in_the_log() {
+    let world = World::new().await;
+    let till = world.enrol("till").await;
+    world
+        .hub
+        .run(
+            "CREATE FUNCTION again() RETURNS trigger LANGUAGE plpgsql AS
+                 $$BEGIN RAISE 'not now: %', NEW.key USING ERRCODE = '40001'; END$$;
+             CREATE TRIGGER again AFTER INSERT ON sales FOR EACH ROW EXECUTE FUNCTION again();
+             ALTER TABLE sales ENABLE ALWAYS TRIGGER again",
+        )
+        .await;
+    world.device(&till, &["append", "sales", "Sold", "--key", "secret"]);
+    let said = world.sync(&till);
+    assert!(said.contains("a trigger has raised error 40001") && !said.contains("secret"), "{said}");
+    assert_eq!(world.hub.number("SELECT count(*) FROM gundb.peer_status s WHERE s::text LIKE '%secret%'").await, 0);
+    assert!(world.server.log_count("cannot apply events: not now: secret") > 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn site_behind_a_gap_marks_its_views_and_refuses_expected_versions() {
+    let world = World::new().await;
+    world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('sales', '1 s')")).await;
+    until(&world.hub, "SELECT count(*) = 1 FROM sales").await;
+    let shop = site(&world.server, "shop").await;
+    shop.run(&dial(&world.server, "hub")).await;
+    until(&shop, "SELECT count(*) > 0 FROM gundb.problem WHERE code = 'retention_gap'").await;
+    shop.run("SELECT gundb.define_view('totals', $$SELECT key, count(*) AS n FROM sales GROUP BY key$$)").await;
+    until(&shop, "SELECT count(partial_before) = 1 FROM gundb.view").await;
+    let append = "SELECT gundb.append('sales', 'Sold', key => 'a', expected_version => 0)";
+    assert_eq!(shop.try_run(append).await.expect_err("the version is unknown").sqlstate(), "55000");
+}
