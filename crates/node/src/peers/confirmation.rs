@@ -11,7 +11,7 @@ use gundb_replication::{ClientSession, Store};
 use std::time::{Duration, Instant};
 
 /// Time for which events may wait, as for a lock, before that is reported.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PATIENCE: Duration = Duration::from_secs(2);
 /// Pause between two questions.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The reason to report if the peer lacks the events of each of the [`Doubtful`] clocks.

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 /// Maximum rounds of one courier.
 const ROUNDS_MAX: usize = 10_000;
+const WAITS_HERE: &str = "some events of the peer wait here; see gundb pending";
 
 /// Result for one peer.
 #[derive(Debug, Clone)]
@@ -249,9 +250,12 @@ fn sessions(
         let is_over = states.values().all(PeerState::is_over);
         if is_over || Instant::now() >= until {
             daemon.stop();
-            let state = |peer: &&Peer| states.get(&peer.name).cloned().unwrap_or_default();
+            let (waiting, held) = (store.waiting()?, store.clock()?);
             let outcome = |peer: &&Peer| {
-                let mut outcome = exchanged(&peer.name, &state(peer), timeout);
+                let mut state = states.get(&peer.name).cloned().unwrap_or_default();
+                let waits_here = !waiting.meet(&state.holds).difference(&held).is_empty();
+                state.unapplied = state.unapplied.or(waits_here.then_some(WAITS_HERE));
+                let mut outcome = exchanged(&peer.name, &state, timeout);
                 let how_far = transfer::finding(store.transfers(&peer.name)?.as_slice(), now_ms()).message;
                 if !outcome.is_done && how_far != transfer::NO_TRANSFER {
                     outcome.said = format!("{}. {how_far}", outcome.said.trim_end_matches('.'));

@@ -272,7 +272,7 @@ async fn clock_of_a_retired_device_raises_no_alarm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn single_sync_says_that_events_wait_at_the_hub() {
+async fn single_sync_says_at_which_end_events_wait() {
     let world = World::new().await;
     let till = world.enrol("till").await;
     world.hub.run("ALTER TABLE sales ADD CONSTRAINT known CHECK (type = 'Sold')").await;
@@ -282,6 +282,10 @@ async fn single_sync_says_that_events_wait_at_the_hub() {
     world.hub.run("SELECT gundb.retry_pending()").await;
     has(world.sync(&till), "hub: everything was exchanged");
     assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 1);
+
+    world.devices.set_clock(-86_400);
+    world.hub.run(SELL).await;
+    has(world.sync(&till), "hub: some events of the peer wait here");
 }
 
 #[tokio::test(flavor = "multi_thread")]
