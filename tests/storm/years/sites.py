@@ -30,6 +30,8 @@ PLANTS = {
 }
 # Seconds after which each timer of a worker has run out.
 TIMERS_MAX = 601
+# Seconds after which a caller hangs up. On a busy machine, an exchange takes several.
+EXCHANGE_MAX = 20
 
 
 @dataclass(frozen=True)
@@ -181,6 +183,13 @@ class Database(Site):
         self.note(sql)
         self.has_warned = False
         return next(iter(self.ask(sql)), None)
+
+    def sync(self) -> bool:
+        """Exchanges with the hub, until that is done or the site says why it is not."""
+        for _ in range(EXCHANGE_MAX):
+            if (is_in_sync := self.run("SELECT gundb.sync_now('hub', '1 s')")) or self.has_warned:
+                return bool(is_in_sync)
+        return False
 
     def work(self, now: int) -> None:
         """Lets the worker's timers run out, at least up to the true time, and waits until it has done what was due."""

@@ -10,7 +10,7 @@ from storm.verdict import Finding
 from storm.years.ledger import Breach, Ledger
 from storm.years.life import DAY, HOUR, Life, Retention
 from storm.years.oracles import INTERVAL, Oracles, admits
-from storm.years.sites import Database, Device, Member, Problem, Setup
+from storm.years.sites import EXCHANGE_MAX, Database, Device, Member, Problem, Setup
 
 SETTLING_ROUNDS = 12
 
@@ -152,7 +152,7 @@ class World:
         for site in sites:
             if isinstance(site, Database):
                 site.ask("SELECT gundb.resume_peer('hub')")
-                is_in_sync = site.run("SELECT gundb.sync_now('hub', '1 s')")
+                is_in_sync = site.sync()
                 if compares and is_in_sync:
                     self.compare_databases(site)
                 site.ask("SELECT gundb.pause_peer('hub')")
@@ -160,7 +160,7 @@ class World:
                 ends = [self.hub, site, self.hub] if site.name == "ship" else [site]
                 for end in ends:
                     peer = site.name if end is self.hub else "hub"
-                    is_in_sync = end.gundb("sync", "--once", "--timeout=3", peer, may_end_with=(1, 7))
+                    is_in_sync = end.gundb("sync", "--once", f"--timeout={EXCHANGE_MAX}", peer, may_end_with=(1, 7))
             if site is not self.mistrusting:
                 self.oracles.contacts[site.name] = self.ledger.now
             self.observe(self.hub, works=False)
