@@ -32,6 +32,7 @@ fn rare_lives_of_a_restored_site_come_to_rest() {
         (500_225, "it collects the events of a device that has joined after the backup"),
         (501_302, "a device behind its gap has the later orders of a request, but not the first"),
         (501_424, "a device holds events that a revocation after the restore excludes"),
+        (700_649, "those events are of a table, whose cuts go on"),
     ] {
         run(seed, None, false).unwrap_or_else(|failure| panic!("{case}: {failure}"));
     }

@@ -73,7 +73,11 @@ impl<'a> ClosedHistory<'a> {
             return Ok(None);
         }
         let (mut stable, run) = (counted.event.hlc, (site, counted.event.dot.lane.run()));
-        for head in self.held.difference(&counted.context).iter().filter(|head| (head.site, head.lane.run()) != run) {
+        // A third site may hold late events of a revoked one, which the closing site will never have or wait for.
+        let is_bystander = ![site, self.site()].contains(&log.site());
+        let unseen = self.held.difference(&counted.context);
+        let unseen = unseen.restrict(|author, _| !(is_bystander && self.members.is_revoked(author)));
+        for head in unseen.iter().filter(|head| (head.site, head.lane.run()) != run) {
             let seq = counted.context.get(head.site, head.stream, head.lane) + 1;
             stable = stable.min(log.event(&Dot { seq, ..head })?.map_or(Hlc::MIN, |unseen| unseen.hlc));
         }
