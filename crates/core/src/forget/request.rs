@@ -40,8 +40,8 @@ pub struct Forgotten {
     former_keys: Vec<String>,
     /// Former keys whose events this site has dropped.
     dropped_keys: BTreeSet<String>,
-    /// Earlier requests that this one makes stricter, and of which late events may still come.
-    open_requests: Vec<Uuid>,
+    /// Earlier requests by key that this one makes stricter, each with true if late events may still come.
+    narrowed: Vec<(Uuid, bool)>,
 }
 
 /// Reason why an owner's action is refused. Nothing was done.
@@ -99,13 +99,19 @@ impl Forgotten {
         let unused = self.unused.iter().map(|path| {
             (format!("none of the events has \"{path}\""), "The path applies only to events that are yet to arrive.")
         });
-        let open = self.open_requests.iter().map(|id| {
-            let message = format!("order {id} is still open, and its late events will keep all that it keeps");
-            (message, "Repeat this call once all sites have destroyed the content of that order.")
+        let narrowed = self.narrowed.iter().map(|(id, is_open)| match is_open {
+            true => (
+                format!("order {id} is still open, and its late events will keep all that it keeps"),
+                "Repeat this call once all sites have destroyed the content of that order.",
+            ),
+            false => (
+                format!("events of order {id} that never came to this site still have all that it keeps"),
+                "If a link has accept = own or a filter, repeat this call at the sites behind it.",
+            ),
         });
         let hint = "Check the key. The order stands for events that other sites have written.";
         unused
-            .chain(open)
+            .chain(narrowed)
             .chain(self.dropped_key_warnings())
             .chain((self.events == 0).then(|| ("this site has no events with that key".to_owned(), hint)))
             .collect()
@@ -220,17 +226,17 @@ impl Orders {
             unused,
             dropped_keys,
             former_keys: former.into_iter().map(|other| other.key).collect(),
-            open_requests: self.open_requests(log, target)?,
+            narrowed: self.narrowed(log, target)?,
         })
     }
 
-    /// Returns the earlier requests by key among some ids, if other sites may still have late events for them.
-    fn open_requests<L: Log>(&self, log: &L, target: &Target) -> Result<Vec<Uuid>, L::Error> {
+    /// Returns the earlier requests by key among some ids, if other sites may have further events for them.
+    fn narrowed<L: Log>(&self, log: &L, target: &Target) -> Result<Vec<(Uuid, bool)>, L::Error> {
         let Target::Ids(ids) = target else { return Ok(Vec::new()) };
         let firsts = self.earlier.iter().map(|request| &request.first);
-        let open = firsts.filter(|first| first.key.is_some() && ids.contains(&first.request));
+        let by_key = firsts.filter(|first| (first.is_by_key || first.key.is_some()) && ids.contains(&first.request));
         let has_others = log.clock()?.origins().any(|(site, _)| site != log.site());
-        Ok(open.filter(|_| has_others).map(|first| first.request).collect())
+        Ok(by_key.filter(|_| has_others).map(|first| (first.request, first.key.is_some())).collect())
     }
 
     /// Returns the order for a target, and the events that it names.
@@ -242,6 +248,8 @@ impl Orders {
         id: Uuid,
     ) -> Result<(Order, Vec<Event>), L::Error> {
         let (stream, earlier) = (self.stream, self.earlier.iter());
+        // An order also has the kept values of events that this site does not hold.
+        let mut left = BTreeMap::new();
         let (key, events) = match target {
             Target::Key(key) => {
                 let (mut events, mut by_ids) = (events_about(log, stream, key, earlier.clone())?, Vec::new());
@@ -260,6 +268,9 @@ impl Orders {
                 for request in earlier {
                     if ids.remove(&request.first.request) {
                         ids.extend(named_by(log, &request.records)?.iter().map(|event| event.id));
+                        let orders = log.events_of_ids(stream, &request.records.iter().map(|one| one.id).collect())?;
+                        let named = orders.iter().filter(|one| is_order(one)).flat_map(|one| Order::read(one).events);
+                        left.extend(named.map(|(id, content)| (id, keep.of(&content))));
                     }
                 }
                 let mut events = log.events_of_ids(stream, &ids)?;
@@ -274,7 +285,8 @@ impl Orders {
             return Err(ForgetError::TooMany.into());
         }
         let with = Some(self.first).filter(|first| *first != id);
-        Ok((Order { key, keep: keep.texts(), events: left_of(&events, keep), with, ..Order::default() }, events))
+        left.extend(left_of(&events, keep));
+        Ok((Order { key, keep: keep.texts(), events: left, with, ..Order::default() }, events))
     }
 }
 

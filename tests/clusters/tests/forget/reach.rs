@@ -284,5 +284,26 @@ async fn stricter_order_warns_while_late_events_of_the_first_can_come() {
     };
     assert!(warnings().contains(&format!("order {first} is still open")));
     fleet.sync_until(&[&van], "SELECT bool_and(state = 'destroyed' AND key IS NULL) FROM gundb.forgotten", "t").await;
-    assert_eq!(warnings(), "");
+    let later = warnings();
+    assert!(later.contains("that never came to this site") && !later.contains("still open"), "{later}");
+}
+
+#[tokio::test]
+async fn stricter_order_takes_the_kept_values_of_events_that_its_site_does_not_hold() {
+    let fleet = Fleet::start().await;
+    let van = fleet.device("van", "").await;
+    gundb(&van, &["append", "s", "Seen", "--key", "bob", "--data", r#"{"name": "Bob", "town": "Ulm"}"#]);
+    fleet.sync_until(&[&van], "SELECT count(*) FROM s", "1").await;
+    let partner = fleet.server.database("partner").await;
+    let hub = url(fleet.server.home(), "postgres", "hub");
+    fleet.hub.run("SELECT gundb.grant_peer('postgres', accept => 'any')").await;
+    partner.run("SELECT gundb.set_site_name('partner'), gundb.create_stream('s')").await;
+    partner.run(&format!("SELECT gundb.add_peer('hub', '{hub}', accept => 'own')")).await;
+    let first = fleet.hub.value("SELECT id FROM gundb.forget('s', 'bob', keep => '{town}')").await;
+    let with_town = "SELECT count(*) FROM s WHERE data::text LIKE '%Ulm%'";
+    until(&partner, &format!("SELECT ({with_town}) = 1")).await;
+    partner.run(&format!("SELECT gundb.forget('s', ids => '{{{first}}}')")).await;
+    for site in [&partner, &fleet.hub] {
+        until(site, &format!("SELECT ({with_town}) = 0")).await;
+    }
 }
