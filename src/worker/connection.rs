@@ -54,6 +54,8 @@ pub struct PeerConnection {
     /// Time at which the idle session needs attention, in milliseconds since 1970.
     due_ms: Option<u64>,
     settle: Settle,
+    /// True after an error has ended a session that had brought nothing. Then a hello alone is no success.
+    is_failing: bool,
     /// Error that was logged last.
     said: String,
     violations: Violations,
@@ -97,6 +99,7 @@ impl PeerConnection {
             is_quiet: false,
             due_ms: None,
             settle: Settle::default(),
+            is_failing: false,
             said: String::new(),
             violations: Violations::default(),
         }
@@ -235,6 +238,9 @@ impl PeerConnection {
             return Ok(());
         }
         let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
+        if matches!(fault, Fault::Peer { .. }) {
+            self.note_failing();
+        }
         self.failed(network, fault.told(), now)?;
         self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
         self.note.is_refused = fault.needs_change();
@@ -267,12 +273,25 @@ impl PeerConnection {
     /// peer is dialled again at once.
     fn transaction_failed(&mut self, network: &mut Network, trouble: TransactionError, now: Instant) -> Result<()> {
         if !trouble.is_cancel() {
+            self.note_failing();
             return self.failed(network, trouble.message, now);
         }
         self.close(network);
         self.connected = None;
         self.redial = Redial::now();
         Ok(())
+    }
+
+    fn note_failing(&mut self) {
+        self.is_failing |= self.session.peer().is_some() && !self.session.has_progressed();
+    }
+
+    /// Records that the session works, which resolves the previous error.
+    fn note_working(&mut self) {
+        self.is_failing = false;
+        self.said.clear();
+        let note = self.noted();
+        (note.state, note.error) = (Some("connected"), None);
     }
 
     /// Ends the session without recording an error.
@@ -335,6 +354,11 @@ impl PeerConnection {
                 return self.transaction_failed(network, trouble, now);
             }
         }
+        let is_greeted = function == Function::Hello && self.session.peer().is_some();
+        let is_working = if self.is_failing { self.session.has_progressed() } else { is_greeted };
+        if is_working {
+            self.note_working();
+        }
         let exchanged = self.session.take_exchanged();
         let note = self.noted();
         note.is_contact |= received != Received::Unproven;
@@ -346,14 +370,10 @@ impl PeerConnection {
             note.error = Some(format!("refused there, {}{more}", refused.reason));
             note.is_gap = refused.is_gap;
         }
-        if function == Function::Hello && self.session.peer().is_some() {
+        if is_greeted {
             // Recorded also before everything is exchanged, so that a site that catches up shows its progress.
             let holds = self.session.peer_has();
-            let note = self.noted();
-            note.holds = holds;
-            // The previous error is resolved.
-            (note.state, note.error) = (Some("connected"), None);
-            self.said.clear();
+            self.noted().holds = holds;
         }
         Ok(())
     }
@@ -495,6 +515,9 @@ impl PeerConnection {
         self.due_ms = due_ms;
         if self.is_quiet || !self.asked.is_empty() || self.session.peer().is_none() {
             return;
+        }
+        if self.is_failing && !self.session.client().delays() {
+            self.note_working();
         }
         let session = self.session.client();
         let holds_back = session.delays();

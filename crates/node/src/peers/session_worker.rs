@@ -64,6 +64,8 @@ struct Peer {
     confirmation: Confirmation,
     violations: Violations,
     is_paused: bool,
+    /// True after an error has ended a session that had brought nothing. Then a hello alone is no success.
+    is_failing: bool,
 }
 
 impl SessionWorker {
@@ -84,6 +86,7 @@ impl SessionWorker {
             confirmation: Confirmation::default(),
             violations: Violations::default(),
             is_paused: false,
+            is_failing: false,
         }
         .run();
     }
@@ -188,6 +191,11 @@ impl Peer {
         if let Err(error) = answered {
             return self.broken(&error);
         }
+        let is_greeted = function == Function::Hello && self.session.peer().is_some();
+        let is_working = if self.is_failing { self.session.has_progressed() } else { is_greeted };
+        if is_working {
+            self.note_working();
+        }
         if function == Function::Hello
             && let Some(hello) = self.session.peer()
         {
@@ -196,14 +204,22 @@ impl Peer {
             self.worker.states.note(&self.worker.name, |state| {
                 state.hear(hello);
                 state.held = held;
-                state.phase = Phase::Connected;
-                state.error = None;
                 state.times += 1;
             });
             if let Err(error) = self.note_filters(hello) {
                 self.worker.states.note(&self.worker.name, |state| state.error = Some(error.to_string()));
             }
         }
+    }
+
+    fn note_failing(&mut self) {
+        self.is_failing |= self.session.peer().is_some() && !self.session.has_progressed();
+    }
+
+    /// Records that the session works, which resolves the previous error.
+    fn note_working(&mut self) {
+        self.is_failing = false;
+        self.worker.states.note(&self.worker.name, |state| (state.phase, state.error) = (Phase::Connected, None));
     }
 
     /// Takes the answer to the question of [`Peer::confirm`].
@@ -309,6 +325,9 @@ impl Peer {
         }
         self.settle.quiet(Instant::now());
         let holds_back = self.session.client().delays();
+        if self.is_failing && !holds_back {
+            self.note_working();
+        }
         let (waits, holds) =
             (self.refusal().or_else(|| Some((self.session.withheld()?, false))), self.session.peer_has());
         let (waits, is_gap) = waits.unzip();
@@ -343,6 +362,7 @@ impl Peer {
 
     /// Ends the session after a malformed message or a store error.
     fn broken(&mut self, error: &SessionError) {
+        self.note_failing();
         let is_violation = matches!(error, SessionError::Malformed(_));
         let error = error.to_string();
         let pause = if is_violation { self.violations.add(&error) } else { None };
@@ -357,6 +377,9 @@ impl Peer {
     fn closed(&mut self, fault: &Fault) {
         if !fault.begins_anew() || self.session.peer().is_none() {
             let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
+            if matches!(fault, Fault::Peer { .. }) {
+                self.note_failing();
+            }
             let is_break = matches!(fault, Fault::Lost { .. }) && self.session.peer().is_some();
             self.end(&sentence(fault), is_break.then(|| self.session.has_progressed()));
             self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
