@@ -148,7 +148,7 @@ sql_function! {
         };
         if let Some(why) = &why {
             let warning = Error::new(b"01000", format!("not in sync with peer \"{}\"; {why}", peer.name));
-            boundary::report(pgrx::PgLogLevel::WARNING, warning)?;
+            boundary::warn_client(warning)?;
         }
         Ok(ret::bool(is_done && why.is_none()))
     }
