@@ -92,15 +92,17 @@ pub const LINK_TABLES: &[&str] = &["peer", "expected_contact"];
 pub fn links() -> Result<Vec<Link>> {
     let age = |time: &str| format!("abs(date_part('epoch', clock_timestamp() - {time}) * 1000)::bigint");
     let [since, contact, known] = ["s.since", "s.last_contact", "coalesce(p.added, e.since)"].map(age);
-    let (expected, is_gap) = match keeps_contacts()? {
+    let (expected, is_gap, of_last_round) = match keeps_contacts()? {
         true => (
             "gundb.expected_contact",
             "(s.site, s.last_error) IN (SELECT t.site, t.last_error FROM gundb.peer_states() t WHERE t.is_gap)",
+            "(SELECT t.last_error FROM gundb.peer_states() t WHERE (t.name, t.role, t.state) = (s.peer, '', 'connected'))",
         ),
         // An extension before 0.4.0 has no intervals, and only the text of a refusal.
         false => (
             "(SELECT NULL::text AS name, NULL::interval AS within, NULL::timestamptz AS since WHERE false)",
             "s.last_error LIKE '%: a gap: %'",
+            "NULL",
         ),
     };
     let mut links: Vec<Link> = rows_as(&format!(
@@ -113,7 +115,8 @@ pub fn links() -> Result<Vec<Link>> {
                 (date_part('epoch', e.within) * 1000)::bigint AS expected_ms,
                 greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
                 -- A session begins without an error, so this one has happened in it.
-                CASE WHEN s.state = 'connected' AND ({is_gap}) IS NOT TRUE THEN s.last_error END AS refusal
+                CASE WHEN s.state = 'connected' AND ({is_gap}) IS NOT TRUE THEN s.last_error
+                     WHEN s.state = 'gone' AND s.url ~ '^(file|exec):' THEN {of_last_round} END AS refusal
            FROM gundb.peer_status s FULL JOIN {expected} e ON e.name = s.peer
            LEFT JOIN gundb.peer p ON p.name = s.peer AND s.url IS NOT NULL
           WHERE s.peer IS NOT NULL OR s.site IS NOT NULL OR e.name IS NOT NULL OR s.state = 'unknown'

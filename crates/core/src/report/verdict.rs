@@ -136,6 +136,8 @@ fn cause_of(link: &Link) -> Option<Cause> {
         (is_failing && has_lasted && is_default, Cause::Unreachable),
         (link.silence_ms() > Some(allowed_ms), Cause::Silent),
         (link.state == "connected" && link.refusal.is_some(), Cause::Refused),
+        // A courier's refusal outlasts the program that has found it.
+        (link.state == "gone" && link.is_courier && link.refusal.is_some(), Cause::Refused),
         (is_behind, Cause::Behind),
         (link.unreceived.is_some(), Cause::Unreceived),
         (link.problem.is_some(), Cause::Unreadable),

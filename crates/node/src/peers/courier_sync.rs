@@ -43,6 +43,8 @@ pub struct CourierSync {
     stored_hello_ms: u64,
     /// Parcels from the peer that cannot be used, with the reason. They are not read again unless they change.
     useless: HashMap<Parcel, String>,
+    /// The last of those that was an intact, sealed hello.
+    refused_hello: Option<Parcel>,
     /// Parcels from the peer that the store buffers until their dependencies are held, with the clocks that they cover.
     kept: HashMap<Parcel, Clock>,
     /// Clock of this site when the store's buffered bundles were last tried.
@@ -82,6 +84,8 @@ pub struct Round {
     pub synced: bool,
     /// Incoming parcels that cannot be read, with the reasons.
     pub useless: Vec<String>,
+    /// True if one of them is the peer's hello, which is intact: the sites disagree about a key.
+    pub is_hello_refused: bool,
     /// Signs that the two sites know each other by wrong names.
     pub wrong_name: Option<String>,
     /// Reason why events are withheld from the peer, if any are.
@@ -135,6 +139,7 @@ impl CourierSync {
             peer_hello: PeerHello::default(),
             stored_hello_ms: 0,
             useless: HashMap::new(),
+            refused_hello: None,
             kept: HashMap::new(),
             opened_at: Clock::new(),
             in_flight: InFlight::default(),
@@ -219,6 +224,8 @@ impl CourierSync {
         }
         round.useless.extend(self.useless.values().cloned());
         round.useless.sort();
+        round.is_hello_refused = self.refused_hello.as_ref().is_some_and(|hello| self.useless.contains_key(hello));
+        round.synced &= !round.is_hello_refused;
         Ok(round)
     }
 
@@ -280,6 +287,9 @@ impl CourierSync {
                 Ok(_) => done.push(parcel.clone()),
                 Err(ImportError::Useless(why)) => {
                     self.useless.insert(parcel.clone(), format!("{}: {why}", parcel.name));
+                    if is_hello(&bytes) && sealed_file(&bytes, &self.limits).is_ok() {
+                        self.refused_hello = Some(parcel.clone());
+                    }
                     // An incomplete parcel that its sender cannot see will never be completed.
                     if !self.courier.keeps() {
                         done.push(parcel.clone());

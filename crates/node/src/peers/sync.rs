@@ -25,6 +25,8 @@ use std::time::{Duration, Instant};
 pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 /// Maximum rounds of one courier.
 const ROUNDS_MAX: usize = 10_000;
+const HELLO_REFUSED: &str = "; the sites disagree about a key. If one was restored from before a change of its key, \
+                             join there with its newest recovery code";
 const WAITS_HERE: &str = "some events of the peer wait here; see gundb pending";
 
 /// Result for one peer.
@@ -41,11 +43,16 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Returns true if it is done, no stream was left out, and no event waits at either end.
+    fn undone(&self) -> Outcome {
+        let mut outcome = Outcome { is_done: false, ..self.clone() };
+        (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
+        outcome
+    }
+
+    /// Returns true if it is done, no stream was left out, and no event that has come waits for earlier ones.
     pub(crate) fn is_whole(&self) -> bool {
         let has_unsent = self.details["unsent_streams"].as_array().is_some_and(|streams| !streams.is_empty());
-        let waits = self.details["pending"].as_u64().unwrap_or(0) > 0 || self.details["unapplied"].is_string();
-        self.is_done && !has_unsent && !waits
+        self.is_done && !has_unsent && self.details["pending"].as_u64().unwrap_or(0) == 0
     }
 }
 
@@ -90,7 +97,8 @@ pub fn sync_once(
     if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
 }
 
-/// Like [`sync_once`], for an edge store. An exchange is not done while lanes wait for events that a peer has dropped.
+/// Like [`sync_once`], for an edge store. An exchange is not done while events wait at either end, or lanes wait for
+/// events that a peer has dropped.
 pub fn sync_edge(
     edge: &Arc<Edge>,
     config: &Config,
@@ -99,22 +107,22 @@ pub fn sync_edge(
     mut tell: impl FnMut(&Outcome),
 ) -> Result<(), CommandError> {
     let store: SharedStore = edge.clone();
-    let mut with_gap = Vec::new();
+    let mut waiting = Vec::new();
     sync_once(&store, Edge::limits(), config, names, timeout, |outcome| {
-        let corrected = at_gap(edge, outcome);
+        let corrected =
+            at_gap(edge, outcome).or_else(|| outcome.details["unapplied"].is_string().then(|| outcome.undone()));
         tell(corrected.as_ref().unwrap_or(outcome));
-        with_gap.extend(corrected.map(|outcome| outcome.peer));
+        waiting.extend(corrected.map(|outcome| outcome.peer));
     })?;
-    if with_gap.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: with_gap }) }
+    if waiting.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: waiting }) }
 }
 
 /// Returns the outcome of an exchange that had no more to bring, if lanes wait for events that a peer has dropped.
 fn at_gap(edge: &Edge, outcome: &Outcome) -> Option<Outcome> {
     let gap = retention::finding(edge).ok().filter(|gap| outcome.is_done && gap.status == Status::Critical)?;
-    let mut outcome = Outcome { is_done: false, ..outcome.clone() };
+    let mut outcome = outcome.undone();
     let begun = if outcome.details["safe_to_remove"] == true { &outcome.said } else { "not everything was exchanged" };
     outcome.said = format!("{begun}. {} {}", gap.message, gap.what_to_do.unwrap_or_default());
-    (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
     outcome.details["waits"] = gap.message.into();
     Some(outcome)
 }
@@ -162,6 +170,7 @@ pub(super) fn carried(
         all = Round {
             unconfirmed: round.unconfirmed,
             useless: round.useless,
+            is_hello_refused: round.is_hello_refused,
             wrong_name: round.wrong_name,
             withheld: round.withheld,
             unsent_streams: round.unsent_streams,
@@ -173,7 +182,7 @@ pub(super) fn carried(
             break;
         }
     }
-    let is_done = all.stopped.is_none() && all.withheld.is_none();
+    let is_done = all.stopped.is_none() && all.withheld.is_none() && !all.is_hello_refused;
     let mut said = format!(
         "received {}; wrote {} ({} kB); {} not confirmed yet",
         quantity(all.counts.new, "new event"),
@@ -192,9 +201,13 @@ pub(super) fn carried(
     }
     if let Some(first) = all.useless.first() {
         said.push_str(&format!(
-            "; {} could not be read, the first: {first}",
-            quantity(all.useless.len() as u64, "file")
+            "; {} could not be read, the first: {}",
+            quantity(all.useless.len() as u64, "file"),
+            first.trim_end_matches('.')
         ));
+    }
+    if all.is_hello_refused {
+        said.push_str(HELLO_REFUSED);
     }
     let waits = all.wrong_name.as_ref().or(all.withheld.as_ref());
     if let Some(waits) = waits {
@@ -290,7 +303,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "error": state.error,
         "waits": state.waits,
         "unsent_streams": state.unsent_streams,
-        "unapplied": state.unapplied,
+        "unapplied": state.unapplied.filter(|_| state.synced),
         "clock_ahead_ms": state.ahead_ms,
     });
     Outcome { peer: peer.to_owned(), is_done: state.synced, said, details }

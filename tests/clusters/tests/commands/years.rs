@@ -10,6 +10,10 @@ use std::sync::Arc;
 use tempfile::TempDir;
 
 const SELL: &str = "INSERT INTO sales (type) SELECT 'Sold' FROM generate_series(1, 10)";
+const TRY_AGAIN: &str = "CREATE FUNCTION again() RETURNS trigger LANGUAGE plpgsql AS
+                             $$BEGIN RAISE 'not now: %', NEW.key USING ERRCODE = '40001'; END$$;
+                         CREATE TRIGGER again AFTER INSERT ON sales FOR EACH ROW EXECUTE FUNCTION again();
+                         ALTER TABLE sales ENABLE ALWAYS TRIGGER again";
 
 struct World {
     machine: Arc<Machine>,
@@ -44,9 +48,11 @@ impl World {
         name.to_owned()
     }
 
-    /// Runs a command at a device, and returns all that it prints.
+    /// Runs a command at a device, or at the database with this URL, and returns all that it prints.
     fn device(&self, name: &str, arguments: &[&str]) -> String {
-        let store = Store { at: self.directory.path().join(name).display().to_string() };
+        let is_database = name.starts_with("postgres");
+        let at = if is_database { name.to_owned() } else { self.directory.path().join(name).display().to_string() };
+        let store = Store { at };
         let output = store.command(arguments).envs(self.devices.environment()).output().expect("it runs");
         String::from_utf8([output.stdout, output.stderr].concat()).expect("text")
     }
@@ -304,15 +310,7 @@ async fn single_sync_says_that_the_hub_lacks_its_own_dropped_events() {
 async fn error_of_a_trigger_that_ends_a_session_has_its_text_only_in_the_log() {
     let world = World::new().await;
     let till = world.enrol("till").await;
-    world
-        .hub
-        .run(
-            "CREATE FUNCTION again() RETURNS trigger LANGUAGE plpgsql AS
-                 $$BEGIN RAISE 'not now: %', NEW.key USING ERRCODE = '40001'; END$$;
-             CREATE TRIGGER again AFTER INSERT ON sales FOR EACH ROW EXECUTE FUNCTION again();
-             ALTER TABLE sales ENABLE ALWAYS TRIGGER again",
-        )
-        .await;
+    world.hub.run(TRY_AGAIN).await;
     world.device(&till, &["append", "sales", "Sold", "--key", "secret"]);
     let said = world.sync(&till);
     assert!(said.contains("a trigger has raised error 40001") && !said.contains("secret"), "{said}");
@@ -328,8 +326,57 @@ async fn site_behind_a_gap_marks_its_views_and_refuses_expected_versions() {
     let shop = site(&world.server, "shop").await;
     shop.run(&dial(&world.server, "hub")).await;
     until(&shop, "SELECT count(*) > 0 FROM gundb.problem WHERE code = 'retention_gap'").await;
+    until(&shop, "SELECT to_regclass('sales') IS NOT NULL").await;
     shop.run("SELECT gundb.define_view('totals', $$SELECT key, count(*) AS n FROM sales GROUP BY key$$)").await;
     until(&shop, "SELECT count(partial_before) = 1 FROM gundb.view").await;
     let append = "SELECT gundb.append('sales', 'Sold', key => 'a', expected_version => 0)";
     assert_eq!(shop.try_run(append).await.expect_err("the version is unknown").sqlstate(), "55000");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sessions_that_fail_after_their_hello_do_not_end_the_time_without_a_session() {
+    let world = World::new().await;
+    let shop = site(&world.server, "shop").await;
+    shop.run(&dial(&world.server, "hub")).await;
+    until(&shop, "SELECT gundb.sync_now('hub') AND to_regclass('sales') IS NOT NULL").await;
+    shop.run(TRY_AGAIN).await;
+    world.hub.run(SELL).await;
+    let failed = "SELECT state = 'waiting' AND last_error LIKE '%40001%' FROM gundb.peer_status WHERE peer = 'hub'";
+    until(&shop, failed).await;
+    // The first session had brought the stream.
+    let next_failure = async || {
+        let last = shop.value("SELECT max(last_error_at) FROM gundb.peer_status").await;
+        until(&shop, &format!("SELECT max(last_error_at) > '{last}' FROM gundb.peer_status")).await;
+        shop.value("SELECT since FROM gundb.peer_status WHERE peer = 'hub'").await
+    };
+    let since = next_failure().await;
+    assert_eq!([next_failure().await, next_failure().await], [since.as_str(); 2]);
+    shop.run("DROP TRIGGER again ON sales").await;
+    until(&shop, "SELECT state = 'connected' AND last_error IS NULL FROM gundb.peer_status WHERE peer = 'hub'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hub_with_a_replaced_key_knows_that_it_cannot_read_the_stick() {
+    let mut world = World::new().await;
+    let stick = world.directory.path().join("stick");
+    std::fs::create_dir(&stick).expect("a directory");
+    let (stick, hub) = (format!("file://{}", stick.display()), url(world.server.home(), "postgres", "hub"));
+    let code = world.device(&hub, &["invite", "ship", "--address", &stick]);
+    let code = code.lines().next().expect("a code");
+    let trip = |world: &World| (world.sync(&hub), world.sync("ship")).0;
+    world.sync(&hub);
+    world.device("ship", &["join", code, "--address", &stick]);
+    trip(&world);
+    let backup = world.back_up().await;
+    world.hub.run("SELECT gundb.join(gundb.invite('hub'))").await;
+    let code = world.hub.value("SELECT gundb.recovery_code()").await;
+    trip(&world);
+    world.restore(backup).await;
+    has(trip(&world), "newest recovery code");
+    has(world.problem("peer_refusal").await, "newest recovery code");
+
+    world.hub.run(&format!("SELECT gundb.join('{code}')")).await;
+    trip(&world);
+    has(trip(&world), "Everything is written");
+    assert_eq!(world.problem("peer_refusal").await, "");
 }
