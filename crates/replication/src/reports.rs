@@ -147,14 +147,15 @@ impl SentReports {
         let held = reporter.held_reports((!are_relayed).then_some(peer))?;
         let held: BTreeMap<_, _> = held.iter().map(|one| (one.site, one)).collect();
         self.others.extend(reports.iter().map(|(report, one)| (report.site, one.credentials.clone())));
-        reports.retain(|(report, _)| {
-            let earlier = held.get(&report.site).and_then(|one| Report::decode(&one.bytes));
+        let age_of = |one: &SignedReport| one.age_ms.saturating_add(way_ms.unwrap_or(0));
+        reports.retain(|(report, one)| {
+            let is_new = held.get(&report.site).is_none_or(|earlier| earlier.gives_way_to(report, age_of(one), now_ms));
             let is_live = report.site == peer && way_ms.is_none();
-            report.site != own && (is_live || earlier.is_none_or(|earlier| report.replaces(earlier.now_ms, now_ms)))
+            report.site != own && (is_live || is_new)
         });
         let keys = if are_relayed && !reports.is_empty() { reporter.known_keys()? } else { BTreeMap::new() };
         let verified = |(report, one): (Report, SignedReport)| {
-            let age_ms = Some(one.age_ms.saturating_add(way_ms.unwrap_or(0))).filter(|age_ms| *age_ms < KEPT_MS)?;
+            let age_ms = Some(age_of(&one)).filter(|age_ms| *age_ms < KEPT_MS)?;
             let signers = gundb_trust::report::signers(report.site, &one.bytes, &one.credentials)?;
             // The peer has proven its own key.
             let is_verified = match keys.get(&report.site) {

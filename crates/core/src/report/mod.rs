@@ -218,6 +218,17 @@ impl Report {
     }
 }
 
+impl HeldReport {
+    /// Returns true if another report of the same author, which has been on its way for `age_ms`, takes its place. A
+    /// courier never brings a current one, so a report from the future also gives way to one that is younger here.
+    pub fn gives_way_to(&self, new: &Report, age_ms: u64, now_ms: u64) -> bool {
+        let Some(earlier) = Report::decode(&self.bytes) else { return true };
+        let is_ahead = |ms: u64| ms > now_ms.saturating_add(CURRENT_MS);
+        let is_younger = is_ahead(self.made_ms) || now_ms.saturating_sub(age_ms) > self.made_ms;
+        new.replaces(earlier.now_ms, now_ms) || is_ahead(earlier.now_ms) && !is_ahead(new.now_ms) && is_younger
+    }
+}
+
 impl Disk {
     /// Judges the free space. A small disk is not nearly full because it is small.
     pub fn status(self) -> Status {

@@ -179,6 +179,23 @@ fn an_old_report_never_comes_back_but_a_corrected_clock_is_heard() {
 }
 
 #[test]
+fn report_from_the_future_gives_way_to_a_younger_one_that_a_courier_has_brought() {
+    const DAY: u64 = 86_400_000;
+    let at = |now_ms| Report { now_ms, ..report("ship", Vec::new()) };
+    let (future, carried) = (at(NOW + 5_000 * DAY), at(NOW - 2 * DAY));
+    let held = |made_ms| HeldReport {
+        site: future.site,
+        bytes: future.encode(),
+        credentials: Vec::new(),
+        made_ms,
+        is_verified: true,
+    };
+    assert!(held(NOW - 3 * DAY).gives_way_to(&carried, 2 * DAY, NOW));
+    assert!(held(future.now_ms).gives_way_to(&carried, 2 * DAY, NOW), "this site had the wrong time too");
+    assert!(!held(NOW - DAY).gives_way_to(&carried, 2 * DAY, NOW));
+}
+
+#[test]
 fn figures_that_move_are_no_news() {
     let with = |link| report("hub", vec![link]).substance();
     let before = with(link("clinic", "connected"));
