@@ -21,7 +21,7 @@ use gundb_core::sync::message::Hello;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError};
 use gundb_transport::postgres::{Fault, Function, Link, Network, Target};
-use gundb_transport::supervisor::{Redial, Settle, Violations};
+use gundb_transport::supervisor::{PROBATION, Redial, Settle, Violations};
 use gundb_trust::tls;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ pub struct PeerConnection {
     /// Time at which the idle session needs attention, in milliseconds since 1970.
     due_ms: Option<u64>,
     settle: Settle,
-    /// True after an error has ended a session that had brought nothing. Then a hello alone is no success.
+    /// True after an error has ended a session. The next counts as working once it is idle, or has lasted.
     is_failing: bool,
     /// Error that was logged last.
     said: String,
@@ -283,7 +283,7 @@ impl PeerConnection {
     }
 
     fn note_failing(&mut self) {
-        self.is_failing |= self.session.peer().is_some() && !self.session.has_progressed();
+        self.is_failing |= self.session.peer().is_some();
     }
 
     /// Records that the session works, which resolves the previous error.
@@ -355,7 +355,8 @@ impl PeerConnection {
             }
         }
         let is_greeted = function == Function::Hello && self.session.peer().is_some();
-        let is_working = if self.is_failing { self.session.has_progressed() } else { is_greeted };
+        let has_lasted = self.session.peer().is_some() && self.connected.is_some_and(|since| now - since > PROBATION);
+        let is_working = if self.is_failing { has_lasted && !is_greeted } else { is_greeted };
         if is_working {
             self.note_working();
         }

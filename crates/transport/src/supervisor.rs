@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 /// Maximum wait for the answer to the oldest call. A large transaction takes its time to be applied.
 pub const ANSWER_MAX: Duration = Duration::from_secs(600);
+/// Time after which a busy session counts as working, if an error has ended the one before.
+pub const PROBATION: Duration = Duration::from_secs(30);
 
 /// Delay between the last exchange and one more call. The called site writes the peer's status only when it is called,
 /// and at most once a second.

@@ -17,7 +17,7 @@ use gundb_replication::{
 };
 use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, PeerMessage};
-use gundb_transport::supervisor::{ANSWER_MAX, Redial, Settle, Violations};
+use gundb_transport::supervisor::{ANSWER_MAX, PROBATION, Redial, Settle, Violations};
 use gundb_transport::url::PeerUrl;
 use gundb_trust::{Expected, tls};
 use std::collections::VecDeque;
@@ -64,7 +64,7 @@ struct Peer {
     confirmation: Confirmation,
     violations: Violations,
     is_paused: bool,
-    /// True after an error has ended a session that had brought nothing. Then a hello alone is no success.
+    /// True after an error has ended a session. The next counts as working once it is idle, or has lasted.
     is_failing: bool,
 }
 
@@ -192,7 +192,9 @@ impl Peer {
             return self.broken(&error);
         }
         let is_greeted = function == Function::Hello && self.session.peer().is_some();
-        let is_working = if self.is_failing { self.session.has_progressed() } else { is_greeted };
+        let has_lasted =
+            self.session.peer().is_some() && self.connected.is_some_and(|since| since.elapsed() > PROBATION);
+        let is_working = if self.is_failing { has_lasted && !is_greeted } else { is_greeted };
         if is_working {
             self.note_working();
         }
@@ -213,7 +215,7 @@ impl Peer {
     }
 
     fn note_failing(&mut self) {
-        self.is_failing |= self.session.peer().is_some() && !self.session.has_progressed();
+        self.is_failing |= self.session.peer().is_some();
     }
 
     /// Records that the session works, which resolves the previous error.

@@ -88,11 +88,15 @@ impl World {
         backup
     }
 
-    async fn restore(&mut self, backup: Cluster) {
+    async fn put_back(&mut self, backup: Cluster) {
         self.server.stop(Stop::Fast);
         self.server.put_back(backup);
         self.server.launch();
         self.hub = self.server.connect("hub").await;
+    }
+
+    async fn restore(&mut self, backup: Cluster) {
+        self.put_back(backup).await;
         until(&self.hub, "SELECT status = 'OK' FROM gundb.check_health('standing')").await;
     }
 
@@ -338,13 +342,13 @@ async fn sessions_that_fail_after_their_hello_do_not_end_the_time_without_a_sess
     let world = World::new().await;
     let shop = site(&world.server, "shop").await;
     shop.run(&dial(&world.server, "hub")).await;
-    until(&shop, "SELECT gundb.sync_now('hub') AND to_regclass('sales') IS NOT NULL").await;
+    until(&shop, "SELECT gundb.sync_now('hub') AND to_regclass('prices') IS NOT NULL").await;
     shop.run(TRY_AGAIN).await;
     world.hub.run(SELL).await;
     let failed = "SELECT state = 'waiting' AND last_error LIKE '%40001%' FROM gundb.peer_status WHERE peer = 'hub'";
     until(&shop, failed).await;
-    // The first session had brought the stream.
     let next_failure = async || {
+        shop.run("SELECT gundb.append('prices', 'Set')").await;
         let last = shop.value("SELECT max(last_error_at) FROM gundb.peer_status").await;
         until(&shop, &format!("SELECT max(last_error_at) > '{last}' FROM gundb.peer_status")).await;
         shop.value("SELECT since FROM gundb.peer_status WHERE peer = 'hub'").await
@@ -371,7 +375,9 @@ async fn hub_with_a_replaced_key_knows_that_it_cannot_read_the_stick() {
     world.hub.run("SELECT gundb.join(gundb.invite('hub'))").await;
     let code = world.hub.value("SELECT gundb.recovery_code()").await;
     trip(&world);
-    world.restore(backup).await;
+    world.put_back(backup).await;
+    // A stick cannot tell whether the original is still running.
+    world.hub.run("SELECT gundb.take_over()").await;
     has(trip(&world), "newest recovery code");
     has(world.problem("peer_refusal").await, "newest recovery code");
 
