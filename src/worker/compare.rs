@@ -70,6 +70,11 @@ impl Comparisons {
         core::mem::take(&mut self.tokens).into_iter().try_for_each(|token| fail(token, why))
     }
 
+    /// Removes the queued comparisons, so that they begin again in the next session.
+    pub fn for_next_session(&mut self) -> Comparisons {
+        Comparisons { stage: Stage::New, ..core::mem::take(self) }
+    }
+
     /// Returns the next question for the peer, if there is one.
     pub fn question(&mut self) -> Option<Vec<u8>> {
         if let Some(peer) = self.flush.take_if(|_| matches!(self.stage, Stage::New)) {

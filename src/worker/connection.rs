@@ -233,8 +233,10 @@ impl PeerConnection {
         // The peer's link configuration or its run has changed. This is no error; the next hello carries the new state.
         if fault.begins_anew() && self.session.peer().is_some() {
             let said = self.note.error.take();
+            let comparisons = self.comparisons.for_next_session();
             self.failed(network, fault.told(), now)?;
             self.note.error = said;
+            self.comparisons = comparisons;
             return Ok(());
         }
         let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
