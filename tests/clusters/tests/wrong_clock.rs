@@ -112,7 +112,10 @@ async fn device_years_ahead_is_reported_and_restamped_without_blocking_others() 
     for key in ["a", "b", "c"] {
         truck(&["append", "moves", "Moved", "--key", key]);
     }
-    let (_, told) = truck(&["sync", "--once"]);
+    let mut sync = command(store.to_str().expect("UTF-8"), &["sync", "--once"]);
+    let synced = sync.envs(machine.environment()).output().expect("gundb");
+    let told = String::from_utf8_lossy(&synced.stderr);
+    assert_eq!(synced.status.code(), Some(1), "the events wait at the hub");
     assert!(told.contains("the system clock is 4 years ahead of that of peer \"hub\""), "{told}");
     comes_to(&hub, WAITING, "4").await;
     let refused = hub.try_run("SELECT gundb.accept_pending()").await.expect_err("years").to_string();
