@@ -240,9 +240,7 @@ impl PeerConnection {
             return Ok(());
         }
         let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
-        if matches!(fault, Fault::Peer { .. }) {
-            self.note_failing();
-        }
+        self.is_failing |= matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some();
         self.failed(network, fault.told(), now)?;
         self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
         self.note.is_refused = fault.needs_change();
@@ -275,17 +273,13 @@ impl PeerConnection {
     /// peer is dialled again at once.
     fn transaction_failed(&mut self, network: &mut Network, trouble: TransactionError, now: Instant) -> Result<()> {
         if !trouble.is_cancel() {
-            self.note_failing();
+            self.is_failing = true;
             return self.failed(network, trouble.message, now);
         }
         self.close(network);
         self.connected = None;
         self.redial = Redial::now();
         Ok(())
-    }
-
-    fn note_failing(&mut self) {
-        self.is_failing |= self.session.peer().is_some();
     }
 
     /// Records that the session works, which resolves the previous error.

@@ -181,7 +181,7 @@ fn an_old_report_never_comes_back_but_a_corrected_clock_is_heard() {
 #[test]
 fn report_from_the_future_gives_way_to_a_younger_one_that_a_courier_has_brought() {
     const DAY: u64 = 86_400_000;
-    let at = |now_ms| Report { now_ms, ..report("ship", Vec::new()) };
+    let at = |now_ms| Report { now_ms, ..report("clinic", Vec::new()) };
     let (future, carried) = (at(NOW + 5_000 * DAY), at(NOW - 2 * DAY));
     let held = |made_ms| HeldReport {
         site: future.site,

@@ -214,10 +214,6 @@ impl Peer {
         }
     }
 
-    fn note_failing(&mut self) {
-        self.is_failing |= self.session.peer().is_some();
-    }
-
     /// Records that the session works, which resolves the previous error.
     fn note_working(&mut self) {
         self.is_failing = false;
@@ -364,7 +360,7 @@ impl Peer {
 
     /// Ends the session after a malformed message or a store error.
     fn broken(&mut self, error: &SessionError) {
-        self.note_failing();
+        self.is_failing |= matches!(error, SessionError::Store(_));
         let is_violation = matches!(error, SessionError::Malformed(_));
         let error = error.to_string();
         let pause = if is_violation { self.violations.add(&error) } else { None };
@@ -379,9 +375,7 @@ impl Peer {
     fn closed(&mut self, fault: &Fault) {
         if !fault.begins_anew() || self.session.peer().is_none() {
             let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
-            if matches!(fault, Fault::Peer { .. }) {
-                self.note_failing();
-            }
+            self.is_failing |= matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some();
             let is_break = matches!(fault, Fault::Lost { .. }) && self.session.peer().is_some();
             self.end(&sentence(fault), is_break.then(|| self.session.has_progressed()));
             self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
