@@ -21,7 +21,7 @@ use gundb_core::sync::message::Hello;
 use gundb_replication::session::client::CallId;
 use gundb_replication::{ClientSession, LinkConfiguration, Next, Received, Request, Response, SessionError};
 use gundb_transport::postgres::{Fault, Function, Link, Network, Target};
-use gundb_transport::supervisor::{PROBATION, Redial, Settle, Violations};
+use gundb_transport::supervisor::{Probation, Redial, Settle, Violations};
 use gundb_trust::tls;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -54,8 +54,7 @@ pub struct PeerConnection {
     /// Time at which the idle session needs attention, in milliseconds since 1970.
     due_ms: Option<u64>,
     settle: Settle,
-    /// True after an error has ended a session. The next counts as working once it is idle, or has lasted.
-    is_failing: bool,
+    probation: Probation,
     /// Error that was logged last.
     said: String,
     violations: Violations,
@@ -99,7 +98,7 @@ impl PeerConnection {
             is_quiet: false,
             due_ms: None,
             settle: Settle::default(),
-            is_failing: false,
+            probation: Probation::default(),
             said: String::new(),
             violations: Violations::default(),
         }
@@ -240,7 +239,9 @@ impl PeerConnection {
             return Ok(());
         }
         let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
-        self.is_failing |= matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some();
+        if matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some() {
+            self.probation.failed(self.age(now));
+        }
         self.failed(network, fault.told(), now)?;
         self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
         self.note.is_refused = fault.needs_change();
@@ -256,8 +257,8 @@ impl PeerConnection {
         }
         self.comparisons.fail(&why)?;
         self.inquiry.iter_mut().for_each(Inquiry::failed);
-        let lasted = self.connected.take().map_or(Duration::ZERO, |since| now - since);
-        self.redial.failed(lasted, settings::reconnect_max());
+        self.redial.failed(self.age(now), settings::reconnect_max());
+        self.connected = None;
         let note = self.noted();
         note.state = Some("waiting");
         (note.error, note.is_gap) = (Some(why.clone()), false);
@@ -273,7 +274,7 @@ impl PeerConnection {
     /// peer is dialled again at once.
     fn transaction_failed(&mut self, network: &mut Network, trouble: TransactionError, now: Instant) -> Result<()> {
         if !trouble.is_cancel() {
-            self.is_failing = true;
+            self.probation.failed(self.age(now));
             return self.failed(network, trouble.message, now);
         }
         self.close(network);
@@ -282,9 +283,13 @@ impl PeerConnection {
         Ok(())
     }
 
+    /// Returns the time for which the link has been established.
+    fn age(&self, now: Instant) -> Duration {
+        self.connected.map_or(Duration::ZERO, |since| now - since)
+    }
+
     /// Records that the session works, which resolves the previous error.
     fn note_working(&mut self) {
-        self.is_failing = false;
         self.said.clear();
         let note = self.noted();
         (note.state, note.error) = (Some("connected"), None);
@@ -351,9 +356,7 @@ impl PeerConnection {
             }
         }
         let is_greeted = function == Function::Hello && self.session.peer().is_some();
-        let has_lasted = self.session.peer().is_some() && self.connected.is_some_and(|since| now - since > PROBATION);
-        let is_working = if self.is_failing { has_lasted && !is_greeted } else { is_greeted };
-        if is_working {
+        if self.session.peer().is_some() && self.probation.answered(is_greeted, self.age(now)) {
             self.note_working();
         }
         let exchanged = self.session.take_exchanged();
@@ -513,7 +516,7 @@ impl PeerConnection {
         if self.is_quiet || !self.asked.is_empty() || self.session.peer().is_none() {
             return;
         }
-        if self.is_failing && !self.session.client().delays() {
+        if !self.session.client().delays() && self.probation.idle() {
             self.note_working();
         }
         let session = self.session.client();

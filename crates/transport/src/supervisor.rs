@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 
 /// Maximum wait for the answer to the oldest call. A large transaction takes its time to be applied.
 pub const ANSWER_MAX: Duration = Duration::from_secs(600);
-/// Time after which a busy session counts as working, if an error has ended the one before.
-pub const PROBATION: Duration = Duration::from_secs(30);
+/// Minimum time after which a busy session counts as working, if an error has ended the one before.
+const PROBATION_MIN: Duration = Duration::from_secs(30);
+/// Maximum of that time.
+const PROBATION_MAX: Duration = Duration::from_secs(3_600);
 
 /// Delay between the last exchange and one more call. The called site writes the peer's status only when it is called,
 /// and at most once a second.
@@ -45,6 +47,31 @@ impl Redial {
     /// cause.
     pub fn resuming(fault: &Fault, connected: Instant) -> Option<Redial> {
         matches!(fault, Fault::Lost { .. }).then(|| Redial { at: connected + RESUME, ..Redial::now() })
+    }
+}
+
+/// Decides when a session counts as working, which resolves the last error. Usually its hello is enough. After an
+/// error in the middle of a session, the next must become idle, or last twice as long.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Probation(Option<Duration>);
+
+impl Probation {
+    /// Notes that an error of a site, not of the line, has ended a connection that lasted this long.
+    pub fn failed(&mut self, lasted: Duration) {
+        self.0 = Some((2 * lasted).clamp(PROBATION_MIN, PROBATION_MAX));
+    }
+
+    /// Notes an answer in a session whose connection has this age. Returns true if that shows the session to work.
+    pub fn answered(&mut self, is_hello: bool, age: Duration) -> bool {
+        match self.0 {
+            None => is_hello,
+            Some(_) => self.0.take_if(|length| !is_hello && age > *length).is_some(),
+        }
+    }
+
+    /// Notes that everything was exchanged. Returns true if that ends a probation.
+    pub fn idle(&mut self) -> bool {
+        self.0.take().is_some()
     }
 }
 
@@ -125,6 +152,19 @@ mod tests {
         settle.busy();
         settle.quiet(start + Duration::from_secs(4));
         assert!(settle.take_due(start + Duration::from_secs(6)));
+    }
+
+    #[test]
+    fn session_that_always_fails_at_the_same_point_never_counts_as_working() {
+        let (mut probation, seconds) = (Probation::default(), Duration::from_secs);
+        assert!(probation.answered(true, seconds(0)) && !probation.answered(false, seconds(1)));
+        for lasted in [1, 45, 600] {
+            probation.failed(seconds(lasted));
+            assert!(!probation.answered(true, seconds(0)) && !probation.answered(false, seconds(lasted + 1)));
+        }
+        assert!(probation.answered(false, seconds(1_201)) && !probation.idle());
+        probation.failed(seconds(1));
+        assert!(probation.idle() && probation.answered(true, seconds(0)));
     }
 
     #[test]

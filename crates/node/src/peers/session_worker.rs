@@ -17,7 +17,7 @@ use gundb_replication::{
 };
 use gundb_transport::fault::Fault;
 use gundb_transport::session::{Call, Function, PeerMessage};
-use gundb_transport::supervisor::{ANSWER_MAX, PROBATION, Redial, Settle, Violations};
+use gundb_transport::supervisor::{ANSWER_MAX, Probation, Redial, Settle, Violations};
 use gundb_transport::url::PeerUrl;
 use gundb_trust::{Expected, tls};
 use std::collections::VecDeque;
@@ -64,8 +64,7 @@ struct Peer {
     confirmation: Confirmation,
     violations: Violations,
     is_paused: bool,
-    /// True after an error has ended a session. The next counts as working once it is idle, or has lasted.
-    is_failing: bool,
+    probation: Probation,
 }
 
 impl SessionWorker {
@@ -86,7 +85,7 @@ impl SessionWorker {
             confirmation: Confirmation::default(),
             violations: Violations::default(),
             is_paused: false,
-            is_failing: false,
+            probation: Probation::default(),
         }
         .run();
     }
@@ -191,11 +190,7 @@ impl Peer {
         if let Err(error) = answered {
             return self.broken(&error);
         }
-        let is_greeted = function == Function::Hello && self.session.peer().is_some();
-        let has_lasted =
-            self.session.peer().is_some() && self.connected.is_some_and(|since| since.elapsed() > PROBATION);
-        let is_working = if self.is_failing { has_lasted && !is_greeted } else { is_greeted };
-        if is_working {
+        if self.session.peer().is_some() && self.probation.answered(function == Function::Hello, self.age()) {
             self.note_working();
         }
         if function == Function::Hello
@@ -214,9 +209,13 @@ impl Peer {
         }
     }
 
+    /// Returns the time for which the connection has been established.
+    fn age(&self) -> Duration {
+        self.connected.map_or(Duration::ZERO, |since| since.elapsed())
+    }
+
     /// Records that the session works, which resolves the previous error.
-    fn note_working(&mut self) {
-        self.is_failing = false;
+    fn note_working(&self) {
         self.worker.states.note(&self.worker.name, |state| (state.phase, state.error) = (Phase::Connected, None));
     }
 
@@ -323,7 +322,7 @@ impl Peer {
         }
         self.settle.quiet(Instant::now());
         let holds_back = self.session.client().delays();
-        if self.is_failing && !holds_back {
+        if !holds_back && self.probation.idle() {
             self.note_working();
         }
         let (waits, holds) =
@@ -360,7 +359,9 @@ impl Peer {
 
     /// Ends the session after a malformed message or a store error.
     fn broken(&mut self, error: &SessionError) {
-        self.is_failing |= matches!(error, SessionError::Store(_));
+        if matches!(error, SessionError::Store(_)) {
+            self.probation.failed(self.age());
+        }
         let is_violation = matches!(error, SessionError::Malformed(_));
         let error = error.to_string();
         let pause = if is_violation { self.violations.add(&error) } else { None };
@@ -375,7 +376,9 @@ impl Peer {
     fn closed(&mut self, fault: &Fault) {
         if !fault.begins_anew() || self.session.peer().is_none() {
             let transferring = self.connected.filter(|_| self.session.has_progressed() && self.session.is_busy());
-            self.is_failing |= matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some();
+            if matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some() {
+                self.probation.failed(self.age());
+            }
             let is_break = matches!(fault, Fault::Lost { .. }) && self.session.peer().is_some();
             self.end(&sentence(fault), is_break.then(|| self.session.has_progressed()));
             self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
@@ -395,8 +398,8 @@ impl Peer {
         self.asked.clear();
         self.confirmation = Confirmation::default();
         self.settle.busy();
-        let lasted = self.connected.take().map_or(Duration::ZERO, |since| since.elapsed());
-        self.redial.failed(lasted, self.worker.reconnect_max);
+        self.redial.failed(self.age(), self.worker.reconnect_max);
+        self.connected = None;
     }
 
     /// Ends the session and records the reason.
