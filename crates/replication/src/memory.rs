@@ -382,6 +382,10 @@ impl BundleBuffer for MemoryStore {
 }
 
 impl NodeStore for MemoryStore {
+    fn chain(&self, dot: &Dot) -> Result<Option<Chain>, StoreError> {
+        Ok(self.contents().events.get(dot).map(|event| event.chain))
+    }
+
     fn last_hello(&self, peer: &str) -> Result<Option<Hello>, StoreError> {
         Ok(self.contents().hellos.get(peer).cloned())
     }

@@ -16,7 +16,7 @@ use gundb_core::report::Link;
 use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::sync::transfer::{Change, OutOfStep, Transfers};
-use gundb_core::{Clock, Epoch, Run, SiteId, StreamId};
+use gundb_core::{Chain, Clock, Dot, Epoch, Run, SiteId, StreamId};
 use gundb_trust::signatures::{Announcement, SigningKey};
 use gundb_trust::{Admitted, Denial, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, tls};
 
@@ -167,6 +167,9 @@ pub trait Store {
 
 /// Storage that a node with a process of its own needs besides the events. Each call is durable when it returns.
 pub trait NodeStore: BundleBuffer + Store<Error = StoreError> {
+    /// Returns the chain of an event, if that is in its stream.
+    fn chain(&self, dot: &Dot) -> Result<Option<Chain>, StoreError>;
+
     /// Returns the last stored hello of the peer with this name.
     fn last_hello(&self, peer: &str) -> Result<Option<Hello>, StoreError>;
 

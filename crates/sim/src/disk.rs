@@ -12,7 +12,7 @@ use gundb_core::bundle::Part;
 use gundb_core::sync::message::Hello;
 use gundb_core::sync::transfer::{Change, Transfers};
 use gundb_core::{
-    Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
+    Chain, Clock, Dot, Epoch, EpochRecord, Event, Hlc, LaneKey, Run, Seq, SiteId, StreamId, Transaction, TransactionId,
 };
 use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::session::receiver::{Delivery, Stage};
@@ -235,6 +235,10 @@ impl BundleBuffer for Disk<'_> {
 }
 
 impl NodeStore for Disk<'_> {
+    fn chain(&self, dot: &Dot) -> Result<Option<Chain>, StoreError> {
+        Ok(self.read_store(|store| store.event(dot).map(|stored| stored.chain)))
+    }
+
     fn last_hello(&self, _: &str) -> Result<Option<Hello>, StoreError> {
         Ok(None)
     }

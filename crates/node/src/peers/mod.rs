@@ -12,7 +12,7 @@
 //! | [`embedded`] | the exchange inside another program |
 //! | `session_worker` | a peer that is dialled |
 //! | `connection` | the connection to a dialled peer |
-//! | `confirmation` | the question whether a dialled peer has applied the events |
+//! | `confirmation` | the question whether a dialled peer has applied the events, and the answer |
 //! | `inbox` | events for a peer's thread |
 //! | [`grants`] | grants for inbound connections |
 //! | [`server`] | inbound sessions |

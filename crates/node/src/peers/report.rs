@@ -44,9 +44,9 @@ fn peer(state: &PeerState, to_send_max: Option<u64>) -> ExchangeState {
     ExchangeState {
         url: Some(state.url.clone()),
         state: Some(state.phase.name().to_owned()),
-        synced: (!dials_in).then_some(state.synced),
+        synced: (!dials_in).then_some(state.synced && state.unapplied.is_none()),
         error: state.error.clone(),
-        waits: state.waits.clone(),
+        waits: state.waits.clone().or(state.unapplied.map(str::to_owned)),
         unsent_streams: state.unsent_streams.clone(),
         is_gap: state.is_gap,
         since_ms: Some(state.since_ms),

@@ -1,6 +1,7 @@
 //! Inbound sessions: authenticated by a token, a certificate or an invited site's key, and answered from the store.
 
 use crate::peers::config::{Config, ConfigError};
+use crate::peers::confirmation;
 use crate::peers::grants::{AuthorizedClient, Grants};
 use crate::peers::now_ms;
 use crate::peers::state::{PeerState, Phase, States};
@@ -79,6 +80,7 @@ pub struct InboundSession {
     session: ServerSession,
     store: SharedStore,
     states: States,
+    limits: WireLimits,
     /// Name under which the session is counted; None before the peer's hello.
     name: Option<String>,
     /// True if the caller has shown no token or certificate.
@@ -100,6 +102,7 @@ impl SessionService for PeerServer {
             session,
             store: Arc::clone(&self.store),
             states: self.states.clone(),
+            limits: self.limits,
             name: None,
             by_key: shown.by_key,
             news: self.news.subscribe(),
@@ -120,10 +123,12 @@ impl SessionHandler for InboundSession {
             Function::Hello => self.session.hello(&*store, given, now_ms).map(Some),
             Function::Push => self.session.push(&*store, given).map(Some),
             Function::Pull => self.session.pull(&*store, argument, now_ms),
-            Function::Compare | Function::OtherRun => {
-                return Err(Refusal::new(RefusalKind::NotFound, "an edge node does not support comparing"));
-            }
+            Function::Compare => confirmation::answer(&mut self.session, &*store, given, &self.limits),
+            Function::OtherRun => Ok(None),
         };
+        if matches!((function, &answered), (Function::Compare | Function::OtherRun, Ok(None))) {
+            return Err(Refusal::new(RefusalKind::NotFound, "an edge node does not support comparing"));
+        }
         let sizes = (given.len() as u64, answered.as_ref().ok().and_then(Option::as_ref).map_or(0, Vec::len) as u64);
         let has_no_hello = self.session.is_handshaking()
             || matches!(&answered, Err(SessionError::Denied(Denial { kind: DenialKind::Damaged, .. })));

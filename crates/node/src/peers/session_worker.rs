@@ -2,7 +2,7 @@
 //!
 //! Invariant: a failure ends this peer's session and is recorded with its reason. It affects nothing else.
 
-use crate::peers::confirmation::{Confirmation, Step, doubtful};
+use crate::peers::confirmation::{Confirmation, doubtful};
 use crate::peers::connection::{Connection, ConnectionEvent};
 use crate::peers::inbox::{Event, Inbox, Slot};
 use crate::peers::now_ms;
@@ -35,8 +35,6 @@ pub(super) struct SessionWorker {
     /// The key that the peer must have.
     pub(super) key: Option<Expected>,
     pub(super) gather_ms: u64,
-    /// True if an exchange is over only when the peer has said whether it has applied the events.
-    pub(super) confirms: bool,
     pub(super) store: SharedStore,
     pub(super) states: States,
     pub(super) network: Handle,
@@ -147,6 +145,7 @@ impl Peer {
                 self.session.news_there();
                 self.session.report_now();
                 self.session.hurry();
+                self.confirmation.hurry();
                 if self.connection.is_none() {
                     self.redial = Redial::now();
                 }
@@ -222,24 +221,20 @@ impl Peer {
     /// Takes the answer to the question of [`Peer::confirm`].
     fn confirmed(&mut self, bytes: Vec<u8>) {
         self.worker.states.note(&self.worker.name, |state| state.bytes_received += bytes.len() as u64);
-        let answer = self.session.guard().channel.open(bytes);
-        let answer = answer.and_then(|bytes| decode_answer(&bytes, &self.worker.limits));
-        if !answer.is_ok_and(|answer| self.confirmation.answered(&answer, Instant::now())) {
+        let read = || decode_answer(&self.session.guard().channel.open(bytes).ok()?, &self.worker.limits).ok();
+        if !self.confirmation.answered(Instant::now(), read) {
             self.failed("the peer sent an unexpected answer");
         }
     }
 
-    /// Asks the peer whether it has applied the events, unless that is known.
-    fn confirm(&mut self) -> Result<Step, String> {
-        let doubtful = doubtful(&self.session, &*self.worker.store).map_err(|error| error.to_string())?;
-        let step = self.confirmation.step(doubtful, Instant::now());
-        if let (Step::Ask(question), Some(connection)) = (&step, &self.connection) {
-            let bytes = self.session.guard().channel.seal(encode_question(question));
-            self.worker.states.note(&self.worker.name, |state| state.bytes_sent += bytes.len() as u64);
-            let call = Call { function: Function::Compare, argument: Some(bytes) };
-            connection.call(call).map_err(|fault| sentence(&fault))?;
-        }
-        Ok(step)
+    /// Asks the peer whether it has applied the events, if that is due.
+    fn confirm(&mut self) -> Result<(), String> {
+        let question = self.confirmation.question(Instant::now(), || doubtful(&self.session, &*self.worker.store));
+        let question = question.map_err(|error| error.to_string())?;
+        let Some((question, connection)) = question.zip(self.connection.as_ref()) else { return Ok(()) };
+        let bytes = self.session.guard().channel.seal(encode_question(&question));
+        self.worker.states.note(&self.worker.name, |state| state.bytes_sent += bytes.len() as u64);
+        connection.call(Call { function: Function::Compare, argument: Some(bytes) }).map_err(|fault| sentence(&fault))
     }
 
     /// Stores a hello without its clock, if its filters are new. Retention waits for a peer that takes a stream.
@@ -295,6 +290,7 @@ impl Peer {
         let (function, argument) = match request {
             Request::Hello(bytes) => {
                 // A session that restarts on the same connection ignores the answers to earlier calls.
+                self.confirmation.begin_session();
                 (Function::Hello, Some(bytes))
             }
             Request::Push(bytes) => (Function::Push, Some(bytes)),
@@ -333,12 +329,10 @@ impl Peer {
             Err(error) => return self.failed(&error.to_string()),
         };
         let is_exchanged = !holds_back && waits.is_none();
-        let step = if is_exchanged && self.worker.confirms { self.confirm() } else { Ok(Step::Done(None)) };
-        let (is_settled, unapplied) = match step {
-            Ok(Step::Done(unapplied)) => (true, unapplied),
-            Ok(Step::Ask(_) | Step::Wait) => (false, None),
-            Err(why) => return self.failed(&why),
-        };
+        if is_exchanged && let Err(why) = self.confirm() {
+            return self.failed(&why);
+        }
+        let (is_settled, unapplied) = (self.confirmation.is_settled(), self.confirmation.denial());
         self.worker.states.note(&self.worker.name, |state| {
             (state.synced, state.unapplied) = (is_exchanged && is_settled, unapplied);
             (state.waits, state.is_gap) = (waits, is_gap == Some(true));
@@ -387,7 +381,7 @@ impl Peer {
         self.away();
         self.worker.states.note(&self.worker.name, |state| {
             state.phase = Phase::Waiting;
-            (state.synced, state.waits) = (false, None);
+            (state.synced, state.waits, state.unapplied) = (false, None, None);
         });
     }
 
@@ -416,7 +410,7 @@ impl Peer {
             state.count_break(has_progressed);
             is_new = state.error.as_deref() != Some(why);
             state.phase = Phase::Waiting;
-            (state.synced, state.waits) = (false, None);
+            (state.synced, state.waits, state.unapplied) = (false, None, None);
             state.error = Some(why.to_owned());
         });
         if is_new {

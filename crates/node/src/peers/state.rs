@@ -57,7 +57,7 @@ pub struct PeerState {
     pub is_gap: bool,
     /// Streams whose events stay here, since the peer has no table for them.
     pub unsent_streams: Vec<String>,
-    /// Reason why the streams at one end lack events although all were exchanged. Only a single sync asks.
+    /// Reason why the streams at one end lack events although all were exchanged.
     pub unapplied: Option<&'static str>,
     /// Site, run and name of the peer, known from its hello.
     pub site: Option<(SiteId, Run, String)>,

@@ -254,7 +254,6 @@ fn sessions(
     let config =
         Config { listen: None, grants: Vec::new(), peers: peers.iter().map(awake).collect(), ..config.clone() };
     let mut daemon = Daemon::new(Arc::clone(store), limits)?;
-    daemon.confirms = true;
     daemon.states().quiet();
     daemon.apply_part(config)?;
     let until = Instant::now() + timeout;

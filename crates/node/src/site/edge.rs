@@ -13,7 +13,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::sync::message::Accept;
 use gundb_core::{Chain, Clock, Dot, Hlc, SiteId, StreamId};
 use gundb_replication::courier::envelope::open_imported;
-use gundb_replication::{Counts, Export, Origin, Store, StoreError, import_bundle, open_buffered};
+use gundb_replication::{Counts, Export, NodeStore, Origin, Store, StoreError, import_bundle, open_buffered};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -280,12 +280,7 @@ impl Site for Edge {
     }
 
     fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>> {
-        let chain = |dot| match self.event(dot) {
-            Ok(event) => Ok(Some(event.chain)),
-            Err(error) if error.kind == Kind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        };
-        dots.iter().map(chain).collect()
+        dots.iter().map(|dot| Ok(NodeStore::chain(self, dot)?)).collect()
     }
 
     fn digest(&self, stream: Option<&str>) -> Result<[u8; 16]> {

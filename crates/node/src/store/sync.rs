@@ -10,7 +10,7 @@ use gundb_core::report::Link;
 use gundb_core::retention::Window;
 use gundb_core::sync::message::{Accept, Hello};
 use gundb_core::sync::transfer::{Change, Transfers};
-use gundb_core::{Clock, Epoch, StreamId};
+use gundb_core::{Chain, Clock, Dot, Epoch, StreamId};
 use gundb_replication::replication_set::{Page, Query};
 use gundb_replication::reports::Reporter;
 use gundb_replication::session::receiver::{Delivery, Stage};
@@ -24,7 +24,7 @@ use gundb_trust::signatures::{Announcement, SigningKey, signing_key, stored_sign
 use gundb_trust::tls::Provider;
 use gundb_trust::{Admitted, Denial, DenialKind, Expected, OwnKeys, PeerIdentity, Recipient, Recovery, lost};
 
-use crate::error::{Error, Result};
+use crate::error::{Error, Kind, Result};
 use crate::store::reader::Reader;
 use crate::store::tables::letter_bytes;
 use crate::store::writer::Shown;
@@ -230,6 +230,14 @@ impl BundleBuffer for Edge {
 
 #[deny(clippy::missing_trait_methods)]
 impl NodeStore for Edge {
+    fn chain(&self, dot: &Dot) -> Result<Option<Chain>, StoreError> {
+        match self.event(dot) {
+            Ok(event) => Ok(Some(event.chain)),
+            Err(error) if error.kind == Kind::NotFound => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
     /// Treats a hello that cannot be decoded as missing, since the peer sends it again.
     fn last_hello(&self, peer: &str) -> Result<Option<Hello>, StoreError> {
         let kept = Reader::meta(&self.snapshot()?, &meta_keys::hello_key(peer))?;
