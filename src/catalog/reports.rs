@@ -109,7 +109,10 @@ pub fn links() -> Result<Vec<Link>> {
         "SELECT coalesce(s.peer, s.site::text, e.name, '') AS name, s.site, s.url IS NOT NULL AS is_dialled,
                 coalesce(s.url ~ '^(file|exec):', false) AS is_courier, coalesce(s.url ~ '^file:', false) AS is_removable,
                 coalesce(s.state, 'new') AS state, s.software, s.to_send, s.problem,
-                coalesce(s.problem, s.last_error) AS error, (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
+                -- A stick needs no daemon.
+                coalesce(s.problem, CASE WHEN s.state = 'gone' AND s.url ~ '^file:' THEN {of_last_round}
+                                         ELSE s.last_error END) AS error,
+                (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
                 {since} AS since_ms, {contact} AS contact_ms, {known} AS known_ms,
                 (s.last_contact > clock_timestamp() + {CURRENT_MS} * interval '1 ms') IS TRUE AS is_contact_ahead,
                 (date_part('epoch', e.within) * 1000)::bigint AS expected_ms,

@@ -84,12 +84,14 @@ pub struct Round {
     pub synced: bool,
     /// Incoming parcels that cannot be read, with the reasons.
     pub useless: Vec<String>,
-    /// True if one of them is the peer's hello, which is intact: the sites disagree about a key.
+    /// True if one of them is the peer's hello, which is intact.
     pub is_hello_refused: bool,
     /// Signs that the two sites know each other by wrong names.
     pub wrong_name: Option<String>,
     /// Reason why events are withheld from the peer, if any are.
     pub withheld: Option<String>,
+    /// True if events that follow dropped ones wait until the invited device has joined.
+    pub awaits_joining: bool,
     /// Streams whose events stay here, since the peer has no table for them.
     pub unsent_streams: Vec<String>,
     /// Fault that stopped the writing. Everything written before it is flushed.
@@ -416,11 +418,11 @@ impl CourierSync {
             other => {
                 // A complete export leaves out only what is withheld from the peer.
                 let is_incomplete = mine.clock.difference(&other?).iter().any(|dot| ships(&dot)) && !round.more;
-                let reason = |theirs| match self.addressing.is_invited {
-                    true => "old events were dropped here, so later ones go once the device has joined".to_owned(),
-                    false => withheld::reason(theirs),
-                };
-                round.withheld = theirs.as_ref().filter(|_| is_incomplete && !is_silent).map(reason);
+                match self.addressing.is_invited {
+                    _ if !is_incomplete || is_silent => {}
+                    true => round.awaits_joining = true,
+                    false => round.withheld = theirs.as_ref().map(withheld::reason),
+                }
             }
         }
         let mine = withheld::with_notice(mine, round.withheld.as_ref().and(theirs.as_ref()).and_then(withheld::notice));
@@ -455,6 +457,7 @@ impl CourierSync {
             && round.put == 0
             && round.unconfirmed == 0
             && !round.more
+            && !round.awaits_joining
             && round.withheld.is_none();
         Ok(())
     }

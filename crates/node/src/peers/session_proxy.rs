@@ -108,5 +108,6 @@ fn refusal(fault: &Fault) -> Refusal {
         Fault::Peer { .. } => RefusalKind::Failed,
         _ => RefusalKind::NotReady,
     };
-    Refusal::new(kind, fault.to_string())
+    // The caller says itself that the error is the peer's.
+    Refusal::new(kind, if let Fault::Peer { said, .. } = fault { said.clone() } else { fault.to_string() })
 }

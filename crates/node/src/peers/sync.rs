@@ -13,7 +13,7 @@ use crate::peers::state::PeerState;
 use crate::site::retention;
 use crate::store::Edge;
 use gundb_core::bundle::WireLimits;
-use gundb_core::health::Status;
+use gundb_core::health::{Finding, Status};
 use gundb_core::quantity;
 use gundb_core::sync::transfer;
 use gundb_replication::{SharedStore, left_streams};
@@ -25,8 +25,11 @@ use std::time::{Duration, Instant};
 pub(crate) const LOOKS_EVERY: Duration = Duration::from_millis(20);
 /// Maximum rounds of one courier.
 const ROUNDS_MAX: usize = 10_000;
-const HELLO_REFUSED: &str = "; the sites disagree about a key. If one was restored from before a change of its key, \
-                             join there with its newest recovery code";
+const HELLO_REFUSED: &str = ". If one of the two sites was restored from before a change of its key, join there with \
+                             its newest recovery code";
+const AWAITS_JOINING: &str = "old events were dropped here, so later ones go once the device has joined";
+/// Time without an answer from which a timeout names that.
+const UNANSWERED_MS: u64 = 3_000;
 const WAITS_HERE: &str = "some events of the peer wait here; see gundb pending";
 
 /// Result for one peer.
@@ -109,8 +112,9 @@ pub fn sync_edge(
     let store: SharedStore = edge.clone();
     let mut waiting = Vec::new();
     sync_once(&store, Edge::limits(), config, names, timeout, |outcome| {
+        let gap = || retention::finding(edge).ok();
         let corrected =
-            at_gap(edge, outcome).or_else(|| outcome.details["unapplied"].is_string().then(|| outcome.undone()));
+            at_gap(outcome, gap).or_else(|| outcome.details["unapplied"].is_string().then(|| outcome.undone()));
         tell(corrected.as_ref().unwrap_or(outcome));
         waiting.extend(corrected.map(|outcome| outcome.peer));
     })?;
@@ -118,8 +122,9 @@ pub fn sync_edge(
 }
 
 /// Returns the outcome of an exchange that had no more to bring, if lanes wait for events that a peer has dropped.
-fn at_gap(edge: &Edge, outcome: &Outcome) -> Option<Outcome> {
-    let gap = retention::finding(edge).ok().filter(|gap| outcome.is_done && gap.status == Status::Critical)?;
+/// `retention` runs the health check of that name.
+pub(super) fn at_gap(outcome: &Outcome, retention: impl FnOnce() -> Option<Finding>) -> Option<Outcome> {
+    let gap = outcome.is_done.then(retention)?.filter(|gap| gap.status == Status::Critical)?;
     let mut outcome = outcome.undone();
     let begun = if outcome.details["safe_to_remove"] == true { &outcome.said } else { "not everything was exchanged" };
     outcome.said = format!("{begun}. {} {}", gap.message, gap.what_to_do.unwrap_or_default());
@@ -173,6 +178,7 @@ pub(super) fn carried(
             is_hello_refused: round.is_hello_refused,
             wrong_name: round.wrong_name,
             withheld: round.withheld,
+            awaits_joining: round.awaits_joining,
             unsent_streams: round.unsent_streams,
             stopped: round.stopped,
             synced: round.synced,
@@ -209,7 +215,7 @@ pub(super) fn carried(
     if all.is_hello_refused {
         said.push_str(HELLO_REFUSED);
     }
-    let waits = all.wrong_name.as_ref().or(all.withheld.as_ref());
+    let waits = all.wrong_name.as_deref().or(all.withheld.as_deref()).or(all.awaits_joining.then_some(AWAITS_JOINING));
     if let Some(waits) = waits {
         said.push_str(&format!("; {waits}"));
     }
@@ -217,7 +223,9 @@ pub(super) fn carried(
     said.extend(unsent.iter().map(|warning| format!("; {warning}")));
     match &all.stopped {
         Some(fault) => said.push_str(&format!("; not everything was written: {fault}")),
-        None if is_medium && (!is_done || unsent.is_some()) => said.push_str(". The rest is written: safe to remove"),
+        None if is_medium && (!is_done || all.awaits_joining || unsent.is_some()) => {
+            said.push_str(". The rest is written: safe to remove");
+        }
         None if is_medium && all.synced => said.push_str(". Everything is written and confirmed: safe to remove"),
         None if is_medium => said.push_str(". Everything is written: safe to remove"),
         None => {}
@@ -290,7 +298,11 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         (Some(error), _) => error.clone(),
         (None, _) => match &state.waits {
             Some(waits) => format!("not everything was exchanged: {waits}"),
-            None => format!("not everything was exchanged within {} s", timeout.as_secs()),
+            None => {
+                let is_mute = state.contact_ms > 0 && now_ms().abs_diff(state.contact_ms) > UNANSWERED_MS;
+                let why = if is_mute { "; no answer comes: a dead line, or a lock at the peer" } else { "" };
+                format!("not everything was exchanged within {} s{why}", timeout.as_secs())
+            }
         },
     };
     let details = json!({

@@ -8,6 +8,7 @@ use crate::postgres::fault::SERVER;
 use crate::postgres::link::Caller;
 use crate::postgres::url::Target;
 use futures_util::TryStreamExt;
+use gundb_core::health::{Check, Finding, Status};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio_postgres::error::SqlState;
@@ -214,6 +215,13 @@ impl Caller {
             (&note.hello, Type::BYTEA),
         ];
         self.ask("SELECT gundb.note_peer($1, $2, $3, $4, $5, $6, $7, $8)", &parameters).await.map(drop)
+    }
+
+    /// Runs a health check, which needs the rights of `pg_monitor`.
+    pub async fn check_health(&self, check: Check) -> Result<Finding, Fault> {
+        let statement = "SELECT status, message, what_to_do FROM gundb.check_health($1)";
+        let row = self.ask_one(statement, &[(&check.name(), Type::TEXT)]).await?;
+        Ok(Finding::unclassified(check.name(), Status::named(value(&row, 0)?), value(&row, 1)?, value(&row, 2)?))
     }
 
     /// Returns the names of all known streams.
