@@ -1,12 +1,15 @@
 //! A hub and its devices over faked days, with restores. `crates/sim/tests/timers.rs` has the rules of the gate.
 
 use super::Store;
+use crate::nodes::free_port;
 use crate::retention::{SETTINGS, dial, site};
 use crate::scripted::until;
+use gundb_clusters::daemon::Daemon;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::sites::url;
 use gundb_clusters::{Cluster, Postgres, Session, Stop};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 const SELL: &str = "INSERT INTO sales (type) SELECT 'Sold' FROM generate_series(1, 10)";
@@ -59,6 +62,22 @@ impl World {
 
     fn sync(&self, name: &str) -> String {
         self.device(name, &["sync", "--once"])
+    }
+
+    /// Repeats a command at a device until it prints this.
+    async fn until_says(&self, name: &str, arguments: &[&str], part: &str) {
+        let until = Instant::now() + Duration::from_secs(60);
+        while Instant::now() < until && !self.device(name, arguments).contains(part) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        has(self.device(name, arguments), part);
+    }
+
+    /// Returns the URL of an empty stick.
+    fn stick(&self) -> String {
+        let stick = self.directory.path().join("stick");
+        std::fs::create_dir(&stick).expect("a directory");
+        format!("file://{}", stick.display())
     }
 
     /// Runs a statement in a database, and returns its warnings.
@@ -299,6 +318,75 @@ async fn single_sync_says_at_which_end_events_wait() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn single_sync_and_daemon_say_that_events_wait_at_an_edge_hub() {
+    let (world, port) = (World::new().await, free_port());
+    let [depot, till] = ["depot", "till"].map(|name| world.directory.path().join(name).display().to_string());
+    let at_depot = Store { at: depot.clone() };
+    at_depot.says(&["init", "--name", "depot"]);
+    at_depot.says(&["stream", "create", "sales"]);
+    std::fs::write(format!("{depot}/gundb.toml"), format!("[listen]\naddress = '127.0.0.1:{port}'\n")).expect("a file");
+    let _depot = Daemon::start(&depot, &[]);
+    let code = at_depot.says(&["invite", "till", "--address", &format!("grpc://127.0.0.1:{port}")]);
+    world.device("till", &["join", code.trim()]);
+    world.device("till", &["append", "sales", "Sold"]);
+    has(world.sync("till"), "depot: everything was exchanged");
+    world.devices.set_clock(3_600);
+    world.device("till", &["append", "sales", "Sold"]);
+    has(world.sync("till"), "depot: the peer has stored the events, but some wait there");
+
+    let _till = Daemon::on(&world.devices, &till);
+    world.until_says("till", &["health"], "some wait there").await;
+    has(world.device("till", &["--json", "peer", "list"]), r#""synced":false"#);
+    at_depot.says(&["pending", "--accept"]);
+    world.device("till", &["peer", "try", "depot"]);
+    world.until_says("till", &["--json", "peer", "list"], r#""synced":true"#).await;
+    assert!(!world.device("till", &["health"]).contains("some wait there"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stick_confirms_no_event_that_waits_at_the_hub() {
+    let world = World::new().await;
+    let (stick, hub) = (world.stick(), url(world.server.home(), "postgres", "hub"));
+    let code = world.device(&hub, &["invite", "ship", "--address", &stick]);
+    let trips = || (0..4).map(|_| (world.sync(&hub), world.sync("ship")).1).collect::<Vec<_>>().remove(3);
+    world.sync(&hub);
+    world.device("ship", &["join", code.lines().next().expect("a code"), "--address", &stick]);
+    has(trips(), "written and confirmed");
+    world.hub.run("ALTER TABLE sales ADD CONSTRAINT known CHECK (type = 'Sold')").await;
+    world.device("ship", &["append", "sales", "Lost"]);
+    has(trips(), "1 bundle not confirmed yet. Everything is written: safe to remove");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn single_sync_of_a_database_fails_behind_a_gap() {
+    let world = World::new().await;
+    world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('sales', '1 s')")).await;
+    until(&world.hub, "SELECT count(*) = 1 FROM sales").await;
+    let (stick, at_ship) = (world.stick(), site(&world.server, "ship").await);
+    let [hub, ship] = ["hub", "ship"].map(|name| url(world.server.home(), "postgres", name));
+    world.device(&hub, &["peer", "add", "ship", &stick]);
+    world.device(&ship, &["peer", "add", "hub", &stick, "--accept", "any"]);
+    let trips = || (0..4).map(|_| (world.sync(&hub), world.sync(&ship)).1).collect::<Vec<_>>().remove(3);
+    trips();
+    until(&at_ship, "SELECT count(*) > 0 FROM gundb.problem WHERE code = 'retention_gap'").await;
+    let said = world.sync(&ship);
+    assert!(said.contains("which a peer has dropped") && said.contains("not everything was exchanged"), "{said}");
+    at_ship.run("SELECT gundb.accept_gap('sales')").await;
+    assert!(!trips().contains("not everything"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn first_stick_of_a_hub_that_drops_events_is_no_failure() {
+    let world = World::new().await;
+    world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('sales', '1 s')")).await;
+    until(&world.hub, "SELECT count(*) = 1 FROM sales").await;
+    let hub = Store { at: url(world.server.home(), "postgres", "hub") };
+    hub.says(&["invite", "ship", "--address", &world.stick()]);
+    has(hub.says(&["sync", "--once"]), "later ones go once the device has joined. The rest is written");
+    assert_eq!(world.hub.number("SELECT count(*) FROM gundb.problem WHERE message LIKE '%gundb run%'").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn single_sync_says_that_the_hub_lacks_its_own_dropped_events() {
     let world = World::new().await;
     world.hub.run(SELL).await;
@@ -362,9 +450,7 @@ async fn sessions_that_fail_after_their_hello_do_not_end_the_time_without_a_sess
 #[tokio::test(flavor = "multi_thread")]
 async fn hub_with_a_replaced_key_knows_that_it_cannot_read_the_stick() {
     let mut world = World::new().await;
-    let stick = world.directory.path().join("stick");
-    std::fs::create_dir(&stick).expect("a directory");
-    let (stick, hub) = (format!("file://{}", stick.display()), url(world.server.home(), "postgres", "hub"));
+    let (stick, hub) = (world.stick(), url(world.server.home(), "postgres", "hub"));
     let code = world.device(&hub, &["invite", "ship", "--address", &stick]);
     let code = code.lines().next().expect("a code");
     let trip = |world: &World| (world.sync(&hub), world.sync("ship")).0;
