@@ -33,6 +33,7 @@ fn rare_lives_of_a_restored_site_come_to_rest() {
         (501_302, "a device behind its gap has the later orders of a request, but not the first"),
         (501_424, "a device holds events that a revocation after the restore excludes"),
         (700_649, "those events are of a table, whose cuts go on"),
+        (1_005_489, "those events are orders, and the device has dropped what they name"),
     ] {
         run(seed, None, false).unwrap_or_else(|failure| panic!("{case}: {failure}"));
     }

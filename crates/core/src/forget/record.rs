@@ -191,6 +191,8 @@ pub struct Request {
     pub records: Vec<Record>,
     /// Late events that no order names yet. Only [`crate::members::Members::requests`] looks for them.
     pub(crate) late: Vec<Dot>,
+    /// Members that need no recall of an order, with its dot. Only that function looks for them too.
+    pub(crate) spared: BTreeSet<(SiteId, Dot)>,
     /// Something outside the stream that may still have the content.
     pub obstacle: Option<Obstacle>,
 }
@@ -263,7 +265,13 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
     records.sort_by_key(|one| (one.id != one.request, one.id == one.request && !one.is_trusted, one.hlc));
     let mut requests = BTreeMap::new();
     for record in records {
-        let new = || Request { first: record.clone(), records: Vec::new(), late: Vec::new(), obstacle: None };
+        let new = || Request {
+            first: record.clone(),
+            records: Vec::new(),
+            late: Vec::new(),
+            spared: BTreeSet::new(),
+            obstacle: None,
+        };
         requests.entry((record.dot.stream, record.request)).or_insert_with(new).records.push(record);
     }
     let mut requests: Vec<Request> = requests.into_values().collect();

@@ -7,6 +7,8 @@
 //! could have events destroyed in a stream to which it may not write. A member that cannot know the key is done only if
 //! this site has seen all of its events.
 
+use std::collections::BTreeSet;
+
 use super::{Acknowledgement, ErasureState, KnownSites, Members};
 use crate::forget::{Decision, Log, Progress, Recall, Record, Request, Unanswered, requests};
 use crate::{Clock, Dot, Event, SiteId};
@@ -100,7 +102,9 @@ impl Acknowledgement {
         let statement = &self.statement;
         // A filter may have been narrowed after the first order has come.
         let is_cut_off = statement.progress(&request.first).is_some() && statement.missed.covers(&record.dot);
-        statement.progress(record).is_none() && (is_cut_off || self.heard(request).is_none())
+        statement.progress(record).is_none()
+            && (is_cut_off || self.heard(request).is_none())
+            && !request.spared.contains(&(self.event.dot.site, record.dot))
     }
 
     fn holds(&self, dot: &Dot) -> bool {
@@ -144,6 +148,36 @@ impl Members {
             }
         }
         Ok(due)
+    }
+
+    /// Returns the members that have missed an order, but hold others which name all of its events. That matters once
+    /// this site has dropped some of those, and so cannot recall them.
+    pub(super) fn spared<L: Log>(&self, log: &L, request: &Request) -> Result<BTreeSet<(SiteId, Dot)>, L::Error> {
+        let (mut spared, mut named) = (BTreeSet::new(), Vec::<BTreeSet<_>>::new());
+        for (at, record) in request.records.iter().enumerate() {
+            let has_missed = |last: &&Acknowledgement| {
+                last.statement.missed.covers(&record.dot) && last.statement.progress(&request.first).is_some()
+            };
+            let members = Vec::from_iter(self.sites.values().filter_map(|last| last.first()).filter(has_missed));
+            let mut firsts = record.firsts.iter().filter(|_| !members.is_empty());
+            if firsts.try_fold(true, |are_held, dot| {
+                Ok::<_, L::Error>(are_held && log.event(dot)?.is_some_and(|event| event.dot == *dot))
+            })? {
+                continue;
+            }
+            if named.is_empty() {
+                named = request.records.iter().map(|one| one.ids(log)).collect::<Result<_, _>>()?;
+            }
+            let Some(its_ids) = named.get(at).filter(|ids| !ids.is_empty()) else { continue };
+            for Acknowledgement { event, statement, .. } in members {
+                let heard = request.records.iter().zip(&named).filter(|(one, _)| statement.progress(one).is_some());
+                let heard = Vec::from_iter(heard.map(|(_, ids)| ids));
+                if its_ids.iter().all(|id| heard.iter().any(|ids| ids.contains(id))) {
+                    spared.insert((event.dot.site, record.dot));
+                }
+            }
+        }
+        Ok(spared)
     }
 
     /// Returns the last acknowledgements of the direct peers that do not get the stream of a request.
