@@ -67,10 +67,12 @@ impl World {
     /// Repeats a command at a device until it prints this.
     async fn until_says(&self, name: &str, arguments: &[&str], part: &str) {
         let until = Instant::now() + Duration::from_secs(60);
-        while Instant::now() < until && !self.device(name, arguments).contains(part) {
+        let mut said = self.device(name, arguments);
+        while Instant::now() < until && !said.contains(part) {
             tokio::time::sleep(Duration::from_millis(100)).await;
+            said = self.device(name, arguments);
         }
-        has(self.device(name, arguments), part);
+        has(said, part);
     }
 
     /// Returns the URL of an empty stick.
