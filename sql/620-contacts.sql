@@ -46,3 +46,9 @@ COMMENT ON FUNCTION gundb.expect_contact(text, interval) IS
 ALTER TABLE gundb.peer_state ADD COLUMN is_gap boolean NOT NULL DEFAULT false;
 COMMENT ON COLUMN gundb.peer_state.is_gap IS
     'Whether last_error is a refusal for lack of an earlier event, which may still arrive.';
+
+CREATE FUNCTION gundb.sync_obstacle(peer text) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_sync_obstacle';
+COMMENT ON FUNCTION gundb.sync_obstacle(text) IS
+    'Returns the reason why this site lacks events of a peer that has no more to send, or NULL. For roles that may '
+    'call gundb.session_greet.';

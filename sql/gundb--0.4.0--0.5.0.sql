@@ -38,6 +38,8 @@ COMMENT ON TABLE gundb.contact IS
     'The part of gundb.peer_state that survives a crash and a dump. last_contact may be 25 minutes behind. To read it, '
     'query gundb.peer_status.';
 
+-- include 620-contacts.sql sync_obstacle
+
 -- replace 630-flush.sql
 
 -- include 650-transfers.sql

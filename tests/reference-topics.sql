@@ -76,7 +76,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
      '{check_loading, clashed_values, open_table, orphans_by, restamp_events, review_conflicts, setval, sign_of_life,
        table_foreign_keys, table_sequences}'),
     (2, 'Sessions and couriers', 'Peers and `gundb run` call these to speak the [protocol](protocol.md).',
-     '{session_start, session_offer, session_handshake, session_sign, session_accept,
+     '{session_start, session_offer, session_handshake, session_sign, session_accept, sync_obstacle,
        session_hello, session_admit, session_other_run, session_push,
        session_pull, session_compare, courier_addressing, courier_export, courier_import, courier_seal, courier_open,
        courier_reopen, served_peers, known_streams, report_peer_status}'),

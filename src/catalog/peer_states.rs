@@ -415,6 +415,15 @@ pub fn record_violation(name: &str, role: &str, why: &str, sessions_max: i32) ->
     .map(drop)
 }
 
+/// Records the error that has ended the session of a connecting site, unless it has begun another.
+pub fn record_failure(name: &str, role: &str, pid: i32, why: &str) -> Result<()> {
+    let statement = "UPDATE gundb.peer_state
+                        SET last_error = 'cannot apply its events: ' || $4, last_error_at = pg_catalog.clock_timestamp()
+                      WHERE name = $1 AND role = $2 AND coalesce(pid, $3) = $3";
+    let pid = arg::of(pg_sys::INT4OID, Some(Datum::from(pid)));
+    changed_state(statement, &[arg::text(name), arg::text(role), pid, arg::text(why)]).map(drop)
+}
+
 /// Returns the peer served by `gundb run` that last had this site uuid.
 pub fn served_peer_of(site: &str) -> Result<Option<String>> {
     as_owner(|| {

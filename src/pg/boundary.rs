@@ -86,6 +86,11 @@ impl PgError {
         self.text(|error| error.domain.cast_mut()).is_some_and(|domain| !domain.starts_with("postgres"))
     }
 
+    /// Returns the function and the line at which a procedural language has raised it.
+    pub fn place(&self) -> Option<String> {
+        self.text(|error| error.context)?.lines().find(|line| line.starts_with("PL/")).map(str::to_owned)
+    }
+
     fn text(&self, field: fn(&pg_sys::ErrorData) -> *mut c_char) -> Option<String> {
         // SAFETY: CopyErrorData returned this pointer, and it is never freed before it is rethrown; each text is null
         // or a NUL-terminated string.

@@ -156,7 +156,7 @@ sql_function! {
 
 /// Waits until the events that were exchanged with a peer are in the streams at both ends. Returns what they wait for
 /// if the time is over first. Only a peer that this site dials can be asked.
-fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
+pub fn wait_until_applied(peer: &Peer, timeout_ms: i64) -> Result<Option<String>> {
     let known = catalog::held_by_peers()?.into_iter().find(|known| known.name == peer.name && known.role.is_empty());
     let Some((confirmed, site)) = known.map(|known| (known.holds, known.site)) else { return Ok(None) };
     // Read before the peer is asked, since it may write more meanwhile.

@@ -33,6 +33,7 @@ const BUNDLE_BYTES_MAX: i64 = 4 << 20;
 /// Status of a peer as reported by `gundb run`.
 pub struct ReportedStatus {
     pub state: Option<&'static str>,
+    pub error: Option<String>,
     pub is_synced: bool,
     pub round_trip_ms: Option<f64>,
 }
@@ -50,6 +51,8 @@ pub fn refuse_others() -> Result<()> {
 thread_local! {
     /// True once the caller has shown that it seals and opens parcels.
     pub static KNOWS_KEYS: Cell<bool> = const { Cell::new(false) };
+    /// True if the caller has dialled after an error in a session, so that a hello does not show the next to work.
+    pub static IS_ON_PROBATION: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Like [`peer`], but refuses a `gundb run` of an earlier release that would exchange parcels in clear with a peer
@@ -103,7 +106,10 @@ sql_function! {
             }
         };
         let bytes = |i: usize| call.int8(i).and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0);
-        let status = ReportedStatus { state, is_synced: call.bool(3).unwrap_or(false), round_trip_ms: call.float8(6) };
+        let error = call.text(2).map(str::to_owned);
+        IS_ON_PROBATION.set(state == Some("connecting") && error.is_some());
+        let is_synced = call.bool(3).unwrap_or(false);
+        let status = ReportedStatus { state, error, is_synced, round_trip_ms: call.float8(6) };
         if session::update_served_peer(&peer.name, &status)? {
             return Ok(call.void());
         }
@@ -113,7 +119,7 @@ sql_function! {
         catalog::update_peer_status(&PeerStatusUpdate {
             name: name.clone(),
             state,
-            error: call.text(2).map(str::to_owned),
+            error: status.error,
             is_synced: status.is_synced,
             synced_at: session::greeted_at(name),
             round_trip_ms: status.round_trip_ms,

@@ -39,7 +39,7 @@ pub mod compare;
 pub mod copy_detection;
 pub mod courier;
 pub mod durability;
-mod flush;
+pub mod flush;
 pub mod gateway;
 mod identity;
 mod incoming;

@@ -14,7 +14,7 @@ use crate::pg::{spi, wal};
 use crate::replication::link_configuration;
 use crate::replication::store::Database;
 use crate::replication::{alerts, keyring};
-use crate::state::{shared, transaction};
+use crate::state::{shared, transaction, unwritten};
 use crate::trust::status;
 use crate::{catalog, monitoring, self_check, sql_function};
 use core::ffi::CStr;
@@ -88,9 +88,13 @@ fn own((site, name): (SiteId, String)) -> Result<Report> {
     monitoring::ensure_readable(catalog::LINK_TABLES)?;
     let software = format!("gundb {}", env!("CARGO_PKG_VERSION"));
     let mut peers = catalog::links()?;
+    for link in peers.iter_mut().filter(|link| link.is_dialled && link.error.is_some()) {
+        let lost = link.since_ms.map(|age_ms| unwritten::now() - age_ms.cast_signed() * 1_000);
+        link.needs_operator = shared::database()?.was_refused_after(&link.name, lost.unwrap_or(i64::MAX));
+    }
     // A lock that hides the site's clock has given the links a problem already.
     if catalog::keeps_keys()? && peers.iter().all(|link| link.problem.is_none()) {
-        let with_arrears = || keyring::read(|keys| gundb_trust::arrears::add_to(keys, &mut peers));
+        let with_arrears = || keyring::read(|keys| gundb_trust::complete_links(keys, &mut peers));
         if attempt(LockTimeout::Short, with_arrears)?.is_err() {
             peers
                 .iter_mut()

@@ -75,6 +75,9 @@ fn restamp_all() -> Result<(usize, usize)> {
     let all = transactions(events.into_iter().flatten(), |id| ends.get(&(id.site, id.xact)).copied());
     catalog::delete_records_after(bound)?;
     catalog::clear_contested(None)?;
+    let holes = spi::with_latest_snapshot(|| catalog::holes(None))?;
+    let void = holes.iter().filter(|hole| hole.is_of_own_future(own, run::now_ms()));
+    catalog::delete_holes(&Vec::from_iter(void.map(|hole| hole.anchor)), true)?;
     let mut last = Hlc::MIN;
     heads::each(None, Visibility::Latest, |_, _, _, head| last = last.max(head.hlc))?;
     let kept = heads::clock(None, Visibility::Latest)?;

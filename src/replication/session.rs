@@ -244,7 +244,7 @@ impl PeerSession {
             run: Some(theirs.run),
             site_name: Some(theirs.name.clone()),
             software: Some(theirs.software.clone()),
-            state: Some("connected"),
+            state: (!gateway::IS_ON_PROBATION.take()).then_some("connected"),
             // A site that has dialled may still refuse the answer.
             is_contact: matches!(kind, PeerKind::Gateway(_)),
             error: is_copy.then(|| "the peer is another copy of this site".to_owned()),
@@ -323,8 +323,13 @@ impl PeerSession {
         {
             self.report_violation(&format!("refused an event: {}", refusal.problem))?;
         }
-        if let Err(SessionError::Malformed(why)) = &pushed {
-            self.report_violation(&format!("invalid bundle: {why}"))?;
+        match (&pushed, &self.kind) {
+            (Err(SessionError::Malformed(why)), _) => self.report_violation(&format!("invalid bundle: {why}"))?,
+            // Errors of PostgreSQL may quote data.
+            (Err(SessionError::Store(Failure::Own(error))), PeerKind::Inbound(..)) => {
+                shared::database()?.report_failure(self.role, self.theirs, &error.message);
+            }
+            _ => {}
         }
         pushed.map_err(|why| failure("bundle", why))
     }
@@ -420,7 +425,8 @@ pub fn update_served_peer(peer: &str, status: &ReportedStatus) -> Result<bool> {
     }
     with_session(|session| {
         (session.note.is_synced, session.note.synced_at) = (status.is_synced, Some(session.emptied_at));
-        session.note.is_contact |= status.is_synced;
+        (session.note.state, session.note.error) = (status.state, status.error.clone());
+        session.note.is_contact |= status.is_synced || status.error.is_some();
         session.note.round_trip_ms = status.round_trip_ms;
         session.note(true)
     })?;

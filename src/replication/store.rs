@@ -6,9 +6,9 @@
 use crate::catalog::{self, CurrentStreams};
 use crate::error::{Error, Failure, Result, internal};
 use crate::log::{heads, run};
+use crate::pg::attempt;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
-use crate::pg::{attempt, boundary};
 use crate::replication::keyring;
 use crate::replication::{durability, incoming, lanes};
 use crate::state::shared;
@@ -264,17 +264,14 @@ impl Snapshot for ReadSnapshot {
     }
 }
 
-/// Logs the text of an error that a trigger has raised, and fails without it: monitors at both ends see why a session
-/// has ended.
+/// Replaces the text of an error that a trigger has raised by its place: logs and monitors at both ends show why a
+/// session has ended.
 fn without_quoted_data<T>(failure: Failure) -> Result<T> {
     let Failure::Postgres(error) = &failure else { return Err(failure) };
     let Some(sqlstate) = error.sqlstate().into_bytes().first_chunk().copied().filter(|_| error.is_of_language()) else {
         return Err(failure);
     };
-    boundary::report(
-        pgrx::PgLogLevel::LOG,
-        Error::new(&sqlstate, format!("cannot apply events: {}", error.message())),
-    )?;
-    let message = format!("a trigger has raised error {}; the log of its server has the text", error.sqlstate());
+    let place = error.place().map(|place| format!(" in {place}")).unwrap_or_default();
+    let message = format!("a trigger has raised error {}{place}", error.sqlstate());
     Err(Error::new(&sqlstate, message).into())
 }

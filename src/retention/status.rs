@@ -1,4 +1,4 @@
-//! `gundb.retention`, and the health check of that name.
+//! `gundb.retention`, the health check of that name, and the gaps that keep a sync from being complete.
 
 use crate::catalog::CutFor;
 use crate::error::Result;
@@ -9,12 +9,13 @@ use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::boundary;
 use crate::pg::call::ret;
+use crate::replication::{flush, gateway, peer};
 use crate::site::{Site, tables};
 use crate::{catalog, sql_function};
 use gundb_core::health::{Finding, Tool};
 use gundb_core::report::Intervals;
 use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
-use gundb_core::{SiteId, StreamId};
+use gundb_core::{Hlc, SiteId, StreamId};
 use gundb_site::{Backend, cutting};
 use std::collections::BTreeMap;
 
@@ -83,14 +84,41 @@ sql_function! {
 /// Runs the health check `retention`.
 pub fn check() -> Result<Finding> {
     let (log, settings) = open()?;
-    let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
-    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
+    let gaps = gaps(&log, &settings)?;
     let blockers = blockers(&log, &settings)?;
     let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
     let names = names.collect::<Result<BTreeMap<_, _>>>()?;
     let name_of = |site| names.get(&site).cloned().unwrap_or_default();
     let of_views = retention::unagreed_views(&log, &settings, |stream| Site.view_names(stream), Tool::Sql)?;
     Ok(retention::finding(&gaps, &settings, &blockers, of_views, name_of, Tool::Sql))
+}
+
+sql_function! {
+    /// `sync_obstacle(peer)`
+    fn gundb_sync_obstacle(call) {
+        /// Time for which events may wait, as for a lock.
+        const PATIENCE_MS: i64 = 2_000;
+        gateway::refuse_others()?;
+        let peer = peer::named(call.required(call.text(0), "peer")?)?;
+        let log = Database::for_reading()?;
+        let settings = Settings::read(&log)?;
+        let gaps = gaps(&log, &settings)?;
+        let found = retention::finding(&gaps, &settings, &BTreeMap::new(), Vec::new(), |_| String::new(), Tool::Sql);
+        let reason = match retention::gap_text(&found) {
+            // The hello of a courier shows events that are still on their way.
+            None if peer.url.starts_with("grpc") => {
+                flush::wait_until_applied(&peer, PATIENCE_MS)?.map(|why| format!("Not in sync with the peer: {why}"))
+            }
+            gap => gap,
+        };
+        Ok(reason.map_or_else(|| call.null(), |reason| ret::text(&reason)))
+    }
+}
+
+/// Returns [`retention::gaps`] by the names of their streams.
+fn gaps(log: &Database, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
+    let named = |(id, before)| (log.table(id).map_or_else(|| id.0.to_string(), |table| table.name.clone()), before);
+    Ok(retention::gaps(log, settings, run::now_ms())?.into_iter().map(named).collect())
 }
 
 fn open() -> Result<(Database, Settings)> {

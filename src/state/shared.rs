@@ -71,6 +71,7 @@ pub struct Database {
     comparisons: SpinLock<Mailbox<ComparisonAsked, COMPARISONS_MAX>>,
     flushes: SpinLock<Mailbox<ShortText<63>, COMPARISONS_MAX>>,
     offences: SpinLock<Mailbox<ReportedViolation, VIOLATIONS_MAX>>,
+    failures: SpinLock<Mailbox<(ReportedViolation, i32), VIOLATIONS_MAX>>,
     refused_keys: SpinLock<Mailbox<(SiteId, Key), VIOLATIONS_MAX>>,
     refusals: SpinLock<Mailbox<Refusal, REFUSALS_MAX>>,
     pub callers: SpinLock<Callers>,
@@ -302,6 +303,7 @@ unsafe extern "C-unwind" fn startup() {
                     comparisons: SpinLock::new(Mailbox::EMPTY),
                     flushes: SpinLock::new(Mailbox::EMPTY),
                     offences: SpinLock::new(Mailbox::EMPTY),
+                    failures: SpinLock::new(Mailbox::EMPTY),
                     refused_keys: SpinLock::new(Mailbox::EMPTY),
                     refusals: SpinLock::new(Mailbox::EMPTY),
                     callers: SpinLock::new(Callers::default()),
@@ -467,6 +469,7 @@ pub fn release_database(oid: pg_sys::Oid) {
         slot.comparisons.lock().take();
         slot.flushes.lock().take();
         slot.offences.lock().take();
+        slot.failures.lock().take();
         slot.refused_keys.lock().take();
         slot.refusals.lock().take();
         slot.restoring.store(false, Ordering::Relaxed);
@@ -794,6 +797,18 @@ impl Database {
     pub fn report_violation(&self, role: pg_sys::Oid, site: SiteId, why: &str) {
         self.offences.lock().put((role.to_u32(), *site.0.as_bytes(), ShortText::of(why)));
         self.call_worker();
+    }
+
+    /// Like [`Database::report_violation`], for an error of this site.
+    pub fn report_failure(&self, role: pg_sys::Oid, site: SiteId, why: &str) {
+        let failure = (role.to_u32(), *site.0.as_bytes(), ShortText::of(why));
+        self.failures.lock().put((failure, std::process::id().cast_signed()));
+        self.call_worker();
+    }
+
+    /// Takes the errors reported since the last call, each with its process.
+    pub fn take_failures(&self) -> Mailbox<(ReportedViolation, i32), VIOLATIONS_MAX> {
+        self.failures.lock().take()
     }
 
     /// Takes the protocol violations reported since the last call.

@@ -14,9 +14,13 @@ use gundb_transport::supervisor::VIOLATIONS_MAX;
 use pgrx::pg_sys::Oid;
 use uuid::Uuid;
 
-/// Records violations of peers that connect to this site. Their own transactions cannot, because a violation rolls them
-/// back.
+/// Records violations of peers that connect to this site, and the errors that have ended their sessions. Their own
+/// transactions cannot, because they are rolled back.
 pub fn note(mine: &Database) -> Result<()> {
+    for ((role, site, why), pid) in mine.take_failures().into_iter() {
+        let site = Uuid::from_bytes(site).to_string();
+        transaction(|| catalog::record_failure(&site, &catalog::role_name(role.into())?, pid, &why.text()))?;
+    }
     for (role, site, why) in mine.take_violations().into_iter() {
         let (site, why) = (Uuid::from_bytes(site).to_string(), why.text());
         transaction(|| match Oid::from(role) {

@@ -126,6 +126,7 @@ INSERT INTO statements (statement) VALUES
     ('SELECT gundb.export_sealed_bundle(''d'')'), ('SELECT gundb.import_sealed_bundle(''d'', '''')'),
     ('SELECT gundb.session_offer(''p'')'), ('SELECT gundb.session_accept('''')'), ('SELECT gundb.session_admit('''')'),
     ('SELECT gundb.session_handshake(''p'', '''')'), ('SELECT gundb.session_sign('''')'),
+    ('SELECT gundb.sync_obstacle(''p'')'),
     ('SELECT gundb.courier_addressing(''p'')'), ('SELECT gundb.courier_seal(''p'', '''')'), ('SELECT gundb.courier_open(''p'', '''')'),
     ('SELECT gundb.courier_reopen(''p'', '''')'),
     ('SELECT gundb.accept_pending()'), ('SELECT * FROM gundb.staged'), ('SELECT * FROM gundb.refused'), ('SELECT * FROM gundb.view_late'),

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use gundb_core::apply::{Verdict, firsts};
 use gundb_core::bundle::SignedBundle;
 use gundb_core::forget::{is_blank, is_shortened};
+use gundb_core::retention::chain_before;
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Abridgement, Accept, Hello};
 use gundb_core::{Clock, Dot, Event, SiteId};
@@ -140,7 +141,10 @@ impl Wanted<'_> {
         let mut held = if self.collected.is_empty() { Clock::new() } else { store.clock()? };
         let mut all = Vec::new();
         delivery.transactions.retain(|one| {
-            let follows = |dot: &Dot| dot.seq <= held.get(dot.site, dot.stream, dot.lane) + 1;
+            let follows = |dot: &Dot| {
+                let last = held.get(dot.site, dot.stream, dot.lane);
+                dot.seq <= last + 1 || chain_before(&delivery.signatures.holes, last, dot).is_some()
+            };
             let is_wanted = self.has_all(one.id.site, &one.events)
                 && (one.id.site == self.site
                     || delivery.completes.is_some()

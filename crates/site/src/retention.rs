@@ -114,7 +114,7 @@ fn give_up_gap<B: Backend>(site: &mut B, stream: &str, has_joined: bool) -> Resu
     let (old, gap) = site.in_snapshot(|| {
         let log = &*site.log()?;
         let settings = Settings::read(log)?;
-        Ok((settings.of(stream), retention::gaps(log, &settings)?.remove(&StreamId::of_name(stream))))
+        Ok((settings.of(stream), retention::gaps(log, &settings, site.now_ms())?.remove(&StreamId::of_name(stream))))
     })?;
     let Some(before) = gap else { return Ok(None) };
     let gaps_before = Some(before.min(Hlc::new(site.now_ms(), 0).unwrap_or(before)));

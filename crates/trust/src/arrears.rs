@@ -227,7 +227,7 @@ pub fn revocation_warning<K: Keyring>(keyring: &K, name: &str) -> Result<Option<
 }
 
 /// Adds their arrears to this site's links.
-pub fn add_to<K: Keyring>(keyring: &K, links: &mut [Link]) -> Result<(), K::Error> {
+pub(crate) fn add_to<K: Keyring>(keyring: &K, links: &mut [Link]) -> Result<(), K::Error> {
     let intervals =
         BTreeMap::from_iter(links.iter().filter_map(|link| Some((SiteId(link.site?), link.round_trip_ms()))));
     for (_, Arrears { site, shown, count, since_ms, .. }) in if links.is_empty() { Vec::new() } else { all(keyring)? } {

@@ -1,15 +1,16 @@
-//! The health check `keys`.
+//! The health check `keys`, and the facts that the keyring adds to the check `peers`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use gundb_core::health::{Check, Code, Finding, Problem, Tool};
+use gundb_core::report::Link;
 use gundb_core::{SiteId, quantity};
 
 use crate::lost::Lost;
 use crate::own::Secrets;
-use crate::register::Register;
-use crate::{Expected, Keyring, Recipient, recipient, revocation, signatures};
+use crate::register::{Known, Register};
+use crate::{Expected, Keyring, Recipient, arrears, recipient, revocation, signatures};
 
 /// Maximum names in a sentence.
 const NAMES_MAX: usize = 10;
@@ -145,6 +146,21 @@ pub fn finding<K: Keyring>(
     found.extend(note("Admissions by these sites do not count here", &authors));
     found.extend(signatures::health::problems(keyring, &register, is_present, tool)?);
     Ok(Finding::abridged(Check::Keys, found, "No key has a problem.", "finding"))
+}
+
+/// Adds to this site's links the events that do not arrive, and the peers that have lost their keys.
+pub fn complete_links<K: Keyring>(keyring: &K, links: &mut [Link]) -> Result<(), K::Error> {
+    arrears::add_to(keyring, links)?;
+    // A session says so itself.
+    for link in links.iter_mut().filter(|link| !link.is_dialled && link.state != "connected") {
+        let Some(site) = link.site.map(SiteId) else { continue };
+        let known = Known::read(keyring, site)?;
+        if known.lacks_key && Register::read(keyring)?.key_of(site) == known.key {
+            link.refusal = Some("it has lost its key, so nothing is taken from it".to_owned());
+            link.needs_operator = true;
+        }
+    }
+    Ok(())
 }
 
 /// Returns a note that lists sites, unless there are none.

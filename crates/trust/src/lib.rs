@@ -63,7 +63,7 @@ pub use code::{Code, Invite};
 pub use credentials::{Lineage, Proof, Signer};
 pub use denial::{Denial, DenialKind};
 pub use gundb_core::health::Tool;
-pub use health::finding;
+pub use health::{complete_links, finding};
 pub use invitation::{
     Invitation, Joining, Namesake, Terms, invite, invited_password, join, namesakes, password_verifier,
     recovery_warning, usual_terms,

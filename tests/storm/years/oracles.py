@@ -43,9 +43,6 @@ class Oracles:
             return is_recent and bool(account.old(account.held, account.ahead))
         if problem.code == "deletion_unapproved":
             return bool(account.disturbed and account.old(account.held, account.ahead))
-        # Sales of 1970 are overdue as they arrive, however punctual the other sites are. The last one always stays.
-        if problem.code == "dropping_held_up" and len(account.old(account.held, self.ledger.now - 365 * DAY)) > 1:
-            return True
         return any(problem.code in EFFECTS[trouble] for trouble in self.troubles)
 
     def judge_health(self, site: Member, problems: list[Problem]) -> None:

@@ -160,15 +160,24 @@ impl Acknowledgement {
             events.retain(is_own);
         }
         events.sort_by(|a, b| Event::cmp_total(b, a));
-        let read = |event: Event| {
-            let context = log.epoch_clock(&event.epoch_id())?.unwrap_or_default();
-            Ok(Acknowledgement { statement: serde_json::from_str(&event.data).unwrap_or_default(), event, context })
-        };
+        let read = |event| Acknowledgement::read(log, event);
         let mut found: Vec<Acknowledgement> = events.into_iter().take(2).map(read).collect::<Result<_, L::Error>>()?;
         if matches!(found.as_slice(), [last, before] if !last.confirms(before)) {
             found.pop();
         }
         Ok(found)
+    }
+
+    /// Returns this site's last acknowledgement up to a time. Reads all of them.
+    pub(crate) fn own_at<L: Log>(log: &L, at_ms: u64) -> Result<Option<Acknowledgement>, L::Error> {
+        let mut events = log.events_of_key(system_stream(), &key_of(log.site()), usize::MAX)?;
+        events.retain(|event| event.dot.site == log.site() && event.hlc.millis() <= at_ms);
+        events.into_iter().max_by(Event::cmp_total).map(|event| Acknowledgement::read(log, event)).transpose()
+    }
+
+    fn read<L: Log>(log: &L, event: Event) -> Result<Acknowledgement, L::Error> {
+        let context = log.epoch_clock(&event.epoch_id())?.unwrap_or_default();
+        Ok(Acknowledgement { statement: serde_json::from_str(&event.data).unwrap_or_default(), event, context })
     }
 
     /// Returns true if the site still held an earlier acknowledgement, and all that this vouches for.

@@ -107,6 +107,9 @@ pub struct Link {
     pub error: Option<String>,
     /// A refusal in this session that holds up later events.
     pub refusal: Option<String>,
+    /// True if the error or the refusal lasts until somebody acts. It counts at once, and outlasts the session.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_operator: bool,
     /// Number of events that the peer lacks.
     pub to_send: Option<u64>,
     /// Age of the oldest of those.

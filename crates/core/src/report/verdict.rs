@@ -63,7 +63,7 @@ impl State {
 pub enum Cause {
     /// The exchange is paused.
     Paused,
-    /// This site has tried for a minute to reach the peer.
+    /// This site has tried for a minute to reach the peer, or is turned away.
     Unreachable,
     /// The peer's last sign of life is older than its expected interval.
     Silent,
@@ -129,15 +129,17 @@ fn cause_of(link: &Link) -> Option<Cause> {
     };
     // An idle session is silent until its peer is asked for a sign of life.
     let allowed_ms = link.interval_ms().max(if has_session { 3 * PROBE_EVERY_MS } else { 0 });
+    // A courier's refusal outlasts the program that has found it.
+    let is_refused = link.refusal.is_some()
+        && (link.state == "connected" || link.needs_operator || link.state == "gone" && link.is_courier);
     let causes = [
         (link.state == "paused", Cause::Paused),
+        (link.state == "unknown" && is_refused, Cause::Refused),
         (link.state == "unknown" && link.unreceived.is_some(), Cause::Unreceived),
         (link.state == "unknown", Cause::Unreadable),
-        (is_failing && has_lasted && is_default, Cause::Unreachable),
+        (is_failing && (has_lasted && is_default || link.needs_operator), Cause::Unreachable),
         (link.silence_ms() > Some(allowed_ms), Cause::Silent),
-        (link.state == "connected" && link.refusal.is_some(), Cause::Refused),
-        // A courier's refusal outlasts the program that has found it.
-        (link.state == "gone" && link.is_courier && link.refusal.is_some(), Cause::Refused),
+        (is_refused, Cause::Refused),
         (is_behind, Cause::Behind),
         (link.unreceived.is_some(), Cause::Unreceived),
         (link.problem.is_some(), Cause::Unreadable),
@@ -262,7 +264,13 @@ mod tests {
         use Cause::{Behind, Mute, NeverHeard, Paused, Refused, Silent, Unreachable, Unreadable};
         let within = |ms, link| Link { expected_ms: Some(ms), ..link };
         let lacking = |ms, link| Link { oldest_to_send_ms: Some(ms), ..link };
+        let lasting = |link| Link { needs_operator: true, ..link };
+        let refused = |link| Link { refusal: Some("no key".to_owned()), ..link };
         let cases = [
+            (lasting(within(DAY_MS, dialled("waiting", 1_000))), State::Away, Some(Unreachable)),
+            (refused(device("gone", 1_000)), State::Away, None),
+            (lasting(refused(device("gone", 1_000))), State::Stuck, Some(Refused)),
+            (lasting(refused(dialled("unknown", 0))), State::Stuck, Some(Refused)),
             (device("gone", DAY_MS), State::Away, None),
             (device("gone", DAY_MS + 1), State::Away, Some(Silent)),
             (lacking(60 * MINUTE, device("gone", 60 * MINUTE)), State::Away, None),

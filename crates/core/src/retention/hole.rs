@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use crate::limits::CLOCK_LEAD_MAX_MS;
 use crate::page::transaction_end;
-use crate::{Chain, Clock, Dot, Event, Hlc, Seq};
+use crate::{Chain, Clock, Dot, Event, Hlc, Seq, SiteId};
 
 /// Consecutive events of a lane that a site does not hold. A store has at most one hole for each anchor.
 ///
@@ -62,6 +63,12 @@ impl Hole {
     /// Returns true if the site does without this event.
     pub fn has(&self, dot: &Dot) -> bool {
         self.is_taken() && (Dot { seq: self.first, ..self.anchor }..self.anchor).contains(dot)
+    }
+
+    /// Returns true for missing events that the site `own` wrote under a clock in the future. They are no gap: it has
+    /// [restamped](crate::restamp) them, and a peer whose clock went wrong again has offered the rest of the old lane.
+    pub fn is_of_own_future(&self, own: SiteId, now_ms: u64) -> bool {
+        !self.is_taken() && self.anchor.site == own && self.hlc.millis() > now_ms + CLOCK_LEAD_MAX_MS
     }
 
     /// Returns the last event in the hole.

@@ -53,7 +53,7 @@ pub use setting::{
     Closing, HISTORY_CLOSED, KEEP_MS, Keeper, RETENTION_SET, RetentionError, Setting, Settings, is_tracked, keep_text,
     short_keep_warning,
 };
-pub use status::{Blocker, blockers, finding, gaps};
+pub use status::{Blocker, blockers, finding, gap_text, gaps};
 pub use window::{HoleLimits, Window};
 pub use witness::{acknowledgement_due, promises};
 

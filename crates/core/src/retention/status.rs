@@ -6,9 +6,9 @@ use super::setting::{overdue_before, stamp};
 use super::{Announcement, ClosedHistory, Gate, Plan, RetainedLog, RetentionError, Settings, Window, next_hole};
 use crate::forget::DAY_MS;
 use crate::health::{Check, Code, Finding, Problem, Tool};
-use crate::members::Members;
+use crate::members::{Acknowledgement, Members};
 use crate::report::Intervals;
-use crate::{Dot, Hlc, SiteId, StreamId, quantity};
+use crate::{Dot, Event, Hlc, SiteId, StreamId, quantity};
 
 /// Number of old events from which on the ends of lanes are worth a warning.
 const LANE_ENDS_MIN: u64 = 16;
@@ -109,7 +109,7 @@ impl Plan {
         if let Some(announcement) = self.announcement(log, now_ms)? {
             return Ok(Some(Blocker::Gate(announcement)));
         }
-        self.overdue_at(log, now_ms)?.map_or_else(|| self.lane_ends(log), |blocker| Ok(Some(blocker)))
+        self.overdue_at(log, now_ms, |_| true)?.map_or_else(|| self.lane_ends(log), |blocker| Ok(Some(blocker)))
     }
 
     /// Returns the ends of lanes that are old, if they outnumber the events that were dropped.
@@ -126,8 +126,23 @@ impl Plan {
         Ok((ends >= least).then_some(Blocker::LaneEnds(ends)))
     }
 
-    /// Returns the reason why old events were not gone by a time.
-    fn overdue_at<L: RetainedLog>(&self, log: &L, at_ms: u64) -> Result<Option<Blocker>, L::Error> {
+    /// Like [`Plan::overdue_at`], for a time that is days ago. Events that have come here since do not count, however
+    /// old their stamps are. A site with members acknowledges its events within a day, which tells when they came.
+    fn overdue_days_ago<L: RetainedLog>(&self, log: &L, at_ms: u64) -> Result<Option<Blocker>, L::Error> {
+        if self.overdue_at(log, at_ms, |_| true)?.is_none() {
+            return Ok(None);
+        }
+        let then = Acknowledgement::own_at(log, at_ms)?;
+        self.overdue_at(log, at_ms, |event| then.as_ref().is_some_and(|then| then.has_seen(event)))
+    }
+
+    /// Returns the reason why old events were not gone by a time, in the lanes whose first old event `counts`.
+    fn overdue_at<L: RetainedLog>(
+        &self,
+        log: &L,
+        at_ms: u64,
+        counts: impl Fn(&Event) -> bool,
+    ) -> Result<Option<Blocker>, L::Error> {
         let Some((keep_ms, pause_ms)) = self.setting.keep_ms.zip(self.setting.pause_ms()) else { return Ok(None) };
         let overdue = overdue_before(self.gate.as_ref().map_or(at_ms, Gate::believed_ms).min(at_ms), keep_ms);
         let passed = self.past_gate();
@@ -139,6 +154,9 @@ impl Plan {
                 continue;
             };
             let Some(anchor) = event_from(seqs.end)? else { continue };
+            if !counts(&anchor) && !event_from(seqs.start + 1)?.as_ref().is_some_and(&counts) {
+                continue;
+            }
             let is_witness = |blocker: &Blocker| !matches!(blocker, Blocker::Consumer(_));
             let waits_for_time = Some(anchor.hlc) >= self.since;
             let behind = self.limits.iter().find(|(_, limit)| !limit.covers(&anchor.dot));
@@ -180,9 +198,10 @@ pub fn blockers<L: RetainedLog>(
         let blocker = match plan.blocker(log, now_ms)? {
             _ if plan.awaits_cut() => Some(Blocker::AwaitedCut),
             _ if setting.keep_ms.is_none() => continue,
-            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_) | Blocker::Peer(_))) => {
-                plan.overdue_at(log, judged_at(&site)?)?
-            }
+            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_) | Blocker::Peer(_))) => match judged_at(&site)? {
+                at_ms if at_ms + DAY_MS < now_ms && members.sites().count() > 1 => plan.overdue_days_ago(log, at_ms)?,
+                at_ms => plan.overdue_at(log, at_ms, |_| true)?,
+            },
             blocker => blocker,
         };
         all.insert(setting.stream.clone(), blocker);
@@ -200,8 +219,9 @@ pub fn blockers<L: RetainedLog>(
 
 /// Returns the streams whose lanes wait for events that a peer has dropped, each with the value for
 /// [`Setting::gaps_before`](super::Setting::gaps_before) that gives them up.
-pub fn gaps<L: RetainedLog>(log: &L, settings: &Settings) -> Result<BTreeMap<StreamId, Hlc>, L::Error> {
+pub fn gaps<L: RetainedLog>(log: &L, settings: &Settings, now_ms: u64) -> Result<BTreeMap<StreamId, Hlc>, L::Error> {
     let mut missing = log.holes(None)?;
+    missing.retain(|hole| !hole.is_of_own_future(settings.own, now_ms));
     let accepted = BTreeMap::from_iter(settings.own().filter_map(|one| Some((one.stream_id(), one.gaps_before?))));
     // A hole may have been noted without its anchor arriving. Peers stop at it once the site takes no holes any more.
     let windows = if missing.is_empty() { Vec::new() } else { Window::all(log)? };
@@ -255,4 +275,10 @@ pub fn finding(
     };
     let problems = gaps.iter().map(gap).chain(retained.iter().filter_map(held_up)).chain(of_views).collect();
     Finding::abridged(Check::Retention, problems, &well, "stream")
+}
+
+/// Returns the message and the advice of that check, if it has found a gap.
+pub fn gap_text(finding: &Finding) -> Option<String> {
+    let has_gap = finding.problems.iter().any(|problem| problem.code == Code::RetentionGap);
+    has_gap.then(|| format!("{} {}", finding.message, finding.what_to_do.as_deref().unwrap_or_default()))
 }

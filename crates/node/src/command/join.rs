@@ -47,7 +47,7 @@ impl Join {
         let outcome = match context.url() {
             Some(url) => with_transfers(
                 context.out.is_json(),
-                || transfers_of_database(url),
+                || request.invite().and_then(|invite| why_waiting(url, invite)).or_else(|| transfers_of_database(url)),
                 || self.at_database(context, url, &request),
             )?,
             None => at_edge(context, &request)?,
@@ -97,6 +97,14 @@ impl Join {
     fn timeout(&self) -> Duration {
         Duration::from_secs(self.timeout)
     }
+}
+
+/// Returns the reason why a database has no session with the inviting site.
+fn why_waiting(url: &str, Invite { inviter_name, .. }: &Invite) -> Option<String> {
+    let statement =
+        "SELECT last_error FROM gundb.peer_status WHERE peer = $1 AND url IS NOT NULL AND state <> 'connected'";
+    let error: String = Connection::dial(url, None).ok()?.value(statement, &[Value::Text(inviter_name)]).ok()?;
+    Some(format!("Still trying to reach {inviter_name}: {error}"))
 }
 
 fn at_edge(context: &Context, request: &Request<'_>) -> Result<Option<Outcome>> {

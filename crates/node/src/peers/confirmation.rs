@@ -28,7 +28,7 @@ const REASONS: [&str; 2] = [
 pub(super) type Doubtful = [Clock; 2];
 
 /// Returns false for an edge node before 0.5.0, the release that brought transfers.
-fn can_answer(peer: &Hello) -> bool {
+pub(super) fn can_answer(peer: &Hello) -> bool {
     peer.software.contains(ON_POSTGRESQL) || peer.transfers.is_some()
 }
 

@@ -1,5 +1,5 @@
 //! The last signs of life of an edge node's peers, in a file beside the store, so that a daemon that starts again still
-//! knows who is silent.
+//! knows who is silent. A single sync leaves a refusal there, for the health check.
 //!
 //! Invariant: the file never has a later contact than there was. It may be ten minutes behind.
 
@@ -7,6 +7,7 @@ use crate::durable::{keep_owner, sync_parent};
 use crate::peers::daemon::Daemon;
 use crate::peers::now_ms;
 use crate::peers::state::{PeerState, Phase};
+use crate::peers::sync::Outcome;
 use gundb_core::report::{PROBE_EVERY_MS, probe_after_ms};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,9 @@ pub struct Contact {
     contact_ms: u64,
     /// Time in the last hello that a courier has brought, by the peer's clock.
     hello_ms: u64,
+    /// Reason why the last single sync was refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<String>,
 }
 
 impl Contact {
@@ -42,6 +46,9 @@ impl Contact {
     fn learn(&mut self, state: &PeerState, now_ms: u64) {
         if let Some((site, ..)) = &state.site {
             (self.site, self.software) = (Some(site.0), state.software.clone());
+        }
+        if state.synced {
+            self.refusal = None;
         }
         if state.contact_ms > 0 {
             self.contact_ms = state.contact_ms;
@@ -60,6 +67,21 @@ impl Contact {
 pub fn read(report: &Path) -> BTreeMap<String, Contact> {
     let bytes = fs::read(report.with_file_name(FILE_NAME)).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()
+}
+
+/// Keeps the refusal of a single sync until one succeeds. A line that is down says nothing either way.
+pub(super) fn note_sync(directory: &Path, outcome: &Outcome) {
+    let mut contacts = Contacts::open(&directory.join(FILE_NAME));
+    if outcome.is_refused() {
+        let new = Contact { known_ms: now_ms(), ..Contact::default() };
+        let refusal = format!("at the last sync: {}", outcome.said);
+        contacts.known.entry(outcome.peer.clone()).or_insert(new).refusal = Some(refusal);
+    } else if let Some(contact) = contacts.known.get_mut(&outcome.peer).filter(|_| outcome.is_done) {
+        contact.refusal = None;
+    }
+    if let Err(error) = contacts.save(true) {
+        eprintln!("gundb: cannot write {}: {error}", contacts.path.display());
+    }
 }
 
 /// The contacts of a running daemon.

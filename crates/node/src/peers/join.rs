@@ -14,6 +14,7 @@ use gundb_trust::{Code, Expected, Invite, Joining};
 use crate::durable::write_private;
 use crate::error::{Error, Kind, Result};
 use crate::peers::config::{self, Config, ConfigError};
+use crate::peers::contacts;
 use crate::peers::error::CommandError;
 use crate::peers::peer::{self, Existing, NewPeer};
 use crate::peers::sync::{self, Outcome};
@@ -164,6 +165,7 @@ impl Request<'_> {
         let mut outcome = None;
         let names = std::slice::from_ref(name);
         let synced = sync::sync_once(store, Edge::limits(), &config, names, self.options.timeout, |one| {
+            contacts::note_sync(directory, one);
             outcome = Some(one.clone());
         });
         let is_done = outcome.as_ref().is_some_and(|outcome| outcome.is_done);

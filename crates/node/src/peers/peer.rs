@@ -156,6 +156,7 @@ pub fn expect(configuration: &Path, name: &str, within: Option<Duration>) -> Res
 pub fn list(configuration: &Path, report: &Path) -> Result<Vec<ListedPeer>, CommandError> {
     let config = Config::read(configuration)?;
     let told = report::read(report);
+    let contacts = contacts::read(report);
     let state_of = |name: &str| told.as_ref()?.get(name).cloned();
     let peers = config.peers.iter().map(|peer| ListedPeer {
         name: Some(peer.name.clone()),
@@ -165,6 +166,7 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<ListedPeer>, Comm
         accept: Some(format!("{:?}", peer.accept).to_lowercase()),
         paused: peer.paused,
         key: peer.key.map(|key| key.to_string()),
+        last_refusal: contacts.get(&peer.name).filter(|_| told.is_none()).and_then(|contact| contact.refusal.clone()),
         now: state_of(&peer.name),
         ..ListedPeer::default()
     });
@@ -184,8 +186,7 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<ListedPeer>, Comm
     });
     // Invited sites need no grant. They are known here once they have connected, or are expected to.
     let met = told.iter().flatten().filter(|(_, now)| now.site.is_some()).map(|(name, _)| name.clone());
-    let earlier =
-        contacts::read(report).into_iter().filter(|(_, contact)| contact.is_invited && contact.site.is_some());
+    let earlier = contacts.clone().into_iter().filter(|(_, contact)| contact.is_invited && contact.site.is_some());
     let mut invited: BTreeSet<String> =
         met.chain(earlier.map(|(name, _)| name)).chain(config.expect.keys().cloned()).collect();
     invited.retain(|name| config.link_configuration_of(name).is_none());

@@ -65,6 +65,16 @@ struct Peer {
     probation: Probation,
 }
 
+/// The kind of error that has ended a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    /// The line has broken in a session.
+    Break,
+    /// One site has turned the other away.
+    Denied,
+    Failed,
+}
+
 impl SessionWorker {
     /// Runs until it is stopped.
     pub(super) fn run(self, configuration: LinkConfiguration) {
@@ -334,7 +344,11 @@ impl Peer {
         }
         let (is_settled, unapplied) = (self.confirmation.is_settled(), self.confirmation.denial());
         self.worker.states.note(&self.worker.name, |state| {
-            (state.synced, state.unapplied) = (is_exchanged && is_settled, unapplied);
+            state.synced = is_exchanged && is_settled;
+            // The verdict of an earlier session stands until the peer has been asked again.
+            if state.synced {
+                state.unapplied = unapplied;
+            }
             (state.waits, state.is_gap) = (waits, is_gap == Some(true));
             state.unsent_streams = unsent_streams;
             if let Some(holds) = holds {
@@ -357,6 +371,9 @@ impl Peer {
             self.probation.failed(self.age());
         }
         let is_violation = matches!(error, SessionError::Malformed(_));
+        if matches!(error, SessionError::Denied(_)) {
+            return self.end(&error.to_string(), Ending::Denied);
+        }
         let error = error.to_string();
         let pause = if is_violation { self.violations.add(&error) } else { None };
         let Some(reason) = pause else { return self.failed(&error) };
@@ -373,15 +390,19 @@ impl Peer {
             if matches!(fault, Fault::Peer { .. }) && self.session.peer().is_some() {
                 self.probation.failed(self.age());
             }
-            let is_break = matches!(fault, Fault::Lost { .. }) && self.session.peer().is_some();
-            self.end(&sentence(fault), is_break.then(|| self.session.has_progressed()));
+            let ending = match fault {
+                Fault::Lost { .. } if self.session.peer().is_some() => Ending::Break,
+                _ if fault.needs_change() => Ending::Denied,
+                _ => Ending::Failed,
+            };
+            self.end(&sentence(fault), ending);
             self.redial = transferring.and_then(|since| Redial::resuming(fault, since)).unwrap_or(self.redial);
             return;
         }
         self.away();
         self.worker.states.note(&self.worker.name, |state| {
             state.phase = Phase::Waiting;
-            (state.synced, state.waits, state.unapplied) = (false, None, None);
+            (state.synced, state.waits) = (false, None);
         });
     }
 
@@ -398,11 +419,11 @@ impl Peer {
 
     /// Ends the session and records the reason.
     fn failed(&mut self, why: &str) {
-        self.end(why, None);
+        self.end(why, Ending::Failed);
     }
 
-    /// Like [`Peer::failed`]. `has_progressed` is set if the line has broken.
-    fn end(&mut self, why: &str, has_progressed: Option<bool>) {
+    fn end(&mut self, why: &str, ending: Ending) {
+        let has_progressed = (ending == Ending::Break).then(|| self.session.has_progressed());
         self.away();
         let name = self.worker.name.clone();
         let mut is_new = false;
@@ -410,8 +431,9 @@ impl Peer {
             state.count_break(has_progressed);
             is_new = state.error.as_deref() != Some(why);
             state.phase = Phase::Waiting;
-            (state.synced, state.waits, state.unapplied) = (false, None, None);
+            (state.synced, state.waits) = (false, None);
             state.error = Some(why.to_owned());
+            state.is_denied = ending == Ending::Denied;
         });
         if is_new {
             self.worker.states.log(&name, why);

@@ -49,6 +49,8 @@ pub struct PeerState {
     pub since_ms: u64,
     /// Last error, until an exchange succeeds again.
     pub error: Option<String>,
+    /// True if that error lasts until somebody changes a key, a password or a grant.
+    pub is_denied: bool,
     /// Number of connections since the last progress, if the line has broken the last one in the middle of a transfer.
     pub breaks: Option<u32>,
     /// Reason if this session cannot exchange everything.

@@ -8,13 +8,13 @@ use crate::peers::courier_sync::{CourierSync, CourierSyncError, Round};
 use crate::peers::courier_worker::sentence;
 use crate::peers::daemon::{Daemon, courier};
 use crate::peers::error::CommandError;
-use crate::peers::now_ms;
 use crate::peers::state::PeerState;
+use crate::peers::{contacts, now_ms};
 use crate::site::retention;
 use crate::store::Edge;
 use gundb_core::bundle::WireLimits;
-use gundb_core::health::{Finding, Status};
 use gundb_core::quantity;
+use gundb_core::retention::gap_text;
 use gundb_core::sync::transfer;
 use gundb_replication::{SharedStore, left_streams};
 use serde_json::{Value, json};
@@ -50,6 +50,20 @@ impl Outcome {
         let mut outcome = Outcome { is_done: false, ..self.clone() };
         (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
         outcome
+    }
+
+    /// Returns the outcome of an exchange that had no more to bring, and is not complete for this reason.
+    fn held_up(&self, reason: &str) -> Outcome {
+        let mut outcome = self.undone();
+        let begun = if self.details["safe_to_remove"] == true { &self.said } else { "not everything was exchanged" };
+        outcome.said = format!("{begun}. {reason}");
+        outcome.details["waits"] = reason.into();
+        outcome
+    }
+
+    /// Returns true if the same will happen again until somebody acts.
+    pub(super) fn is_refused(&self) -> bool {
+        self.details["needs_operator"] == true
     }
 
     /// Returns true if it is done, no stream was left out, and no event that has come waits for earlier ones.
@@ -112,24 +126,25 @@ pub fn sync_edge(
     let store: SharedStore = edge.clone();
     let mut waiting = Vec::new();
     sync_once(&store, Edge::limits(), config, names, timeout, |outcome| {
-        let gap = || retention::finding(edge).ok();
-        let corrected =
-            at_gap(outcome, gap).or_else(|| outcome.details["unapplied"].is_string().then(|| outcome.undone()));
+        edge.directory().into_iter().for_each(|directory| contacts::note_sync(directory, outcome));
+        let corrected = corrected(outcome, || retention::finding(edge).map(|found| gap_text(&found)));
         tell(corrected.as_ref().unwrap_or(outcome));
         waiting.extend(corrected.map(|outcome| outcome.peer));
     })?;
     if waiting.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: waiting }) }
 }
 
-/// Returns the outcome of an exchange that had no more to bring, if lanes wait for events that a peer has dropped.
-/// `retention` runs the health check of that name.
-pub(super) fn at_gap(outcome: &Outcome, retention: impl FnOnce() -> Option<Finding>) -> Option<Outcome> {
-    let gap = outcome.is_done.then(retention)?.filter(|gap| gap.status == Status::Critical)?;
-    let mut outcome = outcome.undone();
-    let begun = if outcome.details["safe_to_remove"] == true { &outcome.said } else { "not everything was exchanged" };
-    outcome.said = format!("{begun}. {} {}", gap.message, gap.what_to_do.unwrap_or_default());
-    outcome.details["waits"] = gap.message.into();
-    Some(outcome)
+/// Returns another outcome if an exchange had no more to bring, but the streams at one end still lack events.
+/// `obstacle` returns the reason why this site does.
+pub(super) fn corrected<E: std::fmt::Display>(
+    outcome: &Outcome,
+    obstacle: impl FnOnce() -> Result<Option<String>, E>,
+) -> Option<Outcome> {
+    match outcome.is_done.then(obstacle)? {
+        Ok(Some(reason)) => Some(outcome.held_up(&reason)),
+        Ok(None) => outcome.details["unapplied"].is_string().then(|| outcome.undone()),
+        Err(error) => Some(outcome.held_up(&format!("It is unknown whether this site lacks events: {error}"))),
+    }
 }
 
 fn chosen<'a>(config: &'a Config, names: &[String]) -> Result<Vec<&'a Peer>, ConfigError> {
@@ -243,6 +258,7 @@ pub(super) fn carried(
         "synced": all.synced,
         "unreadable": all.useless,
         "waits": waits,
+        "needs_operator": all.is_hello_refused,
         "unsent_streams": all.unsent_streams,
         "error": all.stopped.as_ref().map(ToString::to_string),
         "safe_to_remove": is_medium && all.stopped.is_none(),
@@ -305,6 +321,11 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
             }
         },
     };
+    // The checks pending and retention tell of events that wait here.
+    let needs_operator = match state.synced {
+        true => state.unapplied.is_some_and(|reason| reason != WAITS_HERE),
+        false => state.is_denied || state.waits.is_some() && !state.is_gap,
+    };
     let details = json!({
         "peer": peer,
         "done": state.synced,
@@ -313,6 +334,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "bytes_received": state.bytes_received,
         "error": state.error,
         "waits": state.waits,
+        "needs_operator": needs_operator,
         "unsent_streams": state.unsent_streams,
         "unapplied": state.unapplied.filter(|_| state.synced),
         "clock_ahead_ms": state.ahead_ms,

@@ -11,7 +11,7 @@ use gundb_core::report::{
 use gundb_core::self_check::in_rotation;
 use gundb_replication::StoreError;
 use gundb_replication::reports::Reporter;
-use gundb_trust::{Key, arrears, revocation};
+use gundb_trust::{Key, revocation};
 
 use crate::peers::config::{Config, FILE_NAME, Peer};
 use crate::site::PeerStatus;
@@ -107,7 +107,7 @@ impl Edge {
 
     /// Returns this site's report without alerts and checks.
     fn report(&self, mut peers: Vec<Link>) -> Report {
-        if let Err(error) = self.read_keys(|keys| arrears::add_to(keys, &mut peers)) {
+        if let Err(error) = self.read_keys(|keys| gundb_trust::complete_links(keys, &mut peers)) {
             peers.iter_mut().for_each(|link| link.problem = Some(error.message.clone()));
         }
         let (shown, software) = (self.shown(), format!("gundb {}", env!("CARGO_PKG_VERSION")));

@@ -31,6 +31,8 @@ pub struct PeerStatus {
     pub error: Option<String>,
     /// Reason why the session cannot exchange everything.
     pub obstacle: Option<String>,
+    /// True if the error or the obstacle lasts until somebody acts.
+    pub needs_operator: bool,
     /// Reason why figures are missing.
     pub problem: Option<String>,
     pub since_ms: Option<u64>,
@@ -78,6 +80,7 @@ impl PeerStatus {
             },
             // The error of a round that worked concerns the parcels.
             refusal: peer.obstacle.clone().or_else(|| peer.error.clone().filter(|_| peer.is_courier)),
+            needs_operator: peer.needs_operator,
             to_send: peer.to_send.or((peer.is_synced == Some(true)).then_some(0)),
             oldest_to_send_ms: peer.oldest_to_send_ms,
             skew_ms: peer
@@ -111,7 +114,8 @@ impl PeerStatus {
             state: now.state,
             is_synced: now.synced,
             error: now.error,
-            obstacle: now.waits.filter(|_| !now.is_gap),
+            obstacle: now.waits.filter(|_| !now.is_gap).or(listed.last_refusal.clone()),
+            needs_operator: now.is_denied || listed.last_refusal.is_some(),
             problem: now.problem,
             since_ms: now.since_ms,
             contact_ms: now.contact_ms,

@@ -71,7 +71,7 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
     let (log, definitions) = (edge.log()?, edge.shown().definitions);
     let settings = Settings::read(&log)?;
     let named = |(id, before)| (definitions.name(id).map_or_else(|| id.0.to_string(), str::to_owned), before);
-    let gaps = Vec::from_iter(retention::gaps(&log, &settings)?.into_iter().map(named));
+    let gaps = Vec::from_iter(retention::gaps(&log, &settings, now_ms())?.into_iter().map(named));
     let views = Site::views(edge)?;
     let views_of = |stream: &str| {
         Ok(views.iter().filter(|(_, view)| view.stream == stream).map(|(name, _)| name.clone()).collect())

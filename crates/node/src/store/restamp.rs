@@ -201,6 +201,11 @@ fn restamp_all(writing: &mut StoreTransaction<'_, '_>) -> Result<Restamped> {
     for ahead in lanes {
         events.extend(take_out(writing, ahead)?);
     }
+    for hole in writing.tables.stream_holes(None)? {
+        if hole.is_of_own_future(writing.state.site, now_ms()) {
+            writing.remove_meta(&meta_keys::hole(&hole.anchor))?;
+        }
+    }
     begin_anew(writing, bound)?;
     for stream in streams {
         let views: Vec<_> = writing.state.views.of_stream(stream).cloned().collect();

@@ -17,6 +17,7 @@ use crate::session::gathering::Gathering;
 use crate::session::has_come;
 use crate::session::progress::Progress;
 use crate::session::sender::HOLD_MS;
+use gundb_core::Clock;
 use gundb_core::bundle::{
     Frame, Kind, WireError, WireLimits, decode_receipt, decode_signed_bundle, encode_receipt, encode_reports,
 };
@@ -98,6 +99,8 @@ struct Direction {
     pulled_ms: u64,
     gathering: Gathering,
     progress: Progress,
+    /// The events of this session's bundles.
+    carried: Clock,
 }
 
 impl Bridge {
@@ -137,6 +140,11 @@ impl Bridge {
     /// Returns whether this session has brought events that no earlier one has.
     pub fn has_progressed(&self) -> bool {
         self.from_here.progress.is_made() || self.from_there.progress.is_made()
+    }
+
+    /// Returns the events that this session has brought to the peer. Those that wait there are brought by each session.
+    pub fn delivered(&self) -> &Clock {
+        &self.from_here.carried
     }
 
     /// Carries reports at once.
@@ -257,6 +265,7 @@ impl Direction {
             pulled_ms: 0,
             gathering: Gathering::default(),
             progress: Progress::default(),
+            carried: Clock::new(),
         }
     }
 
@@ -308,6 +317,7 @@ impl Direction {
                 return;
             }
             self.progress.pushed(bundle);
+            self.carried.extend(bundle.transactions.iter().flat_map(|one| &one.events).map(|event| event.dot));
             self.gathering.passed(bundle, bundle.backlog, now_ms);
         }
         let asks = decoded.filter(|bundle| bundle.transactions.is_empty());

@@ -236,7 +236,8 @@ impl Verifier {
             Some(Hole { hlc, cause, ..hole })
         };
         let is_lacking = |hole: &&Hole| hole.anchor.stream != system_stream() && !self.held.covers(&hole.last());
-        Ok(told.iter().filter(is_lacking).filter_map(note).collect())
+        let notes = told.iter().filter(is_lacking).filter_map(note);
+        Ok(notes.filter(|hole| !hole.is_of_own_future(log.site(), log.now_ms())).collect())
     }
 
     fn is_known(&self, record: &EpochRecord) -> bool {

@@ -62,7 +62,7 @@ impl Site {
 
     /// Returns the stamp before which the site reports missing events.
     pub fn gap(&self) -> Option<Hlc> {
-        gaps(self, &self.settings()).expect("memory").into_values().next()
+        gaps(self, &self.settings(), self.now_ms + self.ahead_ms).expect("memory").into_values().next()
     }
 
     /// Returns false if no gap is reported.

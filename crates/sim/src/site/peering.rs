@@ -50,7 +50,8 @@ impl Site {
         let members = <Site as Backend>::members(self)?;
         let settings = Settings::read(self)?;
         let named = |(stream, before)| Ok((self.stored_stream(stream)?.unwrap_or_default(), before));
-        let gaps = retention::gaps(self, &settings)?.into_iter().map(named).collect::<Result<Vec<_>, Failure>>()?;
+        let gaps =
+            retention::gaps(self, &settings, now_ms)?.into_iter().map(named).collect::<Result<Vec<_>, Failure>>()?;
         let blockers = retention::blockers(self, &members, &settings, now_ms, || Ok(Default::default()))?;
         Ok(vec![
             members.finding(&members.requests(self, &Readers::default())?, now_ms, tool, name_of),

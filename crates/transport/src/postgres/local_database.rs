@@ -8,7 +8,6 @@ use crate::postgres::fault::SERVER;
 use crate::postgres::link::Caller;
 use crate::postgres::url::Target;
 use futures_util::TryStreamExt;
-use gundb_core::health::{Check, Finding, Status};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio_postgres::error::SqlState;
@@ -38,7 +37,7 @@ pub struct ServedPeer {
 pub struct PeerStatusUpdate {
     /// `connecting`, `connected` or `waiting`.
     pub state: Option<&'static str>,
-    /// Message of the last error.
+    /// Message of the last error. With `connecting`, the next session counts as connected only once a note says so.
     pub error: Option<String>,
     /// True if everything was sent and received.
     pub is_synced: bool,
@@ -217,11 +216,11 @@ impl Caller {
         self.ask("SELECT gundb.note_peer($1, $2, $3, $4, $5, $6, $7, $8)", &parameters).await.map(drop)
     }
 
-    /// Runs a health check, which needs the rights of `pg_monitor`.
-    pub async fn check_health(&self, check: Check) -> Result<Finding, Fault> {
-        let statement = "SELECT status, message, what_to_do FROM gundb.check_health($1)";
-        let row = self.ask_one(statement, &[(&check.name(), Type::TEXT)]).await?;
-        Ok(Finding::unclassified(check.name(), Status::named(value(&row, 0)?), value(&row, 1)?, value(&row, 2)?))
+    /// Returns the reason why this site lacks events of a peer that has no more to send. An extension before 0.5.0
+    /// gives none.
+    pub async fn obstacle(&self, peer: &str) -> Result<Option<String>, Fault> {
+        let row = if_defined(self.ask_one("SELECT gundb.sync_obstacle($1)", &[(&peer, Type::TEXT)]).await)?;
+        row.map_or(Ok(None), |row| value(&row, 0))
     }
 
     /// Returns the names of all known streams.

@@ -10,6 +10,8 @@ mod retention;
 mod script;
 mod silence;
 mod sites;
+mod syncs;
+mod world;
 mod years;
 
 use std::io::Write;

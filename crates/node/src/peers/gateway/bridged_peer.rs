@@ -12,7 +12,7 @@ use gundb_transport::fault::Fault;
 use gundb_transport::grpc;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::PeerStatusUpdate;
-use gundb_transport::supervisor::Redial;
+use gundb_transport::supervisor::{Probation, Redial};
 use gundb_transport::url::GrpcTarget;
 use std::time::{Duration, Instant};
 
@@ -26,6 +26,7 @@ pub(super) struct BridgedPeer {
     pub(super) database: Database,
     pub(super) commands: Commands,
     pub(super) redial: Redial,
+    pub(super) probation: Probation,
     /// Last problem that was logged.
     pub(super) said: String,
 }
@@ -97,7 +98,9 @@ impl BridgedPeer {
             },
         };
         self.database.states.note(&self.name, |state| state.phase = Phase::Connecting);
-        let note = PeerStatusUpdate { state: Some("connecting"), ..PeerStatusUpdate::default() };
+        let is_hello_enough = self.probation.answered(true, Duration::ZERO);
+        let error = (!is_hello_enough).then(|| self.said.clone());
+        let note = PeerStatusUpdate { state: Some("connecting"), error, ..PeerStatusUpdate::default() };
         if let Err(fault) = session.caller.note(&self.name, &note).await {
             return here(fault);
         }
@@ -111,7 +114,9 @@ impl BridgedPeer {
             Ok(begun) => begun,
             Err(ended) => return ended,
         };
-        self.said.clear();
+        if is_hello_enough {
+            self.said.clear();
+        }
         let (name, states) = (self.name.as_str(), &self.database.states);
         states.note(name, |state| {
             (state.phase, state.error) = (Phase::Connected, None);
@@ -123,11 +128,18 @@ impl BridgedPeer {
             there: &mut there,
             begun,
             bridge: &mut self.bridge,
+            probation: &mut self.probation,
+            limits,
             keep_alive: self.database.keep_alive,
             sync_now: &self.commands.sync_now,
         };
         let tell = |is_synced, waits| states.note(name, |state| (state.synced, state.waits) = (is_synced, waits));
-        exchange.run(tell).await
+        let started = Instant::now();
+        let ended = exchange.run(tell).await;
+        if matches!(ended, Ended::Failed(_, Fault::Peer { .. })) {
+            self.probation.failed(started.elapsed());
+        }
+        ended
     }
 }
 

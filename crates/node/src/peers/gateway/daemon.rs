@@ -17,7 +17,7 @@ use gundb_transport::fault::Fault;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};
 use gundb_transport::session::{self as transport, Caller};
-use gundb_transport::supervisor::Redial;
+use gundb_transport::supervisor::{Probation, Redial};
 use gundb_transport::url::{GrpcTarget, PeerUrl};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -203,7 +203,8 @@ impl Gateway {
         let began = if let PeerUrl::Grpc(url) = url {
             let (network, url) = (database.network.clone(), GrpcTarget { by_key: configured.key.is_some(), ..url });
             let bridge = Bridge::new(database.limits).gathering(configured.gather_ms());
-            let bridged = BridgedPeer { name, url, bridge, database, commands, redial, said };
+            let probation = Probation::default();
+            let bridged = BridgedPeer { name, url, bridge, database, commands, redial, probation, said };
             builder.spawn(move || network.block_on(bridged.run()))
         } else {
             let courier_sync = self.courier_sync(&peer, &configured, url, session).await?;

@@ -3,10 +3,13 @@
 //! Invariants: answers are processed in the order of the calls to each end. Status updates use the session's own
 //! connection, so that the database can add what it knows about the session.
 
+use crate::peers::confirmation::{Confirmation, can_answer};
 use crate::peers::gateway::handshake::{Hellos, exchange_hellos};
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
-use gundb_core::bundle::{WireLimits, decode_hello};
+use gundb_core::Clock;
+use gundb_core::bundle::{WireLimits, decode_answer, decode_hello, encode_question};
+use gundb_core::sync::filter::system_stream;
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
 use gundb_replication::{recovery, row_security};
@@ -15,8 +18,9 @@ use gundb_transport::grpc;
 use gundb_transport::postgres::link;
 use gundb_transport::postgres::local_database::PeerStatusUpdate;
 use gundb_transport::session::{Call, Function, PeerMessage, Session, converse};
-use gundb_transport::supervisor::{ANSWER_MAX, Settle};
+use gundb_transport::supervisor::{ANSWER_MAX, Probation, Settle};
 use gundb_trust::Channel;
+use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -44,6 +48,8 @@ pub(super) struct Exchange<'a> {
     pub(super) there: &'a mut grpc::client::Session,
     pub(super) begun: Begun,
     pub(super) bridge: &'a mut Bridge,
+    pub(super) probation: &'a mut Probation,
+    pub(super) limits: WireLimits,
     pub(super) keep_alive: Duration,
     pub(super) sync_now: &'a Notify,
 }
@@ -55,6 +61,8 @@ pub(super) struct Begun {
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
+    /// True if the peer can say whether it has applied events.
+    can_confirm: bool,
     /// Reason why one of the ends does not send everything.
     withheld: Option<String>,
 }
@@ -78,8 +86,8 @@ impl Exchange<'_> {
     /// Runs until something ends the session. `tell` gets the sync status: true once a complete exchange was recorded,
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
-        let Exchange { peer, database, there, begun, bridge, keep_alive, sync_now } = self;
-        let Begun { mut channel, round_trip_ms, has_reports, withheld } = begun;
+        let Exchange { peer, database, there, begun, bridge, probation, limits, keep_alive, sync_now } = self;
+        let Begun { mut channel, round_trip_ms, has_reports, can_confirm, withheld } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -97,6 +105,10 @@ impl Exchange<'_> {
         tokio::pin!(here, there);
         bridge.begin_anew(has_reports);
         let mut progress = Progress::new();
+        let mut confirmation = Confirmation::default();
+        let started = Instant::now();
+        // True while the database has yet to hear that an error is over.
+        let mut is_resolved = false;
         let mut noting: Option<Noting> = None;
         // Without reports, nothing else would make an idle peer give a sign of life.
         let mut probe_at = (!has_reports).then(|| Instant::now() + PROBE_EVERY);
@@ -112,9 +124,8 @@ impl Exchange<'_> {
             if progress.settle.take_due(now) {
                 bridge.news(End::There);
             }
-            while let Some((end, ask)) = bridge.poll(now_ms()) {
+            while let Some((end, mut call)) = next_call(bridge, can_confirm.then_some(&mut confirmation)) {
                 let calls = if end == End::Here { &to_here } else { &to_there };
-                let mut call = call(ask);
                 if end == End::There {
                     call.argument = channel.seal_optional(call.argument);
                 }
@@ -126,7 +137,9 @@ impl Exchange<'_> {
                     progress.heard = now;
                 }
             }
-            if progress.look(bridge.is_quiet(), now) && !progress.is_quiet {
+            if progress.look(bridge.is_quiet() && (confirmation.is_settled() || bridge.refusal().is_some()), now)
+                && !progress.is_quiet
+            {
                 tell(false, None);
             }
             if progress.is_quiet
@@ -136,22 +149,27 @@ impl Exchange<'_> {
                 tell(false, Some(refusal(*end, refused)));
                 progress.is_due = false;
             }
-            if noting.is_none() && progress.is_to_note(now) {
+            is_resolved |= progress.is_quiet && probation.idle() || probation.answered(false, now - started);
+            if noting.is_none() && (is_resolved || progress.is_to_note(now)) {
                 let note = PeerStatusUpdate {
-                    is_synced: true,
+                    state: std::mem::take(&mut is_resolved).then_some("connected"),
+                    error: confirmation.denial().map(str::to_owned),
+                    is_synced: progress.is_quiet && bridge.refusal().is_none() && confirmation.denial().is_none(),
                     round_trip_ms: progress.noted.is_none().then_some(round_trip_ms),
                     ..PeerStatusUpdate::default()
                 };
                 let caller = Arc::clone(&caller);
                 noting = Some(Box::pin(async move { caller.note(peer, &note).await }));
-                (progress.is_due, progress.is_awaited, progress.noted) = (false, false, Some(now));
+                progress.is_awaited &= !progress.is_quiet;
+                (progress.is_due, progress.noted) = (false, Some(now));
             }
             let due = bridge.wakes_at(now_ms()).map(|at_ms| {
                 // If work is due but no call was made, it waits for an answer, which will wake the loop.
                 let left_ms = at_ms.saturating_sub(now_ms());
                 now + Duration::from_millis(if left_ms == 0 { 100 } else { left_ms })
             });
-            let until = due.into_iter().chain(progress.moments()).chain(probe_at).min();
+            let question = confirmation.wakes_at(now).filter(|_| bridge.refusal().is_none());
+            let until = due.into_iter().chain(progress.moments()).chain(probe_at).chain(question).min();
             tokio::select! {
                 Some((end, what)) = told.recv() => match what {
                     PeerMessage::News => {
@@ -174,6 +192,13 @@ impl Exchange<'_> {
                                     return Ended::Failed(end, rubbish(&why.to_string()));
                                 }
                             }
+                            (Function::Compare, Some(answer)) => {
+                                let was_denied = confirmation.denial().is_some();
+                                if !confirmation.answered(Instant::now(), || decode_answer(&answer, &limits).ok()) {
+                                    return Ended::Failed(end, rubbish("an answer that does not fit the question"));
+                                }
+                                is_resolved |= was_denied && confirmation.denial().is_none();
+                            }
                             _ => return Ended::Failed(end, rubbish("an answer without a call")),
                         }
                     }
@@ -185,13 +210,17 @@ impl Exchange<'_> {
                     if let Err(fault) = noted {
                         return ended_at(End::Here, Err(fault));
                     }
-                    tell(progress.is_quiet && bridge.refusal().is_none() && withheld.is_none(), withheld.clone());
+                    let refused = bridge.refusal().map(|(end, refused)| refusal(*end, refused));
+                    let waits = withheld.clone().or(confirmation.denial().map(str::to_owned));
+                    let waits = waits.or(refused.filter(|_| progress.is_quiet));
+                    tell(progress.is_quiet && waits.is_none(), waits);
                 }
                 () = sync_now.notified() => {
                     bridge.news(End::Here);
                     bridge.news(End::There);
                     bridge.report_now();
                     bridge.hurry();
+                    confirmation.hurry();
                     (progress.is_awaited, progress.is_due) = (true, true);
                 }
                 () = sleep_until(until) => {
@@ -242,11 +271,20 @@ impl Progress {
     }
 }
 
-fn call(ask: Ask) -> Call {
-    match ask {
-        Ask::Pull(receipt) => Call { function: Function::Pull, argument: receipt },
-        Ask::Push(bundle) => Call { function: Function::Push, argument: Some(bundle) },
-    }
+/// Returns the bridge's next call. Once it has none, the peer is asked whether it has applied the events.
+fn next_call(bridge: &mut Bridge, confirmation: Option<&mut Confirmation>) -> Option<(End, Call)> {
+    let (end, function, argument) = match bridge.poll(now_ms()) {
+        Some((end, Ask::Pull(receipt))) => (end, Function::Pull, receipt),
+        Some((end, Ask::Push(bundle))) => (end, Function::Push, Some(bundle)),
+        None if !bridge.is_quiet() || bridge.refusal().is_some() => return None,
+        None => {
+            let delivered = || bridge.delivered().restrict_to_streams(|stream| stream != system_stream());
+            let Ok(question) =
+                confirmation?.question(Instant::now(), || Ok::<_, Infallible>([delivered(), Clock::new()]));
+            (End::There, Function::Compare, Some(encode_question(&question?)))
+        }
+    };
+    Some((end, Call { function, argument }))
 }
 
 /// Interprets the end of a conversation. It is not an error if the filters or the run have changed at that end.
@@ -293,6 +331,7 @@ pub(super) async fn begin(
         let here = recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned());
         here.or_else(|| recovery::announced(theirs)).or_else(|| row_security::obstacle(own, theirs))
     });
+    let can_confirm = hellos.as_ref().is_some_and(|(_, theirs)| can_answer(theirs));
     let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
-    Ok(Begun { channel, round_trip_ms, has_reports, withheld })
+    Ok(Begun { channel, round_trip_ms, has_reports, can_confirm, withheld })
 }

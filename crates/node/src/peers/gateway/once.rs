@@ -7,9 +7,8 @@ use crate::peers::gateway::daemon::{Gateway, GatewayError, configured};
 use crate::peers::gateway::{Database, database_error};
 use crate::peers::now_ms;
 use crate::peers::state::PeerState;
-use crate::peers::sync::{LOOKS_EVERY, Outcome, at_gap, carried, exchanged};
+use crate::peers::sync::{LOOKS_EVERY, Outcome, carried, corrected, exchanged};
 use gundb_core::bundle::encode_hello;
-use gundb_core::health::Check;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};
 use gundb_transport::url::PeerUrl;
@@ -34,8 +33,9 @@ pub fn sync_once(
         .map_err(|fault| GatewayError::Database(database_error(&fault)))?;
     let mut unsynced = Vec::new();
     let mut note = |outcome: &Outcome| {
-        // A role that is no member of pg_monitor may not ask.
-        let corrected = at_gap(outcome, || network.block_on(session.caller.check_health(Check::Retention)).ok());
+        let obstacle =
+            || network.block_on(session.caller.obstacle(&outcome.peer)).map_err(|fault| database_error(&fault));
+        let corrected = corrected(outcome, obstacle);
         let outcome = corrected.as_ref().unwrap_or(outcome);
         tell(outcome);
         if !outcome.is_done {

@@ -105,8 +105,8 @@ impl Edge {
         let definitions = self.shown().definitions;
         let is_new = |id: &StreamId| had.origins().all(|(site, stream)| stream != *id || site == self.site());
         let mut starts = Vec::new();
-        for name in gaps(&log, &Settings::read(&log)?)?.into_keys().filter(is_new).filter_map(|id| definitions.name(id))
-        {
+        let gaps = gaps(&log, &Settings::read(&log)?, super::transaction::now_ms())?;
+        for name in gaps.into_keys().filter(is_new).filter_map(|id| definitions.name(id)) {
             let stream = name.to_owned();
             let start = self.writer.call(true, move |writing| retention::start_after_gap(writing, &stream))?;
             starts.extend(start.map(|start| (name.to_owned(), start)));
