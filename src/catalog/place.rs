@@ -35,15 +35,29 @@ fn recorded(row: Row) -> Result<Recorded> {
     Ok(Recorded { place, is_verified: row.bool(7).ok_or_else(damaged)?, held_by: row.text(6) })
 }
 
+/// A decision about the place where the database runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum PlaceDecision<'a> {
+    /// An administrator has said that this database is the site. Only this replaces another decision about the place.
+    TakenOver,
+    /// No peer knows of another copy. `is_verified` is false if none could tell.
+    Free { is_verified: bool },
+    /// Another copy is running, as the peer or database with this name shows.
+    HeldBy(&'a str),
+}
+
 /// Records the place of this database.
-pub fn record_place(place: &Location, is_verified: bool, held_by: Option<&str>) -> Result<()> {
+pub fn record_place(place: &Location, decision: PlaceDecision<'_>) -> Result<()> {
+    let is_verified = decision != PlaceDecision::Free { is_verified: false };
+    let held_by = if let PlaceDecision::HeldBy(name) = decision { Some(name) } else { None };
     super::private::change(
         "INSERT INTO gundb.place AS p (system, timeline, database, directory, host, is_verified, held_by)
          VALUES ($1, $2, $3, $4, $5, $6, $7)
          ON CONFLICT (is_one) DO UPDATE
             SET system = excluded.system, timeline = excluded.timeline, database = excluded.database,
                 directory = excluded.directory, host = excluded.host, since = excluded.since,
-                is_verified = excluded.is_verified, held_by = excluded.held_by",
+                is_verified = excluded.is_verified, held_by = excluded.held_by
+          WHERE $8 OR (p.system, p.timeline, p.database, p.directory, p.host) IS DISTINCT FROM ($1, $2, $3, $4, $5)",
         &[
             arg::int8(place.system as i64),
             arg::int8(i64::from(place.timeline)),
@@ -52,6 +66,7 @@ pub fn record_place(place: &Location, is_verified: bool, held_by: Option<&str>) 
             arg::text_or_null(place.host.as_deref()),
             arg::bool(is_verified),
             arg::text_or_null(held_by),
+            arg::bool(decision == PlaceDecision::TakenOver),
         ],
     )
     .map(drop)

@@ -5,7 +5,7 @@
 //!
 //! Unsafe: reads the database's oid.
 
-use crate::catalog::{self, PeerStatusUpdate};
+use crate::catalog::{self, PeerStatusUpdate, PlaceDecision};
 use crate::error::{Error, Result, state};
 use crate::log::run;
 use crate::pg::attempt::LockTimeout;
@@ -24,18 +24,18 @@ fn is_verified() -> Result<bool> {
 }
 
 /// Records the current place as the site's own, which permits the exchange of events.
-pub fn settle(is_verified: bool) -> Result<()> {
+pub fn settle(decision: PlaceDecision<'_>) -> Result<()> {
     if standing()? != Standing::Settled {
         crate::tracking::used_keys::skip_keys(&mut Vec::new(), LockTimeout::Short)?;
     }
-    if catalog::has_place()? { catalog::record_place(&here(), is_verified, None) } else { Ok(()) }
+    if catalog::has_place()? { catalog::record_place(&here(), decision) } else { Ok(()) }
 }
 
 /// Records the place of a new site, so that a restart does not make it look restored.
 pub fn settle_new() -> Result<()> {
     let is_new =
         shared::database()?.running().run != 0 && catalog::has_place()? && catalog::recorded_place()?.is_none();
-    if is_new && !has_past()? { settle(true) } else { Ok(()) }
+    if is_new && !has_past()? { settle(PlaceDecision::Free { is_verified: true }) } else { Ok(()) }
 }
 
 /// Returns the name of the database that this one was copied from as a template, if it is on this server. Peers may
@@ -51,7 +51,7 @@ pub fn original_on_this_server() -> Result<Option<String>> {
 /// Stops the exchange of events until an administrator decides, because another copy of this site is running. `peer` is
 /// the peer that knows of it, or the copy on this server.
 pub fn hold(peer: &str) -> Result<()> {
-    catalog::record_place(&here(), true, Some(peer))?;
+    catalog::record_place(&here(), PlaceDecision::HeldBy(peer))?;
     for peer in catalog::peers()?.into_iter().filter(|peer| !peer.is_paused) {
         let error =
             Some("no events are exchanged, because another copy of this site is running (see gundb.health)".to_owned());
@@ -110,7 +110,7 @@ pub fn refuse_unsettled() -> Result<()> {
 sql_function! {
     /// `take_over()`
     fn gundb_take_over(call) {
-        settle(true)?;
+        settle(PlaceDecision::TakenOver)?;
         transaction::with(|t| t.peers_changed = true);
         Ok(call.void())
     }

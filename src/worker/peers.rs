@@ -188,7 +188,7 @@ impl Peers {
         match asking.decide(answers().map(|(_, answer)| answer), now) {
             Decision::Ask => return Ok(()),
             Decision::Exchange { is_verified } => {
-                transaction(|| copy_detection::settle(is_verified))?;
+                transaction(|| copy_detection::settle(catalog::PlaceDecision::Free { is_verified }))?;
                 self.connections.values_mut().for_each(PeerConnection::start_exchange);
             }
             Decision::Hold => {

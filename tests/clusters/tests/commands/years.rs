@@ -252,3 +252,19 @@ async fn restored_hub_collects_the_events_after_those_that_their_holder_has_drop
     world.until_says(&till, &["sync", "--once"], "hub: everything was exchanged").await;
     assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn take_over_beats_the_verdict_that_the_worker_reaches_meanwhile() {
+    let mut world = World::new().await;
+    world.hub.run(&format!("SELECT gundb.add_peer('ship', '{}'), gundb.pause_peer('ship')", world.stick())).await;
+    let backup = world.back_up().await;
+    world.put_back(backup).await;
+    let operator = world.server.connect("hub").await;
+    operator.run("BEGIN; SELECT gundb.take_over()").await;
+    world.hub.run("SELECT gundb.resume_peer('ship')").await;
+    let worker = "FROM pg_stat_activity WHERE backend_type = 'gundb worker' AND datname = 'hub'";
+    until(&world.hub, &format!("SELECT count(*) > 0 {worker} AND wait_event_type = 'Lock'")).await;
+    operator.run("COMMIT").await;
+    until(&world.hub, &format!("SELECT count(*) > 0 {worker} AND state = 'idle'")).await;
+    assert_eq!(world.problem("copy_unconfirmed").await, "");
+}
