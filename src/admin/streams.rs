@@ -64,10 +64,26 @@ sql_function! {
         }
         let comes_back = catalog::take_stream(name)?;
         transaction::with(|t| t.peers_changed |= comes_back);
+        if comes_back && catalog::keeps_keys()? {
+            warn_of_own_events(name)?;
+        }
         // Other sites may have shared views of the stream.
         transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
         Ok(Datum::from(table))
     }
+}
+
+/// Warns if this site had written to a stream that it has dropped, and now takes again.
+fn warn_of_own_events(name: &str) -> Result<()> {
+    let given_up = crate::replication::keyring::read(gundb_trust::lost::given_up)?;
+    if given_up.origins().all(|(_, stream)| stream != gundb_core::StreamId::of_name(name)) {
+        return Ok(());
+    }
+    boundary::warning_with_hint(
+        format!("this site lacks the events that it wrote to stream \"{name}\" before it dropped the stream"),
+        "They come back after the server's next start, from a peer with accept = any. Invited devices send only their \
+         own events: import a bundle of one after that start.",
+    )
 }
 
 /// Raises an error if a new stream's name includes a schema of this database, because the caller probably means the

@@ -105,12 +105,15 @@ pub fn links() -> Result<Vec<Link>> {
             "NULL",
         ),
     };
+    let last_error = "(SELECT t.last_error FROM gundb.peer_states() t WHERE (t.name, t.role) = (s.peer, ''))";
     let mut links: Vec<Link> = rows_as(&format!(
         "SELECT coalesce(s.peer, s.site::text, e.name, '') AS name, s.site, s.url IS NOT NULL AS is_dialled,
                 coalesce(s.url ~ '^(file|exec):', false) AS is_courier, coalesce(s.url ~ '^file:', false) AS is_removable,
                 coalesce(s.state, 'new') AS state, s.software, s.to_send, s.problem,
                 -- A stick needs no daemon.
                 coalesce(s.problem, CASE WHEN s.state = 'gone' AND s.url ~ '^file:' THEN {of_last_round}
+                                         WHEN s.state = 'gone' AND s.url ~ '^grpc' THEN
+                                              concat_ws('; ', {last_error}, 'no gundb run serves this peer')
                                          ELSE s.last_error END) AS error,
                 (date_part('epoch', s.skew) * 1000)::bigint AS skew_ms,
                 {since} AS since_ms, {contact} AS contact_ms, {known} AS known_ms,
@@ -119,7 +122,7 @@ pub fn links() -> Result<Vec<Link>> {
                 greatest(date_part('epoch', s.oldest_to_send) * 1000, 0)::bigint AS oldest_to_send_ms,
                 -- A session begins without an error, so this one has happened in it.
                 CASE WHEN s.state = 'connected' AND ({is_gap}) IS NOT TRUE THEN s.last_error
-                     WHEN s.state = 'gone' AND s.url ~ '^(file|exec):' THEN {of_last_round} END AS refusal
+                     WHEN s.state = 'gone' AND s.url !~ '^postgres' THEN {of_last_round} END AS refusal
            FROM gundb.peer_status s FULL JOIN {expected} e ON e.name = s.peer
            LEFT JOIN gundb.peer p ON p.name = s.peer AND s.url IS NOT NULL
           WHERE s.peer IS NOT NULL OR s.site IS NOT NULL OR e.name IS NOT NULL OR s.state = 'unknown'

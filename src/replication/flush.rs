@@ -26,6 +26,7 @@ use gundb_core::sync::filter::Filter;
 use gundb_core::{Clock, SiteId};
 use gundb_trust::Keyring;
 use pgrx::pg_sys;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use uuid::Uuid;
 
@@ -104,16 +105,22 @@ fn wait_at_peer(name: &str, clock: &Clock, timeout_ms: i64) -> Result<bool> {
         answer => Ok(answer.is_some_and(|(_, is_enough)| is_enough)),
     })?;
     if is_flushed && catalog::retains()? {
-        warn_of_dropped(name, clock)?;
+        let flushed = catalog::flushed_since(name, inquiry.since)?.map(|answer| answer.clock);
+        warn_of_dropped(name, clock, &flushed.map(|flushed| clock.difference(&flushed)).unwrap_or_default())?;
     }
     Ok(is_flushed)
 }
 
-/// Warns if the retention of a peer lets it drop events of a clock that this site holds.
-fn warn_of_dropped(peer: &str, clock: &Clock) -> Result<()> {
+/// Warns if the retention of a peer lets it drop events of a clock that this site holds, or if events of its own are
+/// among those that it is `lacking`, since it has dropped their stream.
+fn warn_of_dropped(peer: &str, clock: &Clock, lacking: &Clock) -> Result<()> {
     let streams = keyring::read(|keys| {
         let Some(site) = gundb_trust::site_of_peer(keys, peer)? else { return Ok(String::new()) };
-        Ok(Settings::read(keys.log()?)?.dropped_at(keys.log()?, site, clock, run::now_ms())?.join(", "))
+        let log = keys.log()?;
+        let settings = Settings::read(log)?;
+        let mut names = BTreeSet::from_iter(settings.dropped_at(log, site, clock, run::now_ms())?);
+        names.extend(lacking.of_site(site).origins().filter_map(|(_, id)| Some(log.table(id)?.name.as_str())));
+        Ok(Vec::from_iter(names).join(", "))
     })?;
     if streams.is_empty() {
         return Ok(());

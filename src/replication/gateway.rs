@@ -15,6 +15,7 @@ use crate::replication::store::Database;
 use crate::replication::{copy_detection, incoming, peer as peers, url};
 use crate::settings;
 use crate::sql_function;
+use crate::state::shared;
 use gundb_core::SiteId;
 use gundb_core::bundle::decode_hello;
 use gundb_core::sync::message::Accept;
@@ -98,6 +99,11 @@ sql_function! {
             Some("connecting") => Some("connecting"),
             Some("connected") => Some("connected"),
             Some("waiting") => Some("waiting"),
+            // The error of the last note lasts until somebody acts.
+            Some("refused") => {
+                shared::database()?.tell_refusal(name);
+                return Ok(call.void());
+            }
             Some(other) => {
                 let shown: String = other.chars().take(60).collect();
                 return Err(Error::new(state::INVALID_PARAMETER, format!("invalid state of a peer: \"{shown}\""))

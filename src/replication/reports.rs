@@ -87,9 +87,10 @@ fn site_and_name() -> Result<Option<(SiteId, String)>> {
 fn own((site, name): (SiteId, String)) -> Result<Report> {
     monitoring::ensure_readable(catalog::LINK_TABLES)?;
     let software = format!("gundb {}", env!("CARGO_PKG_VERSION"));
+    let before = unwritten::now();
     let mut peers = catalog::links()?;
     for link in peers.iter_mut().filter(|link| link.is_dialled && link.error.is_some()) {
-        let lost = link.since_ms.map(|age_ms| unwritten::now() - age_ms.cast_signed() * 1_000);
+        let lost = link.since_ms.map(|age_ms| before - (age_ms.cast_signed() + 1) * 1_000);
         link.needs_operator = shared::database()?.was_refused_after(&link.name, lost.unwrap_or(i64::MAX));
     }
     // A lock that hides the site's clock has given the links a problem already.

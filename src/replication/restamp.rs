@@ -19,7 +19,7 @@ use crate::sql_function;
 use crate::state::shared::Running;
 use crate::state::{drop_permission, transaction};
 use gundb_core::apply::{Incoming, Verdict};
-use gundb_core::restamp::{restamp, transactions};
+use gundb_core::restamp::{restamp, transactions, unset_clock};
 use gundb_core::{Clock, Dot, Event, Hlc, Run, SiteId, Transaction};
 use gundb_replication::signatures::before_removal;
 use std::collections::BTreeSet;
@@ -32,6 +32,9 @@ sql_function! {
             return Err(Error::new(state::WRONG_STATE, "cannot restamp in a transaction that has appended events")
                 .hint("Run gundb.restamp() in a separate transaction.")
                 .into());
+        }
+        if let Some((message, hint)) = unset_clock(run::now_ms()) {
+            return Err(Error::new(state::WRONG_STATE, message).hint(hint).into());
         }
         let (events, waiting) = as_owner(restamp_all)?;
         call.row(&[Some(ret::int8(events as i64)), Some(ret::int8(waiting as i64))])

@@ -13,7 +13,7 @@ use crate::settings;
 use crate::sql_function;
 use crate::state::transaction;
 use gundb_core::limits::NAME_BYTES_MAX;
-use gundb_transport::url::{PeerUrl, with_user};
+use gundb_transport::url::{PeerUrl, with_user, with_user_of};
 use gundb_trust::{Code, Denial, Expected, Invitation, Invite, Joining, Namesake, Terms, password_verifier};
 
 /// Maximum validity of a code: a hundred years.
@@ -113,10 +113,12 @@ sql_function! {
     fn gundb_join(call) {
         catalog::conceal_statement(c"SELECT gundb.join(...)");
         let code: Code = call.required(call.text(0), "code")?.parse()?;
-        call.text(1).map(url::check).transpose()?;
+        let of_code = if let Code::Invite(invite) = &code { invite.address.as_deref() } else { None };
+        let address = call.text(1).map(|address| with_user_of(address, of_code));
+        address.as_deref().map(url::check).transpose()?;
         let warning = keyring::read(|keys| gundb_trust::recovery_warning(keys, &code))?;
         if let Some(joining) = decide(|keys| gundb_trust::join(keys, &code))? {
-            add_inviter(&joining, call.text(1))?;
+            add_inviter(&joining, address.as_deref())?;
         } else if matches!(code, Code::Recovery(..)) {
             restore_passwords()?;
         }

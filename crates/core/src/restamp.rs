@@ -26,6 +26,14 @@ pub fn ahead_ms(stamp: Hlc, now_ms: u64) -> u64 {
     stamp.millis().saturating_sub(now_ms)
 }
 
+/// Returns the message and the hint with which restamping is refused, if the system clock is before the year 2025,
+/// when no gundb existed. All events would count as ahead, and lose their times for good.
+pub fn unset_clock(now_ms: u64) -> Option<(String, &'static str)> {
+    const YEAR_2025_MS: u64 = 1_735_689_600_000;
+    let message = format!("cannot restamp while the system clock says {}", crate::report::time_text(now_ms));
+    (now_ms < YEAR_2025_MS).then_some((message, "Set the system clock. The events probably have the right times."))
+}
+
 /// Formats a duration for people, in the largest unit of which there are at least two: `3 years`, `36 hours`.
 pub fn duration_text(ms: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("years", 31_557_600), ("days", 86_400), ("hours", 3_600), ("minutes", 60)];

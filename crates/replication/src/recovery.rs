@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use gundb_core::apply::{Verdict, firsts};
 use gundb_core::bundle::SignedBundle;
 use gundb_core::forget::{is_blank, is_shortened};
-use gundb_core::retention::chain_before;
+use gundb_core::retention::{Window, chain_before};
 use gundb_core::sync::filter::{Filter, Flow};
 use gundb_core::sync::message::{Abridgement, Accept, Hello};
 use gundb_core::{Clock, Dot, Event, SiteId};
@@ -89,7 +89,9 @@ pub(crate) fn shown<S: Store + ?Sized>(store: &S, theirs: &Hello) -> Result<Opti
     let streams = BTreeSet::from_iter(lacking.origins().map(|(_, stream)| stream));
     names.retain(|stream, name| streams.contains(stream) && flow.matches(name));
     let events = lacking.restrict_to_streams(|stream| names.contains_key(&stream));
-    Ok(Some(Shown { events, streams: names.into_values().collect() }))
+    let streams = BTreeSet::from_iter(names.into_values());
+    let with_window = Window::of_hello(theirs).into_iter().map(|Window(setting)| setting.stream);
+    Ok(Some(Shown { events, partial: with_window.filter(|name| streams.contains(name)).collect(), streams }))
 }
 
 /// The events that are stored from a peer which was told to send those of all sites.

@@ -287,3 +287,21 @@ fn slip_that_is_corrected_within_the_day_ends_no_probation() {
     pass_a_week(&mut fleet, true);
     assert_eq!(held(&fleet, HUB, "a"), 1);
 }
+
+#[test]
+fn restore_of_an_old_backup_announces_the_events_that_go_when_its_day_is_over() {
+    // The window moves in steps, so the day of the backup matters.
+    for days in 12..16 {
+        let mut fleet = Fleet::new(1, None, false);
+        assert!(fleet.retain(HUB, STREAM, Some(10 * DAY_MS), None).unwrap());
+        for _ in 0..days {
+            write(&mut fleet, HUB, "a", 3);
+            fleet.pass_days(1, false).unwrap();
+        }
+        let before = held(&fleet, HUB, "a");
+        fleet.nodes[HUB].site.retention.place += 1;
+        fleet.pass_days(4, false).unwrap();
+        retention_says(&fleet, HUB, "will be deleted from");
+        assert_eq!(held(&fleet, HUB, "a"), before);
+    }
+}

@@ -206,6 +206,13 @@ pub fn with_user(url: &str, user: &str) -> Option<String> {
     (!has_user).then(|| format!("{scheme}://{}@{rest}", escaped(user)))
 }
 
+/// Returns an address that replaces another, with the other's user if it needs one.
+pub fn with_user_of(url: &str, other: Option<&str>) -> String {
+    let user = other.and_then(|other| other.split_once("://")?.1.split(['/', '?']).next()?.split_once('@'));
+    let user = user.map(|(user, _)| percent_decode_str(user).decode_utf8_lossy());
+    user.and_then(|user| with_user(url, &user)).unwrap_or_else(|| url.to_owned())
+}
+
 /// Escapes a text for any part of a URL.
 pub fn escaped(text: &str) -> String {
     const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');

@@ -33,6 +33,9 @@ pub struct Shown {
     pub events: Clock,
     /// The names of their streams.
     pub streams: BTreeSet<String>,
+    /// The streams of which the sender may lack old events, although its clock covers them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub partial: BTreeSet<String>,
 }
 
 impl Shown {
@@ -175,7 +178,8 @@ pub(crate) fn with_hello<K: Keyring>(
     let with_events = BTreeSet::from_iter(events.origins().map(|(_, stream)| stream));
     let streams = shown.streams.iter().filter(|name| with_events.contains(&StreamId::of_name(name))).cloned().collect();
     let collected_by = (!collected.is_empty()).then_some(way);
-    let new = Arrears { site: visitor.site, shown: Shown { events, streams }, count, since_ms, collected_by };
+    let shown = Shown { events, streams, partial: shown.partial.clone() };
+    let new = Arrears { site: visitor.site, shown, count, since_ms, collected_by };
     let new = new.recounted(&held, keyring.now_ms());
     // A note whose events have all arrived says nothing, so a site at rest need not write.
     let was_settled = noted.events <= held && stored.as_ref().is_none_or(|stored| stored.collected_by.is_none());
@@ -205,7 +209,9 @@ pub fn only_at<K: Keyring>(keyring: &K, site: SiteId) -> Result<u64, K::Error> {
 /// Returns the sites that have shown one of these events, and have not had the time to bring it yet.
 pub fn about_to_bring<K: Keyring>(keyring: &K, events: &[Dot]) -> Result<Vec<SiteId>, K::Error> {
     let may_bring = |one: &Arrears| {
-        keyring.now_ms() < one.since_ms + PATIENCE_MS && events.iter().any(|dot| one.shown.events.covers(dot))
+        let Shown { events: shown, partial, .. } = &one.shown;
+        let is_held = |dot: &Dot| shown.covers(dot) && partial.iter().all(|name| StreamId::of_name(name) != dot.stream);
+        keyring.now_ms() < one.since_ms + PATIENCE_MS && events.iter().any(is_held)
     };
     Ok(all(keyring)?.into_iter().map(|(_, now)| now).filter(may_bring).map(|one| one.site).collect())
 }

@@ -82,10 +82,8 @@ impl Lost {
         if holders.is_empty() && holds.is_empty() {
             return Ok(Lost { own, holders, settled: Clock::new(), is_changed: false });
         }
-        let (mut settled, dropped) = (keyring.clock()?, keyring.dropped_streams()?);
-        for note in keyring.notes(GIVEN_UP)? {
-            settled.extend(parse::<GivenUp>(&note)?.0.iter());
-        }
+        let settled = keyring.clock()?.join(&given_up(keyring)?);
+        let dropped = keyring.dropped_streams()?;
         let lost = |holds: &Clock| holds.difference(&settled).restrict_to_streams(|stream| !dropped.contains(&stream));
         let (shown, before) = (lost(holds), holders.len());
         holders.retain(|holder| !lost(&holder.holds).is_empty());
@@ -205,6 +203,11 @@ pub fn give_up<K: Keyring>(keyring: &K) -> Decided<u64, K> {
     let note = given_up_note(lost.own, &lost.all()).map(|(name, note)| Change::Note(name, Some(note)));
     let refusal = Author::read(keyring, lost.own)?.reconsider();
     Ok((lost.total(), note.into_iter().chain(refusal).chain([Change::ReviewSessions]).collect()))
+}
+
+/// Returns the events of its own that this site has removed on purpose, or does without.
+pub fn given_up<K: Keyring>(keyring: &K) -> Result<Clock, K::Error> {
+    keyring.notes(GIVEN_UP)?.iter().try_fold(Clock::new(), |all, note| Ok(all.join(&parse::<GivenUp>(note)?.0)))
 }
 
 /// Returns the name and the text of the note by which the events of the site `own` in a clock never count as lost; None

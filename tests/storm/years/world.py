@@ -168,9 +168,18 @@ class World:
             if is_in_sync and site.name != "ship":
                 self.oracles.judge_exchange(site, self.hub)
             if compares and isinstance(site, Device):
-                self.oracles.judge_comparison(site, site.attempt("compare", self.hub.address).returncode == 0)
+                self.compare_device(site)
             if compares:
                 self.look(site)
+
+    def compare_device(self, device: Device) -> None:
+        """Judges a comparison during which the hub's worker has dropped no sales."""
+        while True:
+            before = self.ledger.accounts["hub"].held
+            says_equal = device.attempt("compare", self.hub.address).returncode == 0
+            self.ledger.observe("hub", self.hub.held())
+            if self.ledger.accounts["hub"].held == before:
+                return self.oracles.judge_comparison(device, says_equal)
 
     def compare_databases(self, shop: Database) -> None:
         """Makes the checks that the manual asks for before a site is wiped. A worker may drop sales meanwhile."""

@@ -138,7 +138,7 @@ codes! {
     CutHeldUp = "cut_held_up", "The history of a table is not being cut";
     ViewPartial = "view_partial", "Views lack old events";
     DeletionAnnounced = "deletion_announced", "Old events will be deleted";
-    DeletionUnapproved = "deletion_unapproved", "Old events stay until the time is confirmed";
+    DeletionUnapproved = "deletion_unapproved", "Old events go slowly until the time is confirmed";
     DroppingHeldUp = "dropping_held_up", "Old events are not being dropped";
 
     // Keys and signatures.

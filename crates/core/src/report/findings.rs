@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cause, HeldReport, Link, Report, SiteStatus, judge_peer, survey};
+use crate::forget::DAY_MS;
 use crate::health::{Check, Code, Finding, Problem, Status, Tool};
 use crate::id::SiteId;
 use crate::quantity::quantity;
@@ -85,10 +86,15 @@ fn of_link(link: &Link, now_ms: u64, tool: Tool) -> Option<Problem> {
     let figures = figures.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
     let problem = Problem { figures, ..Problem::new(code, verdict.status, message).about(&link.name) };
     let name = tool.quote(&link.name);
-    let expect =
-        tool.either(format!("SELECT gundb.expect_contact({name}, '7 days');"), format!("gundb peer expect {name} 7d"));
+    let days = (2 * (link.interval_ms() / DAY_MS)).max(7);
+    let expect = tool.either(
+        format!("SELECT gundb.expect_contact({name}, '{days} days');"),
+        format!("gundb peer expect {name} {days}d"),
+    );
     Some(match code {
         Code::PeerPaused => problem.command("To resume it, run", tool.call("resume_peer", "peer resume", &link.name)),
+        Code::PeerUnreachable if link.needs_operator => with_details(problem, tool)
+            .advise("Correct the key, password or grant. If this site was revoked by mistake, undo that at the peer."),
         Code::PeerUnreachable | Code::PeerSilent => with_details(problem, tool)
             .command("If it may be silent for longer, set that time:", expect)
             .command("If it is gone for good, drop the peer, and run", tool.call("retire_site", "retire", &link.name)),

@@ -129,9 +129,9 @@ fn cause_of(link: &Link) -> Option<Cause> {
     };
     // An idle session is silent until its peer is asked for a sign of life.
     let allowed_ms = link.interval_ms().max(if has_session { 3 * PROBE_EVERY_MS } else { 0 });
-    // A courier's refusal outlasts the program that has found it.
+    // A refusal outlasts the program that has found it for a database.
     let is_refused = link.refusal.is_some()
-        && (link.state == "connected" || link.needs_operator || link.state == "gone" && link.is_courier);
+        && (link.state == "connected" || link.needs_operator || link.state == "gone" && link.is_dialled);
     let causes = [
         (link.state == "paused", Cause::Paused),
         (link.state == "unknown" && is_refused, Cause::Refused),

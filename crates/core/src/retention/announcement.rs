@@ -3,6 +3,7 @@
 use super::gate::HOUR_MS;
 use super::setting::{overdue_before, window_at};
 use super::{Delay, Plan, RetainedLog, next_hole};
+use crate::forget::DAY_MS;
 use crate::health::{Code, Problem, Tool};
 use crate::report::time_text;
 use crate::{Clock, Dot, Hlc, quantity};
@@ -43,8 +44,10 @@ impl Plan {
     pub(super) fn announcement<L: RetainedLog>(&self, log: &L, now_ms: u64) -> Result<Option<Announcement>, L::Error> {
         let Some((gate, keep_ms)) = self.gate.as_ref().zip(self.setting.keep_ms) else { return Ok(None) };
         let all_before = |before| self.count(log, &Clock::new(), &self.closed, before);
-        let before = window_at(gate.believed_ms(), keep_ms);
         let closed = gate.closed_for();
+        // After a restore the believed time is behind, and more events are old on the day that the gate opens.
+        let ahead_ms = closed.map_or(0, |(closed_ms, _)| closed_ms + DAY_MS);
+        let before = window_at(now_ms.min(gate.believed_ms() + ahead_ms), keep_ms);
         // The wait of the first old events, with its reason.
         let mut first = None;
         if closed.is_some() && (gate.probation_ms() == 0 || self.count(log, &Clock::new(), &gate.ripe, before)? > 0) {
@@ -107,8 +110,12 @@ impl Announcement {
             .figure("due_ms", due_ms)
             .command("To keep them, run", stop)
             .command("To let them go now, run", approve),
-            None => Problem::warning(Code::DeletionUnapproved, format!("This site still keeps {events}. {why}"))
-                .command("Check the system clock. If it is right, run", approve),
+            None => Problem::warning(
+                Code::DeletionUnapproved,
+                format!("This site still keeps {events}, and deletes a day's worth of old events each day. {why}"),
+            )
+            .command("Check the system clock. If it is right, let them all go by", approve)
+            .command("To keep them, run", stop),
         };
         problem.about(stream).figure("events", self.events)
     }

@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use gundb_core::{Clock, Dot, StreamId, quantity};
 use serde_json::json;
 
+use crate::command::read::PAGE_EVENTS;
 use crate::command::{Context, parse_clock};
 use crate::error::{Error, Kind, Result};
-use crate::site::Site;
+use crate::site::{Page, Site};
 
 #[derive(Debug, clap::Args)]
 pub struct Compare {
@@ -67,15 +68,19 @@ impl Compare {
         let (all_here, all_there, mut streams) = (covered_by(&ours), covered_by(&theirs), Vec::new());
         for (stream, all) in all_here.iter().filter(|(stream, _)| all_there.contains_key(stream)) {
             let [here, there] = [&dropped_here, &dropped_there].map(|counts| counts.get(stream).copied().unwrap_or(0));
-            if here != there {
-                let name = site.stream_name(*stream)?.unwrap_or_else(|| stream.to_string());
-                let problem =
-                    if here > there { "old events were dropped here" } else { "old events were dropped there" };
-                if !rows.is_empty() {
-                    context.warn(&format!("stream {name}: {problem}"));
+            let name = || Ok::<_, Error>(site.stream_name(*stream)?.unwrap_or_else(|| stream.to_string()));
+            let problem = match other.as_deref() {
+                _ if here > there => "old events were dropped here",
+                _ if here < there => "old events were dropped there",
+                Some(other) if here > 0 && has_dropped_any(other, &theirs, site.as_ref(), &name()?)? => {
+                    "each site has dropped events that the other holds"
                 }
-                streams.push(vec![json!(name), json!(all - here), json!(all_there[stream] - there), json!(problem)]);
+                _ => continue,
+            };
+            if !rows.is_empty() {
+                context.warn(&format!("stream {}: {problem}", name()?));
             }
+            streams.push(vec![json!(name()?), json!(all - here), json!(all_there[stream] - there), json!(problem)]);
         }
         if other.is_none() && rows.is_empty() {
             context.note("a clock does not show whether its site has dropped old events");
@@ -94,6 +99,23 @@ impl Compare {
         context.out.table(columns, &rows)?;
         context.out.flush()?;
         Err(Error::new(Kind::Differs, format!("differences in {}", quantity(rows.len() as u64, unit))))
+    }
+}
+
+/// Returns true if a site with this clock has dropped an event of a stream that `holder` has.
+fn has_dropped_any(site: &dyn Site, clock: &Clock, holder: &dyn Site, stream: &str) -> Result<bool> {
+    let mut page = Page::default();
+    loop {
+        let mut dots = Vec::new();
+        let next = holder.read(stream, &page, PAGE_EVENTS, &mut |event| {
+            dots.extend(clock.covers(&event.dot).then_some(event.dot));
+            Ok(())
+        })?;
+        let has_dropped = site.chains(&dots)?.contains(&None);
+        if has_dropped || !next.more {
+            return Ok(has_dropped);
+        }
+        page.after = next.after;
     }
 }
 

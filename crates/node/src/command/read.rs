@@ -11,7 +11,7 @@ use crate::error::{Error, Result};
 use crate::site::{Found, Page, ReadEvent, Site};
 
 /// Events per read.
-const PAGE_EVENTS: usize = 1_000;
+pub(super) const PAGE_EVENTS: usize = 1_000;
 
 #[derive(Debug, clap::Args)]
 pub struct Read {

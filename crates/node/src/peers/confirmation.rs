@@ -38,9 +38,13 @@ pub(super) fn doubtful<S: Store + ?Sized>(session: &ClientSession, store: &S) ->
     let Some((peer, sender)) = peer.zip(session.client().sender()) else { return Ok(Doubtful::default()) };
     let (held, names) = (store.clock()?, store.known_streams()?);
     let is_sent = |id| id != system_stream() && names.get(&id).is_some_and(|name| sender.scope().flow.matches(name));
-    let lacking = held.of_site(peer.site).difference(&sender.receiver_has());
-    let of_run = lacking.iter().filter(|head| peer.accept == Accept::Any && head.lane.run() == peer.run).collect();
+    let of_run = of_present_run(peer, &held.difference(&sender.receiver_has()));
     Ok([sender.delivered().meet(&held), of_run].map(|clock| clock.restrict_to_streams(is_sent)))
+}
+
+/// Returns those of these events that a peer has written in its present run, and would take back in another.
+pub(super) fn of_present_run(peer: &Hello, events: &Clock) -> Clock {
+    events.of_site(peer.site).iter().filter(|head| peer.accept == Accept::Any && head.lane.run() == peer.run).collect()
 }
 
 /// Answers a question for digests. Returns None for any other, which only a database answers.

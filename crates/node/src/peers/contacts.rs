@@ -36,7 +36,7 @@ pub struct Contact {
     contact_ms: u64,
     /// Time in the last hello that a courier has brought, by the peer's clock.
     hello_ms: u64,
-    /// Reason why the last single sync was refused.
+    /// Reason why the last exchange was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
 }
@@ -47,8 +47,10 @@ impl Contact {
         if let Some((site, ..)) = &state.site {
             (self.site, self.software) = (Some(site.0), state.software.clone());
         }
-        if state.synced {
+        if state.phase == Phase::Connected {
             self.refusal = None;
+        } else if state.is_denied && self.refusal.is_none() {
+            self.refusal.clone_from(&state.error);
         }
         if state.contact_ms > 0 {
             self.contact_ms = state.contact_ms;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use gundb_replication::SharedStore;
-use gundb_transport::url::{PeerUrl, escaped};
+use gundb_transport::url::{PeerUrl, escaped, with_user_of};
 use gundb_trust::{Code, Expected, Invite, Joining};
 
 use crate::durable::write_private;
@@ -44,12 +44,16 @@ impl Default for JoinOptions {
 pub struct Request<'a> {
     pub code: Code,
     options: &'a JoinOptions,
+    address: Option<String>,
     pub retentions: Vec<NewRetention>,
 }
 
 impl Request<'_> {
     pub fn new<'a>(code: &str, options: &'a JoinOptions) -> Result<Request<'a>> {
-        let mut request = Request { code: code.parse()?, options, retentions: Vec::new() };
+        let mut request = Request { code: code.parse()?, options, address: None, retentions: Vec::new() };
+        request.address = request.invite().and_then(|Invite { address, .. }| {
+            options.address.as_ref().map(|given| with_user_of(given, address.as_deref())).or(address.clone())
+        });
         if let Some((invite, address)) = request.invite().zip(request.address()) {
             let invalid = |error| ConfigError::Url { name: invite.inviter_name.clone(), error };
             PeerUrl::parse(address).map_err(|error| CommandError::from(invalid(error)))?;
@@ -79,7 +83,7 @@ impl Request<'_> {
 
     /// Returns the address of the inviting site.
     pub fn address(&self) -> Option<&str> {
-        self.invite().and_then(|invite| self.options.address.as_deref().or(invite.address.as_deref()))
+        self.address.as_deref()
     }
 
     /// Opens the store, or creates it with the invited name.

@@ -46,7 +46,7 @@ fn peer(state: &PeerState, to_send_max: Option<u64>) -> ExchangeState {
         state: Some(state.phase.name().to_owned()),
         synced: (!dials_in).then_some(state.synced && state.unapplied.is_none()),
         error: state.error.clone(),
-        is_denied: state.is_denied && state.error.is_some(),
+        is_denied: (state.is_denied || state.lasting.refusal.is_some()) && state.error.is_some(),
         waits: state.waits.clone().or(state.unapplied.map(str::to_owned)),
         unsent_streams: state.unsent_streams.clone(),
         is_gap: state.is_gap,

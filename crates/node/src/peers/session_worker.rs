@@ -225,7 +225,10 @@ impl Peer {
 
     /// Records that the session works, which resolves the previous error.
     fn note_working(&self) {
-        self.worker.states.note(&self.worker.name, |state| (state.phase, state.error) = (Phase::Connected, None));
+        self.worker.states.note(&self.worker.name, |state| {
+            (state.phase, state.error) = (Phase::Connected, None);
+            state.is_denied = false;
+        });
     }
 
     /// Takes the answer to the question of [`Peer::confirm`].
@@ -433,7 +436,7 @@ impl Peer {
             state.phase = Phase::Waiting;
             (state.synced, state.waits) = (false, None);
             state.error = Some(why.to_owned());
-            state.is_denied = ending == Ending::Denied;
+            state.is_denied |= ending == Ending::Denied;
         });
         if is_new {
             self.worker.states.log(&name, why);

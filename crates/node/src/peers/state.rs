@@ -49,7 +49,7 @@ pub struct PeerState {
     pub since_ms: u64,
     /// Last error, until an exchange succeeds again.
     pub error: Option<String>,
-    /// True if that error lasts until somebody changes a key, a password or a grant.
+    /// True if a key, a password or a grant was refused since the last session.
     pub is_denied: bool,
     /// Number of connections since the last progress, if the line has broken the last one in the middle of a transfer.
     pub breaks: Option<u32>,

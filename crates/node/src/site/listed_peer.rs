@@ -23,7 +23,7 @@ pub struct ListedPeer {
     /// True for a site that needs no grant, since it was invited.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub invited: bool,
-    /// Reason why the last single sync was refused, while no daemon runs.
+    /// Reason why the last exchange was refused, while no daemon runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_refusal: Option<String>,
     /// None if no daemon runs that would know it.
@@ -47,7 +47,7 @@ pub struct ExchangeState {
     /// True if everything was exchanged. Only the dialling side knows that.
     pub synced: Option<bool>,
     pub error: Option<String>,
-    /// True if that error lasts until somebody changes a key, a password or a grant.
+    /// True if a key, a password or a grant was refused since the last session.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_denied: bool,
     /// Reason why the session cannot exchange everything.

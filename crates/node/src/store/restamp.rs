@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use gundb_core::apply::{BlockedTransactions, Incoming, LaneHead, Verdict};
 use gundb_core::forget::{LogMut, for_sending};
-use gundb_core::restamp::{ahead_ms, check_accept, dismissible, restamp, transactions};
+use gundb_core::restamp::{ahead_ms, check_accept, dismissible, restamp, transactions, unset_clock};
 use gundb_core::{Chain, Clock, Dot, Event, Hlc, LaneKey, Run, Seq, SiteId, TransactionId};
 use gundb_replication::signatures::before_removal;
 use redb::ReadableTable;
@@ -135,6 +135,9 @@ impl Edge {
     /// a new run that has seen nothing from the future. Such events of other sites go back to waiting for their time.
     /// The wall clock must be correct. Does nothing if there are no such events.
     pub fn restamp(&self) -> Result<Restamped> {
+        if let Some((message, hint)) = unset_clock(now_ms()) {
+            return Err(Error::new(Kind::Conflict, message).hint(hint));
+        }
         self.writer.call(true, restamp_all)
     }
 

@@ -35,7 +35,7 @@ pub struct ServedPeer {
 /// Changes to a peer's status. Fields that are `None` keep their value.
 #[derive(Debug, Clone, Default)]
 pub struct PeerStatusUpdate {
-    /// `connecting`, `connected` or `waiting`.
+    /// `connecting`, `connected` or `waiting`; or `refused`, which only says that the last error needs an operator.
     pub state: Option<&'static str>,
     /// Message of the last error. With `connecting`, the next session counts as connected only once a note says so.
     pub error: Option<String>,

@@ -188,6 +188,8 @@ async fn gateway_says_at_which_end_events_wait() {
     world.machine.set_clock(3_600);
     world.hub.run(SELL).await;
     has(world.sync(&hub), "some wait there");
+    until(&world.hub, "SELECT state = 'gone' FROM gundb.peer_status WHERE peer = 'depot'").await;
+    has(world.hub.value("SELECT message FROM gundb.check_health('peers')").await, "some wait there");
     let _gateway = Daemon::start(&hub, &[]);
     until(&world.hub, "SELECT count(*) = 1 FROM gundb.problem WHERE code = 'peer_refusal' AND message ~ 'wait there'")
         .await;
@@ -214,7 +216,11 @@ async fn revoked_site_warns_from_its_first_call_until_it_is_let_in_again() {
     has(world.device(&till, &["--json", "health"]), "peer_refusal");
     let daemon = Daemon::start(&world.path(&till), &[]);
     world.until_says(&till, &["--json", "health"], "peer_unreachable").await;
+    let hub = url(world.server.home(), "gundb_till", "hub");
+    world.device(&till, &["peer", "move", "hub", &url(world.path("nowhere").as_ref(), "gundb_till", "hub")]);
+    world.until_says(&till, &["health"], "nowhere").await;
     daemon.end();
+    world.device(&till, &["peer", "move", "hub", &hub]);
 
     world.hub.run("SELECT gundb.revoke_site('till', undo => true)").await;
     has(world.sync(&till), "hub: everything was exchanged");
@@ -240,8 +246,44 @@ async fn join_at_a_database_says_why_it_waits() {
     site(&world.server, "shop").await;
     let address = url(world.server.home(), "nobody", "hub").replace("nobody@", "");
     let code = world.hub.value(&format!("SELECT gundb.invite('shop', '{address}')")).await;
-    let nowhere = url(std::path::Path::new(&world.path("nowhere")), "postgres", "hub");
+    let nowhere = url(world.path("nowhere").as_ref(), "nobody", "hub").replace("nobody@", "");
     let shop = url(world.server.home(), "postgres", "shop");
     let said = world.device(&shop, &["join", &code, "--address", &nowhere, "--timeout", "12"]);
     has(said, "Still trying to reach hub: ");
+    has(world.device(&shop, &["join", &code, "--address", &address]), "everything was exchanged");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revoked_database_warns_from_the_first_call_of_its_gateway() {
+    let world = World::new().await;
+    let hub = url(world.server.home(), "postgres", "hub");
+    let (depot, _depot, code) = depot_inviting(&world, "hub");
+    has(world.device(&hub, &["join", &code]), "everything was exchanged");
+    world.hub.run("SELECT gundb.expect_contact('depot', '7 days')").await;
+    depot.says(&["revoke", "hub"]);
+    has(world.sync(&hub), "is revoked");
+    has(world.problem("peer_unreachable").await, "is revoked");
+    depot.says(&["revoke", "hub", "--undo"]);
+    has(world.sync(&hub), "everything was exchanged");
+    assert_eq!(world.problem("peer_unreachable").await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_ends_warn_that_a_stream_which_was_created_again_lacks_its_own_events() {
+    let mut world = World::new().await;
+    world.hub.run(SELL).await;
+    let till = world.enrol("till").await;
+    let shop = site(&world.server, "shop").await;
+    world.hub.run("SELECT gundb.grant_peer('postgres', accept => 'own')").await;
+    shop.run(&dial(&world.server, "hub")).await;
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    world.hub.run("SELECT gundb.drop_stream('sales')").await;
+    has(world.warnings("hub", "SELECT gundb.create_stream('sales')"), "lacks the events that it wrote");
+    until(&shop, "SELECT gundb.sync_now('hub')").await;
+    has(world.warnings("shop", "SELECT gundb.wait_for_flush(gundb.site_clock(), 'hub', '1 min')"), "ones of: sales");
+
+    // The hint's remedy, after a restart.
+    world.back_up().await;
+    Store { at: url(world.server.home(), "postgres", "hub") }.says(&["bundle", "import", &world.export(&till)]);
+    assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 10);
 }

@@ -62,6 +62,14 @@ impl World {
         self.device(name, &["sync", "--once"])
     }
 
+    /// Exports all events of a device. Returns the path of the bundle.
+    pub fn export(&self, device: &str) -> String {
+        let directory = self.path(&format!("{device}-bundles"));
+        self.device(device, &["bundle", "export", &directory]);
+        let bundle = std::fs::read_dir(directory).expect("a directory").flatten().next().expect("a bundle");
+        bundle.path().display().to_string()
+    }
+
     /// Repeats a command at a device until it prints this.
     pub async fn until_says(&self, name: &str, arguments: &[&str], part: &str) {
         let until = Instant::now() + Duration::from_secs(60);

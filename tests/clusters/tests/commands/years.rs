@@ -268,3 +268,51 @@ async fn take_over_beats_the_verdict_that_the_worker_reaches_meanwhile() {
     until(&world.hub, &format!("SELECT count(*) > 0 {worker} AND state = 'idle'")).await;
     assert_eq!(world.problem("copy_unconfirmed").await, "");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restamp_is_refused_under_a_clock_that_was_never_set() {
+    let world = World::new().await;
+    let till = world.enrol("till").await;
+    world.device(&till, &["append", "sales", "Sold"]);
+    world.hub.run(SELL).await;
+    [&world.devices, &world.machine].iter().for_each(|machine| machine.set_clock(-50 * 365 * 86_400));
+    for store in [till, url(world.server.home(), "postgres", "hub")] {
+        has(world.device(&store, &["restamp", "--force"]), "cannot restamp while the system clock says");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_keeper_accepts_a_gap_at_once_if_only_the_device_that_made_it_has_shown_the_events() {
+    let mut world = World::new().await;
+    let till = world.enrol("till").await;
+    let backup = world.back_up().await;
+    world.hub.run(SELL).await;
+    world.device(&till, &["stream", "retain", "sales", "1h", "--kept-by", "hub"]);
+    world.pass(1).await;
+    world.sync(&till);
+    world.restore(backup).await;
+    world.sync(&till);
+    has(world.problem("retention_gap").await, "stream sales");
+    world.hub.run("SELECT gundb.accept_gap('sales')").await;
+    world.until_says(&till, &["sync", "--once"], "hub: everything was exchanged").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sites_differ_that_have_dropped_the_same_number_of_different_events() {
+    let world = World::new().await;
+    let [of_north, of_south] = ["north", "south"].map(|name| {
+        world.devices.set_clock(0);
+        world.device(name, &["init", "--name", name]);
+        world.device(name, &["stream", "create", "sales"]);
+        (0..3).for_each(|_| drop(world.device(name, &["append", "sales", "Sold"])));
+        let bundle = world.export(name);
+        world.devices.set_clock(86_400);
+        world.device(name, &["stream", "retain", "sales", "1h"]);
+        has(world.device(name, &["stream", "approve-deletion", "sales"]), "deleted 2 old events");
+        world.device(name, &["stream", "retain", "sales", "all"]);
+        bundle
+    });
+    world.device("north", &["bundle", "import", &of_south]);
+    world.device("south", &["bundle", "import", &of_north]);
+    has(world.device("north", &["compare", &world.path("south")]), "each site has dropped events that the other holds");
+}

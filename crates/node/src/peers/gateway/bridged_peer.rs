@@ -54,6 +54,7 @@ impl BridgedPeer {
             let resuming =
                 if let Ended::Failed(End::There, fault) = &ended { Redial::resuming(fault, begun) } else { None };
             let has_progressed = self.bridge.has_progressed();
+            let is_denied = matches!(&ended, Ended::Failed(_, fault) if fault.needs_change());
             let (error, is_database_lost) = match ended {
                 Ended::Anew => (None, false),
                 Ended::Failed(End::Here, fault) => (Some(database_error(&fault)), !is_answer(&fault)),
@@ -65,11 +66,6 @@ impl BridgedPeer {
                 None => self.redial.at = Instant::now() + ANEW,
             }
             self.redial = resuming.filter(|_| has_progressed).unwrap_or(self.redial);
-            self.database.states.note(&self.name, |state| {
-                state.count_break(resuming.filter(|_| state.phase == Phase::Connected).map(|_| has_progressed));
-                (state.phase, state.synced) = (Phase::Waiting, false);
-                state.error.clone_from(&error);
-            });
             if let Some(session) = database.take_if(|session| !is_database_lost && !session.connection.is_finished()) {
                 let note =
                     PeerStatusUpdate { state: Some("waiting"), error: error.clone(), ..PeerStatusUpdate::default() };
@@ -77,6 +73,18 @@ impl BridgedPeer {
             } else {
                 database = None;
             }
+            if let Some(session) = database.as_ref().filter(|_| is_denied) {
+                // An extension before 0.5.0 rejects this note.
+                let note = PeerStatusUpdate { state: Some("refused"), ..PeerStatusUpdate::default() };
+                let _ = session.caller.note(&self.name, &note).await;
+            }
+            // A single sync ends when it sees this, so the database has been told first.
+            self.database.states.note(&self.name, |state| {
+                state.count_break(resuming.filter(|_| state.phase == Phase::Connected).map(|_| has_progressed));
+                (state.phase, state.synced) = (Phase::Waiting, false);
+                state.error.clone_from(&error);
+                state.is_denied = is_denied;
+            });
             match error {
                 Some(error) if error != self.said => {
                     self.database.states.log(&self.name, &error);

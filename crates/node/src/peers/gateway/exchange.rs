@@ -3,13 +3,14 @@
 //! Invariants: answers are processed in the order of the calls to each end. Status updates use the session's own
 //! connection, so that the database can add what it knows about the session.
 
-use crate::peers::confirmation::{Confirmation, can_answer};
+use crate::peers::confirmation::{Confirmation, can_answer, of_present_run};
 use crate::peers::gateway::handshake::{Hellos, exchange_hellos};
 use crate::peers::now_ms;
 use crate::peers::state::refusal;
-use gundb_core::Clock;
 use gundb_core::bundle::{WireLimits, decode_answer, decode_hello, encode_question};
-use gundb_core::sync::filter::system_stream;
+use gundb_core::sync::filter::{Flow, system_stream};
+use gundb_core::sync::message::Hello;
+use gundb_core::{Clock, StreamId};
 use gundb_replication::reports::are_exchanged;
 use gundb_replication::session::bridge::{Ask, Bridge, End};
 use gundb_replication::{recovery, row_security};
@@ -61,8 +62,8 @@ pub(super) struct Begun {
     /// Time that the peer took to answer the hello.
     round_trip_ms: f64,
     has_reports: bool,
-    /// True if the peer can say whether it has applied events.
-    can_confirm: bool,
+    /// The events of the peer's present run that its hello lacked. None if it cannot be asked what it holds.
+    lost: Option<Clock>,
     /// Reason why one of the ends does not send everything.
     withheld: Option<String>,
 }
@@ -87,7 +88,7 @@ impl Exchange<'_> {
     /// and false when new work arrives or an event was refused, with the reason.
     pub(super) async fn run(self, tell: impl Fn(bool, Option<String>)) -> Ended {
         let Exchange { peer, database, there, begun, bridge, probation, limits, keep_alive, sync_now } = self;
-        let Begun { mut channel, round_trip_ms, has_reports, can_confirm, withheld } = begun;
+        let Begun { mut channel, round_trip_ms, has_reports, lost, withheld } = begun;
         let caller = Arc::clone(&database.caller);
         let (say, mut told) = mpsc::unbounded_channel();
         let hear = |end: End| {
@@ -124,7 +125,7 @@ impl Exchange<'_> {
             if progress.settle.take_due(now) {
                 bridge.news(End::There);
             }
-            while let Some((end, mut call)) = next_call(bridge, can_confirm.then_some(&mut confirmation)) {
+            while let Some((end, mut call)) = next_call(bridge, &mut confirmation, lost.as_ref()) {
                 let calls = if end == End::Here { &to_here } else { &to_there };
                 if end == End::There {
                     call.argument = channel.seal_optional(call.argument);
@@ -272,15 +273,16 @@ impl Progress {
 }
 
 /// Returns the bridge's next call. Once it has none, the peer is asked whether it has applied the events.
-fn next_call(bridge: &mut Bridge, confirmation: Option<&mut Confirmation>) -> Option<(End, Call)> {
+fn next_call(bridge: &mut Bridge, confirmation: &mut Confirmation, lost: Option<&Clock>) -> Option<(End, Call)> {
     let (end, function, argument) = match bridge.poll(now_ms()) {
         Some((end, Ask::Pull(receipt))) => (end, Function::Pull, receipt),
         Some((end, Ask::Push(bundle))) => (end, Function::Push, Some(bundle)),
         None if !bridge.is_quiet() || bridge.refusal().is_some() => return None,
         None => {
+            let lost = lost?;
             let delivered = || bridge.delivered().restrict_to_streams(|stream| stream != system_stream());
             let Ok(question) =
-                confirmation?.question(Instant::now(), || Ok::<_, Infallible>([delivered(), Clock::new()]));
+                confirmation.question(Instant::now(), || Ok::<_, Infallible>([delivered(), lost.clone()]));
             (End::There, Function::Compare, Some(encode_question(&question?)))
         }
     };
@@ -331,7 +333,19 @@ pub(super) async fn begin(
         let here = recovery::announced(own).map(|_| recovery::WITHHOLDING.to_owned());
         here.or_else(|| recovery::announced(theirs)).or_else(|| row_security::obstacle(own, theirs))
     });
-    let can_confirm = hellos.as_ref().is_some_and(|(_, theirs)| can_answer(theirs));
+    let mut lost = None;
+    if let Some((own, theirs)) = hellos.as_ref().filter(|(_, theirs)| can_answer(theirs)) {
+        lost = Some(lost_by_peer(database, own, theirs).await.map_err(|fault| Ended::Failed(End::Here, fault))?);
+    }
     let has_reports = hellos.is_some_and(|(own, theirs)| own.reads_reports() && are_exchanged(own.accept, &theirs));
-    Ok(Begun { channel, round_trip_ms, has_reports, can_confirm, withheld })
+    Ok(Begun { channel, round_trip_ms, has_reports, lost, withheld })
+}
+
+/// Returns the events of the peer's present run that only this site has shown, in the streams that go there.
+async fn lost_by_peer(database: &link::Session, own: &Hello, theirs: &Hello) -> Result<Clock, Fault> {
+    let lost = of_present_run(theirs, &own.clock.difference(&theirs.clock));
+    let names = if lost.is_empty() { Vec::new() } else { database.caller.known_streams().await? };
+    let flow = Flow { push: own.push.clone(), pull: theirs.pull.clone() };
+    let sent = Vec::from_iter(names.iter().filter(|name| flow.matches(name)).map(|name| StreamId::of_name(name)));
+    Ok(lost.restrict_to_streams(|stream| stream != system_stream() && sent.contains(&stream)))
 }

@@ -79,6 +79,7 @@ fn database_error(fault: &Fault) -> String {
         // The database has refused the peer.
         Fault::NotGranted { said, .. } if !said.starts_with("permission denied") => said.clone(),
         Fault::NotGranted { user, .. } => format!("the role {user} may not serve peers. {}", grant(user)),
+        Fault::Peer { said, .. } => format!("this site's own database: {said}"),
         _ => format!("this site's own database: {}", sentence(fault)),
     }
 }
