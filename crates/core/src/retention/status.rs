@@ -171,7 +171,7 @@ impl Plan {
 }
 
 /// Returns the streams with a retention, and those whose cuts this site makes or awaits, each with the reason why old
-/// events stay. `intervals` is called only if another site is that reason.
+/// events stay. `intervals` is called only if another site may be that reason.
 pub fn blockers<L: RetainedLog>(
     log: &L,
     members: &Members,
@@ -195,13 +195,19 @@ pub fn blockers<L: RetainedLog>(
     let mut all = BTreeMap::new();
     for setting in settings.own() {
         let plan = Plan::of(log, members, settings, &setting.stream, now_ms)?;
+        let overdue_at = |at_ms| match at_ms + DAY_MS < now_ms && members.sites().count() > 1 {
+            true => plan.overdue_days_ago(log, at_ms),
+            false => plan.overdue_at(log, at_ms, |_| true),
+        };
         let blocker = match plan.blocker(log, now_ms)? {
             _ if plan.awaits_cut() => Some(Blocker::AwaitedCut),
             _ if setting.keep_ms.is_none() => continue,
-            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_) | Blocker::Peer(_))) => match judged_at(&site)? {
-                at_ms if at_ms + DAY_MS < now_ms && members.sites().count() > 1 => plan.overdue_days_ago(log, at_ms)?,
-                at_ms => plan.overdue_at(log, at_ms, |_| true)?,
-            },
+            Some(site @ (Blocker::Keeper(_) | Blocker::Member(_) | Blocker::Peer(_))) => overdue_at(judged_at(&site)?)?,
+            // A punctual stick frees many old events at once, which go a moment later.
+            Some(Blocker::Deleting) => {
+                let times = plan.limits.iter().map(|(witness, _)| judged_at(witness)).collect::<Result<Vec<_>, _>>()?;
+                overdue_at(times.into_iter().fold(now_ms, u64::min))?
+            }
             blocker => blocker,
         };
         all.insert(setting.stream.clone(), blocker);

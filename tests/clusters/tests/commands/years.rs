@@ -3,7 +3,7 @@
 use super::Store;
 use super::world::{SELL, World, has};
 use crate::retention::{dial, site};
-use crate::scripted::until;
+use crate::scripted::{eventually, until};
 use gundb_clusters::Stop;
 use gundb_clusters::sites::url;
 
@@ -117,6 +117,18 @@ async fn member_holds_up_dropping_without_a_warning_while_it_is_on_time() {
     world.enrol("ship").await;
     world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('sales', '1 s')")).await;
     crate::retention::is_held_up(&world.hub, "site ship").await;
+    world.hub.run("SELECT gundb.expect_contact('ship', '30 days')").await;
+    assert_eq!(world.problem("dropping_held_up").await, "");
+
+    // Nor does the time between its acknowledgement and the deletion count, which this lock draws out.
+    let reader = world.server.connect("hub").await;
+    reader.run("BEGIN; SELECT FROM sales FOR SHARE").await;
+    world.hub.run("SELECT gundb.expect_contact('ship', NULL)").await;
+    eventually(async || {
+        world.sync("ship");
+        Some(world.problem("dropping_held_up").await).filter(|said| !said.contains("deleting is not finished"))
+    })
+    .await;
     world.hub.run("SELECT gundb.expect_contact('ship', '30 days')").await;
     assert_eq!(world.problem("dropping_held_up").await, "");
 }
