@@ -11,6 +11,8 @@ pub struct Intervals {
     /// The intervals of this site's peers by name, with 0 for the other links.
     own: BTreeMap<String, u64>,
     longest_ms: u64,
+    /// The longest interval that others report.
+    reported_ms: u64,
     /// True if the site gets no reports, as is usual for a device.
     is_uninformed: bool,
 }
@@ -24,6 +26,7 @@ impl Intervals {
             Vec::from_iter(held.iter().filter_map(|one| Report::decode(&one.bytes)).flat_map(|one| one.peers));
         Intervals {
             is_uninformed: held.is_empty(),
+            reported_ms: reported.iter().map(interval_ms).max().unwrap_or(0),
             own: own.iter().map(|link| (link.name.clone(), interval_ms(link))).collect(),
             longest_ms: own.iter().chain(&reported).map(interval_ms).max().unwrap_or(0),
         }
@@ -34,9 +37,22 @@ impl Intervals {
         self.own.get(name).copied().unwrap_or(self.longest_ms)
     }
 
-    /// Returns the interval of the slowest link. A member that this site has not met may have a courier that it knows
-    /// nothing of.
+    /// Returns the interval of the slowest link. A member that this site has not met is two links away, and may have a
+    /// courier that this site knows nothing of.
     pub(crate) fn of_member(&self, is_met: bool) -> u64 {
-        self.longest_ms.max(if self.is_uninformed && !is_met { COURIER_MS } else { 0 })
+        let first_ms = self.own.values().copied().max().unwrap_or(0);
+        let second_ms = if self.is_uninformed { COURIER_MS } else { self.reported_ms };
+        if is_met { self.longest_ms } else { first_ms.saturating_add(second_ms) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_behind_a_hub_gets_the_intervals_of_both_links() {
+        let intervals = Intervals::of(&[Link { expected_ms: Some(7_000), ..Link::default() }], &[]);
+        assert_eq!([true, false].map(|is_met| intervals.of_member(is_met)), [7_000, 7_000 + COURIER_MS]);
     }
 }
