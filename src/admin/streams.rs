@@ -10,6 +10,7 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, as_owner, as_table_owner};
+use crate::pg::yielding::again_after_deadlock;
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
@@ -290,28 +291,30 @@ sql_function! {
                 .into());
         }
         as_owner(|| {
-            catalog::lock_applied()?;
-            let streams = catalog::lock_all_streams()?;
-            for stream in streams.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
-                as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
-                catalog::clear_holes(&stream.name)?;
-            }
-            for view in catalog::views()? {
-                catalog::clear_view_states(view.number)?;
-                crate::view::empty(view.relation)?;
-            }
-            for (table, _) in catalog::tracked_tables()? {
-                warn_of_rows(table)?;
-            }
-            catalog::clear_contested(None)?;
-            catalog::reset_positions()?;
-            catalog::delete_waiting_and_refused()?;
-            catalog::delete_orders(None)?;
+            again_after_deadlock(delete_events)?;
+            catalog::tracked_tables()?.into_iter().try_for_each(|(table, _)| warn_of_rows(table))?;
             // All appenders are locked out, and later ones begin a new run, so no dot is issued twice.
             run::end()
         })?;
         Ok(call.void())
     }
+}
+
+/// Deletes the events of all streams but that of definitions, and all that was derived from them.
+fn delete_events() -> Result<()> {
+    catalog::lock_applied()?;
+    for stream in catalog::lock_all_streams()?.iter().filter(|stream| stream.name != SYSTEM_STREAM) {
+        as_table_owner(stream.table, || drop_permission::allowed(|| catalog::truncate(stream.table)))?;
+        catalog::clear_holes(&stream.name)?;
+    }
+    for view in catalog::views()? {
+        catalog::clear_view_states(view.number)?;
+        crate::view::empty(view.relation)?;
+    }
+    catalog::clear_contested(None)?;
+    catalog::reset_positions()?;
+    catalog::delete_waiting_and_refused()?;
+    catalog::delete_orders(None)
 }
 
 /// Warns if a tracked table has rows, whose events are gone.
@@ -331,9 +334,7 @@ sql_function! {
         let keep = call.required(call.bool(0), "keep_tables")?;
         catalog::delete_peer_secrets()?;
         as_owner(|| {
-            // The worker checks for a deadlock once, soon after it starts to wait. With locks that are taken one by
-            // one, the cycle could close later, and the caller would be its victim.
-            let streams = catalog::lock_all_streams()?;
+            let streams = again_after_deadlock(catalog::lock_all_streams)?;
             streams.iter().filter(|_| !keep).try_for_each(|stream| crate::retention::refuse_if_relied_on(&stream.name))?;
             for view in catalog::views()? {
                 as_table_owner(view.relation, || {
@@ -380,7 +381,7 @@ sql_function! {
         }
         as_owner(|| {
             // Another transaction may have opened a run without committing an append. Wait for it, and end the run.
-            catalog::lock_all_streams()
+            again_after_deadlock(catalog::lock_all_streams)
         })?;
         if catalog::last_run()?.is_some() || transaction::with(|t| t.xact.is_some()) {
             return Err(Error::new(state::WRONG_STATE, "cannot begin a restore after this site has appended events")

@@ -6,9 +6,10 @@
 //!
 //! Unsafe: timers, and the array of processes.
 
-use crate::error::Result;
+use crate::error::{Result, state};
 use crate::pg::boundary::{check_interrupts, try_pg};
 use crate::pg::guc::GucGuard;
+use crate::pg::subtransaction;
 use core::ffi::c_int;
 use pgrx::pg_sys;
 use std::time::Duration;
@@ -16,6 +17,8 @@ use std::time::Duration;
 /// The timer behind `lock_timeout`, from `TimeoutId`.
 const LOCK_TIMEOUT: c_int = 2;
 const SLICE_MAX: Duration = Duration::from_millis(250);
+/// Number of deadlocks after which [`again_after_deadlock`] still begins anew.
+const DEADLOCKS_MAX: usize = 3;
 
 unsafe extern "C-unwind" {
     fn enable_timeout_after(timer: c_int, ms: c_int);
@@ -67,4 +70,16 @@ pub fn wait(time: Duration, lock: impl FnOnce() -> Result<()>) -> Result<()> {
 /// Makes this process look for a deadlock as soon as it waits, in code that takes locks of its own, such as a trigger.
 pub fn look_first() -> GucGuard {
     GucGuard::privileged(c"deadlock_timeout", c"1ms")
+}
+
+/// Runs work that locks many tables, one by one. The worker may have looked for a deadlock before a later lock closes
+/// the circle. Then this work gives up its locks, and begins anew.
+pub fn again_after_deadlock<T>(mut work: impl FnMut() -> Result<T>) -> Result<T> {
+    for _ in 0..DEADLOCKS_MAX {
+        match subtransaction::attempt(&mut work)? {
+            Err(failure) if failure.sqlstate().as_bytes() == state::DEADLOCK => failure.free(),
+            outcome => return outcome,
+        }
+    }
+    work()
 }

@@ -6,6 +6,7 @@ use crate::log::run;
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::as_owner;
+use crate::pg::yielding::again_after_deadlock;
 use crate::replication::keyring;
 use crate::replication::{copy_detection, signatures};
 use crate::sql_function;
@@ -38,7 +39,7 @@ sql_function! {
 /// Draws the identity of the next run. The current run ends at commit, while the locks taken here still block all
 /// appenders. Until then, and after a rollback, nothing has changed.
 fn become_another(name: &str) -> Result<SiteId> {
-    catalog::lock_all_streams()?;
+    again_after_deadlock(catalog::lock_all_streams)?;
     let (_, before) = run::open()?;
     let site = run::random_site()?;
     leave_identity(SiteId(Uuid::from_bytes(site)), name, before.run)?;

@@ -12,6 +12,7 @@ use crate::pg::advisory;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, as_owner};
+use crate::pg::yielding::again_after_deadlock;
 use crate::replication::keyring;
 use crate::replication::{lanes, signatures};
 use crate::settings;
@@ -51,8 +52,7 @@ fn restamp_all() -> Result<(usize, usize)> {
     let mut sites: BTreeSet<SiteId> = catalog::events_ahead(bound)?.iter().map(|ahead| ahead.lane.site).collect();
     sites.insert(own);
     advisory::lock_origins(sites.iter().copied())?;
-    catalog::lock_applied()?;
-    catalog::lock_all_streams()?;
+    again_after_deadlock(|| catalog::lock_applied().and_then(|()| catalog::lock_all_streams()))?;
     let ahead = catalog::events_ahead(bound)?;
     if ahead.iter().any(|ahead| !sites.contains(&ahead.lane.site)) {
         return Err(Error::new(b"40001", "events of another site arrived in the meantime")
