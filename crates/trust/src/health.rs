@@ -87,7 +87,8 @@ pub fn finding<K: Keyring>(
     let name = |site| register.name_of(keyring, site);
     if register.key_of(register.own).is_some() && Secrets::read(keyring)?.is_none() {
         let own = name(register.own)?;
-        let lead = format!("With the recovery code, or a code that a peer makes by inviting \"{own}\", run");
+        let run = tool.either("run", "stop the daemon and run");
+        let lead = format!("With the recovery code, or a code that a peer makes by inviting \"{own}\", {run}");
         let problem =
             Problem::critical(Code::KeyMissing, "This site was restored without its key, so it sends nothing.");
         found.push(problem.command(lead, tool.call("join", "join", "CODE")));
@@ -152,10 +153,14 @@ pub fn finding<K: Keyring>(
 pub fn complete_links<K: Keyring>(keyring: &K, links: &mut [Link]) -> Result<(), K::Error> {
     arrears::add_to(keyring, links)?;
     // A session says so itself.
-    for link in links.iter_mut().filter(|link| !link.is_dialled && link.state != "connected") {
-        let Some(site) = link.site.map(SiteId) else { continue };
-        let known = Known::read(keyring, site)?;
-        if known.lacks_key && Register::read(keyring)?.key_of(site) == known.key {
+    let absent = Vec::from_iter(links.iter_mut().filter(|link| !link.is_dialled && link.state != "connected"));
+    if absent.is_empty() {
+        return Ok(());
+    }
+    let all = Known::all(keyring)?;
+    for link in absent {
+        let Some(known) = link.site.and_then(|site| all.get(&SiteId(site))) else { continue };
+        if known.lacks_key && Register::read(keyring)?.key_of(known.site) == known.key {
             link.refusal = Some("it has lost its key, so nothing is taken from it".to_owned());
             link.needs_operator = true;
         }

@@ -77,6 +77,12 @@ impl Known {
         Ok(read_note(keyring, &format!("{KNOWN}{site}"))?.unwrap_or_else(|| Known::new(site)))
     }
 
+    /// Reads the notes about all sites.
+    pub fn all<K: Keyring>(keyring: &K) -> Result<BTreeMap<SiteId, Known>, K::Error> {
+        let notes = keyring.notes(KNOWN)?;
+        Ok(notes.iter().map(|note| parse(note).map(|known: Known| (known.site, known))).collect::<Result<_, _>>()?)
+    }
+
     pub fn pin(&mut self, key: Key) {
         self.former.extend(self.key.replace(key));
         self.former.remove(&key);
@@ -165,13 +171,12 @@ pub(crate) fn of_type<T: for<'a> Deserialize<'a>>(events: &[Event], kind: &str) 
 
 impl Register {
     pub fn read<K: Keyring>(keyring: &K) -> Result<Register, K::Error> {
-        let notes = keyring.notes(KNOWN)?;
-        let known = notes.iter().map(|note| parse(note).map(|known: Known| (known.site, known)));
+        let known = Known::all(keyring)?;
         let mut events = keyring.definitions()?;
         events.sort_by(Event::cmp_total);
         let mut register = Register {
             own: keyring.site(),
-            known: known.collect::<Result<_, _>>()?,
+            known,
             admissions: of_type(&events, ADMITTED),
             revocations: Vec::new(),
             withdrawn: Vec::new(),
