@@ -217,11 +217,12 @@ impl Fault {
         Some(match self {
             Fault::NoTls { .. } => "Enable ssl in the peer's server, or use another sslmode in the URL.",
             Fault::PasswordMissing { .. } => {
-                "Run SELECT gundb.set_peer_secret('name', 'password'); or add passfile=FILE to the URL."
+                "Add passfile=FILE to the URL, or at a PostgreSQL site run SELECT gundb.set_peer_secret('name', \
+                 'password');"
             }
             Fault::Password { .. } => {
-                "Correct it with SELECT gundb.set_peer_secret('name', 'password'); or in the file that the URL's \
-                 parameter passfile names."
+                "Correct it in the file that the URL's parameter passfile names, or at a PostgreSQL site with SELECT \
+                 gundb.set_peer_secret('name', 'password');"
             }
             Fault::Denied { user, said } if user.starts_with("gundb_") && said.contains("not permitted to log in") => {
                 "This site has probably been revoked there, or its code withdrawn. Ask the peer's administrator, who \

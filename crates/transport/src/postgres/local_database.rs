@@ -217,9 +217,14 @@ impl Caller {
     }
 
     /// Returns the reason why this site lacks events of a peer that has no more to send. An extension before 0.5.0
-    /// gives none.
+    /// names only a gap, and only to a member of `pg_monitor`.
     pub async fn obstacle(&self, peer: &str) -> Result<Option<String>, Fault> {
-        let row = if_defined(self.ask_one("SELECT gundb.sync_obstacle($1)", &[(&peer, Type::TEXT)]).await)?;
+        const GAP: &str = "SELECT max(concat_ws(' ', message, what_to_do)) FROM gundb.check_health('retention')
+                            WHERE status = 'CRITICAL'";
+        let row = match if_defined(self.ask_one("SELECT gundb.sync_obstacle($1)", &[(&peer, Type::TEXT)]).await)? {
+            None => self.ask_one(GAP, &[]).await.ok(),
+            row => row,
+        };
         row.map_or(Ok(None), |row| value(&row, 0))
     }
 
