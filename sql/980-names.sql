@@ -47,6 +47,7 @@ CREATE FUNCTION gundb.report_peer_status(
     SET search_path = pg_catalog, pg_temp
 AS $$ SELECT * FROM gundb.note_peer(peer, state, error, synced, bytes_sent, bytes_received, round_trip_ms, hello) $$;
 COMMENT ON FUNCTION gundb.report_peer_status(text, text, text, boolean, bigint, bigint, double precision, bytea) IS
-    'Updates gundb.peer_status for a peer that gundb run serves. Arguments that are NULL change nothing. synced: '
+    'Updates gundb.peer_status for a peer that gundb run serves. Arguments that are NULL change nothing. state: '
+    'connecting, connected or waiting; refused only marks the last error as one that needs an operator. synced: '
     'nothing is left to send or receive. hello: the last hello that a courier brought from the peer. Needs EXECUTE on '
     'its old name, gundb.note_peer.';

@@ -64,4 +64,6 @@ COMMENT ON TABLE gundb.contact IS
 
 -- include 945-problems.sql
 
+-- replace 980-names.sql report_peer_status
+
 -- include 995-privileges.sql

@@ -131,7 +131,8 @@ sql_function! {
             boundary::notice_with_hint(
                 format!("some transactions still wait ({left}), because their restamped events have not arrived"),
                 "Run gundb restamp, or SELECT gundb.restamp(); at their site, wait until the events arrive, and repeat \
-                 this. To dismiss the transactions for good: SELECT * FROM gundb.dismiss_pending(force => true);",
+                 this. Events that a retention has dropped there do not come again, and may exist only here. To \
+                 dismiss the transactions for good: SELECT * FROM gundb.dismiss_pending(force => true);",
             )?;
         }
         call.row(&[Some(ret::int8(count as i64)), Some(ret::int8(left as i64))])

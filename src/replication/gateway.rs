@@ -107,7 +107,7 @@ sql_function! {
             Some(other) => {
                 let shown: String = other.chars().take(60).collect();
                 return Err(Error::new(state::INVALID_PARAMETER, format!("invalid state of a peer: \"{shown}\""))
-                    .hint("Use connecting, connected or waiting.")
+                    .hint("Use connecting, connected, waiting or refused.")
                     .into());
             }
         };

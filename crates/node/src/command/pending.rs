@@ -36,7 +36,8 @@ impl Pending {
             if left > 0 {
                 let message =
                     format!("some transactions still wait ({left}), because their restamped events have not arrived");
-                let hint = "Run gundb restamp at their site, exchange events, and repeat this. To dismiss the \
+                let hint = "Run gundb restamp at their site, exchange events, and repeat this. Events that a retention \
+                            has dropped there do not come again, and may exist only here. To dismiss the \
                             transactions for good: gundb pending --dismiss --force";
                 warn(context, &message, hint);
             }
