@@ -132,13 +132,17 @@ fn cause_of(link: &Link) -> Option<Cause> {
     // A refusal outlasts the program that has found it for a database.
     let is_refused = link.refusal.is_some()
         && (link.state == "connected" || link.needs_operator || link.state == "gone" && link.is_dialled);
+    let is_silent = link.silence_ms() > Some(allowed_ms);
+    // Without a daemon, single syncs note their contacts. The default interval of sessions is meant for daemons.
+    let is_awaited_by_syncs = link.problem.is_none() && (link.is_courier || !is_default);
     let causes = [
         (link.state == "paused", Cause::Paused),
         (link.state == "unknown" && is_refused, Cause::Refused),
         (link.state == "unknown" && link.unreceived.is_some(), Cause::Unreceived),
+        (link.state == "unknown" && is_awaited_by_syncs && is_silent, Cause::Silent),
         (link.state == "unknown", Cause::Unreadable),
         (is_failing && (has_lasted && is_default || link.needs_operator), Cause::Unreachable),
-        (link.silence_ms() > Some(allowed_ms), Cause::Silent),
+        (is_silent, Cause::Silent),
         (is_refused, Cause::Refused),
         (is_behind, Cause::Behind),
         (link.unreceived.is_some(), Cause::Unreceived),
@@ -300,6 +304,9 @@ mod tests {
             (Link { refusal: Some("a fork".to_owned()), ..device("connected", 0) }, State::Stuck, Some(Refused)),
             (Link { problem: Some("locked".to_owned()), ..device("connected", 0) }, State::Connected, Some(Unreadable)),
             (device("unknown", 0), State::Unknown, Some(Unreadable)),
+            (dialled("unknown", 31 * DAY_MS), State::Unknown, Some(Unreadable)),
+            (within(DAY_MS, dialled("unknown", 2 * DAY_MS)), State::Away, Some(Silent)),
+            (stick("unknown", 31 * DAY_MS), State::Away, Some(Silent)),
             (device("paused", 0), State::Paused, Some(Paused)),
         ];
         for (link, state, cause) in cases {

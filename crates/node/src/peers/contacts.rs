@@ -1,5 +1,5 @@
 //! The last signs of life of an edge node's peers, in a file beside the store, so that a daemon that starts again still
-//! knows who is silent. A single sync leaves a refusal there, for the health check.
+//! knows who is silent. A single sync leaves its result there too, for the health check.
 //!
 //! Invariant: the file never has a later contact than there was. It may be ten minutes behind.
 
@@ -33,7 +33,7 @@ pub struct Contact {
     /// Time at which this site began to wait for it.
     pub known_ms: u64,
     /// Time of its last sign of life, or 0 if there was none.
-    contact_ms: u64,
+    pub contact_ms: u64,
     /// Time in the last hello that a courier has brought, by the peer's clock.
     hello_ms: u64,
     /// Reason why the last exchange was refused.
@@ -71,14 +71,17 @@ pub fn read(report: &Path) -> BTreeMap<String, Contact> {
     serde_json::from_slice(&bytes).unwrap_or_default()
 }
 
-/// Keeps the refusal of a single sync until one succeeds. A line that is down says nothing either way.
+/// Keeps the sign of life of a single sync, and its refusal until one succeeds. A line that is down says nothing either
+/// way.
 pub(super) fn note_sync(directory: &Path, outcome: &Outcome) {
-    let mut contacts = Contacts::open(&directory.join(FILE_NAME));
+    let (mut contacts, now_ms) = (Contacts::open(&directory.join(FILE_NAME)), now_ms());
+    let contact =
+        contacts.known.entry(outcome.peer.clone()).or_insert(Contact { known_ms: now_ms, ..Contact::default() });
+    let [contact_ms, hello_ms] = ["contact_ms", "hello_ms"].map(|time| outcome.details[time].as_u64().unwrap_or(0));
+    contact.learn(&PeerState { contact_ms, hello_ms, ..PeerState::default() }, now_ms);
     if outcome.is_refused() {
-        let new = Contact { known_ms: now_ms(), ..Contact::default() };
-        let refusal = format!("at the last sync: {}", outcome.said);
-        contacts.known.entry(outcome.peer.clone()).or_insert(new).refusal = Some(refusal);
-    } else if let Some(contact) = contacts.known.get_mut(&outcome.peer).filter(|_| outcome.is_done) {
+        contact.refusal = Some(format!("at the last sync: {}", outcome.said));
+    } else if outcome.is_done {
         contact.refusal = None;
     }
     if let Err(error) = contacts.save(true) {

@@ -167,6 +167,12 @@ pub fn list(configuration: &Path, report: &Path) -> Result<Vec<ListedPeer>, Comm
         paused: peer.paused,
         key: peer.key.map(|key| key.to_string()),
         last_refusal: contacts.get(&peer.name).filter(|_| told.is_none()).and_then(|contact| contact.refusal.clone()),
+        remembered: contacts.get(&peer.name).map(|contact| ExchangeState {
+            contact_ms: Some(contact.contact_ms).filter(|contact_ms| *contact_ms > 0),
+            known_ms: Some(contact.known_ms),
+            expected_ms: config.expect.get(&peer.name).map(|seconds| seconds.saturating_mul(1_000)),
+            ..ExchangeState::default()
+        }),
         now: state_of(&peer.name),
         ..ListedPeer::default()
     });

@@ -46,6 +46,11 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    pub(super) fn failed(peer: &str, said: String) -> Outcome {
+        let details = json!({ "peer": peer, "done": false, "error": said });
+        Outcome { peer: peer.to_owned(), is_done: false, said, details }
+    }
+
     fn undone(&self) -> Outcome {
         let mut outcome = Outcome { is_done: false, ..self.clone() };
         (outcome.details["done"], outcome.details["synced"]) = (false.into(), false.into());
@@ -64,6 +69,21 @@ impl Outcome {
     /// Returns true if the same will happen again until somebody acts.
     pub(super) fn is_refused(&self) -> bool {
         self.details["needs_operator"] == true
+    }
+
+    fn has_refused_events(&self) -> bool {
+        !self.is_done && self.is_refused() && self.details["waits"].is_string()
+    }
+
+    /// Adds a second session. If that has not come to its end, the first refusal stands.
+    fn follow_with(&mut self, mut other: Outcome) {
+        if other.is_done || other.has_refused_events() {
+            std::mem::swap(self, &mut other);
+        }
+        for bytes in ["bytes_sent", "bytes_received"] {
+            let both = [&self.details[bytes], &other.details[bytes]].into_iter().filter_map(Value::as_u64);
+            self.details[bytes] = both.sum::<u64>().into();
+        }
     }
 
     /// Returns true if it is done, no stream was left out, and no event that has come waits for earlier ones.
@@ -97,18 +117,17 @@ pub fn sync_once(
             CourierSync::new(&peer.name, courier, config.link_configuration(peer)?, limits, peer.resend())
                 .expecting(peer.key);
         let (is_medium, mut courier_sync) = (peer.url.starts_with("file:"), courier_sync);
-        let outcome = carried(&peer.name, is_medium, || courier_sync.round(&**store, now_ms()));
+        let mut outcome = carried(&peer.name, is_medium, || courier_sync.round(&**store, now_ms()));
+        outcome.details["hello_ms"] = courier_sync.peer().map(|hello| hello.now_ms).into();
         tell(&outcome);
         if !outcome.is_done {
             unsynced.push(outcome.peer);
         }
     }
-    if !dialled.is_empty() {
-        for outcome in sessions(store, limits, config, &dialled, timeout)? {
-            tell(&outcome);
-            if !outcome.is_done {
-                unsynced.push(outcome.peer);
-            }
+    for outcome in with_second_try(&dialled, timeout, |peers, time| sessions(store, limits, config, peers, time))? {
+        tell(&outcome);
+        if !outcome.is_done {
+            unsynced.push(outcome.peer);
         }
     }
     if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
@@ -171,11 +190,7 @@ pub(super) fn carried(
     for _ in 0..ROUNDS_MAX {
         let round = match one_more() {
             Ok(round) => round,
-            Err(error) => {
-                let said = sentence(&error);
-                let details = json!({ "peer": peer, "done": false, "error": said });
-                return Outcome { peer: peer.to_owned(), is_done: false, said, details };
-            }
+            Err(error) => return Outcome::failed(peer, sentence(&error)),
         };
         let goes_on = round.more && round.stopped.is_none();
         // The command may have returned a hello that shows what the peer lacks.
@@ -212,7 +227,7 @@ pub(super) fn carried(
         quantity(all.unconfirmed, "bundle"),
     );
     if all.counts.pending > 0 {
-        said.push_str(&format!("; {} waiting for earlier ones", quantity(all.counts.pending, "event")));
+        said.push_str(&format!("; {} pending", quantity(all.counts.pending, "event")));
     }
     if let Some(first) = all.counts.refused.first() {
         said.push_str(&format!(
@@ -264,6 +279,26 @@ pub(super) fn carried(
         "safe_to_remove": is_medium && all.stopped.is_none(),
     });
     Outcome { peer: peer.to_owned(), is_done, said, details }
+}
+
+/// Runs sessions, and repeats those in which events were refused, as a daemon would: the rest of the exchange may have
+/// brought what they needed, such as their author's new key. `run` returns an outcome for each peer, in their order.
+pub(super) fn with_second_try<P: Clone>(
+    peers: &[P],
+    timeout: Duration,
+    mut run: impl FnMut(&[P], Duration) -> Result<Vec<Outcome>, CommandError>,
+) -> Result<Vec<Outcome>, CommandError> {
+    if peers.is_empty() {
+        return Ok(Vec::new());
+    }
+    let begun = Instant::now();
+    let mut outcomes = run(peers, timeout)?;
+    let refused = peers.iter().cloned().zip(&mut outcomes).filter(|(_, outcome)| outcome.has_refused_events());
+    let (peers, firsts): (Vec<P>, Vec<_>) = refused.unzip();
+    if let Some(left) = timeout.checked_sub(begun.elapsed()).filter(|_| !peers.is_empty()) {
+        firsts.into_iter().zip(run(&peers, left)?).for_each(|(first, second)| first.follow_with(second));
+    }
+    Ok(outcomes)
 }
 
 /// Runs sessions with dialled peers until everything is exchanged.
@@ -338,6 +373,7 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
         "unsent_streams": state.unsent_streams,
         "unapplied": state.unapplied.filter(|_| state.synced),
         "clock_ahead_ms": state.ahead_ms,
+        "contact_ms": (state.contact_ms > 0).then_some(state.contact_ms),
     });
     Outcome { peer: peer.to_owned(), is_done: state.synced, said, details }
 }

@@ -26,6 +26,9 @@ pub struct ListedPeer {
     /// Reason why the last exchange was refused, while no daemon runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_refusal: Option<String>,
+    /// The times of contacts that are known while no daemon runs.
+    #[serde(skip)]
+    pub remembered: Option<ExchangeState>,
     /// None if no daemon runs that would know it.
     pub now: Option<ExchangeState>,
 }

@@ -99,7 +99,7 @@ impl PeerStatus {
     }
 
     fn of(listed: &ListedPeer) -> PeerStatus {
-        let now = listed.now.clone().unwrap_or_default();
+        let now = listed.now.as_ref().or(listed.remembered.as_ref()).cloned().unwrap_or_default();
         let url = listed.url.as_deref();
         PeerStatus {
             name: listed.name.clone().or(now.site_name).unwrap_or_else(|| "unknown".to_owned()),

@@ -287,3 +287,45 @@ async fn both_ends_warn_that_a_stream_which_was_created_again_lacks_its_own_even
     Store { at: url(world.server.home(), "postgres", "hub") }.says(&["bundle", "import", &world.export(&till)]);
     assert_eq!(world.hub.number("SELECT count(*) FROM sales").await, 10);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn first_sync_brings_the_events_of_a_device_with_a_new_key() {
+    let world = World::new().await;
+    let (depot, _depot, code) = depot_inviting(&world, "hub");
+    let hub = url(world.server.home(), "postgres", "hub");
+    world.device(&hub, &["join", &code]);
+    let address = world.hub.value("SELECT url FROM gundb.peer").await;
+    let join = |name| world.device(name, &["join", depot.says(&["invite", name, "--address", &address]).trim()]);
+    join("till");
+    join("van");
+    world.sync(&hub);
+    std::fs::remove_file(format!("{}/secret.key", world.path("till"))).expect("its key");
+    world.device("till", &["append", "sales", "Sold"]);
+    has(join("till"), "everything was exchanged");
+    for site in ["van", &hub] {
+        has(world.sync(site), "depot: everything was exchanged");
+        has(world.device(site, &["read", "sales"]), "Sold");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_without_a_daemon_warns_of_a_silent_peer() {
+    let mut world = World::new().await;
+    let (stick, hub) = (world.stick(), url(world.server.home(), "postgres", "hub"));
+    let code = world.device(&hub, &["invite", "ship", "--address", &stick]);
+    world.sync(&hub);
+    world.device("ship", &["join", code.lines().next().expect("a code"), "--address", &stick]);
+    world.enrol("till").await;
+    world.device("till", &["peer", "expect", "hub", "7d"]);
+    let warn =
+        |world: &World| ["ship", "till"].map(|at| world.device(at, &["--json", "health"]).contains("peer_silent"));
+    assert_eq!(warn(&world), [false; 2]);
+    world.pass(31).await;
+    // The stick has not been to the hub.
+    world.sync("ship");
+    assert_eq!(warn(&world), [true; 2]);
+    for site in [&hub, "ship", "till"] {
+        world.sync(site);
+    }
+    assert_eq!(warn(&world), [false; 2]);
+}

@@ -234,7 +234,7 @@ impl Gateway {
         Ok(CourierSync::new(&peer.name, courier, LinkConfiguration::all(), limits, configured.resend()))
     }
 
-    async fn end(&mut self, names: &[String]) {
+    pub(super) async fn end(&mut self, names: &[String]) {
         let ended: Vec<Running> = names.iter().filter_map(|name| self.peers.remove(name)).collect();
         for (running, name) in ended.iter().zip(names) {
             running.stops.send_replace(true);

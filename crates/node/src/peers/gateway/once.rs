@@ -7,12 +7,11 @@ use crate::peers::gateway::daemon::{Gateway, GatewayError, configured};
 use crate::peers::gateway::{Database, database_error};
 use crate::peers::now_ms;
 use crate::peers::state::PeerState;
-use crate::peers::sync::{LOOKS_EVERY, Outcome, carried, corrected, exchanged};
+use crate::peers::sync::{LOOKS_EVERY, Outcome, carried, corrected, exchanged, with_second_try};
 use gundb_core::bundle::encode_hello;
 use gundb_transport::postgres::link::Session;
 use gundb_transport::postgres::local_database::{PeerStatusUpdate, ServedPeer};
 use gundb_transport::url::PeerUrl;
-use serde_json::json;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -42,35 +41,44 @@ pub fn sync_once(
             unsynced.push(outcome.peer.clone());
         }
     };
-    let mut called = Vec::new();
-    for peer in chosen(all, names)? {
-        let is_called = peer.url.starts_with("grpc");
-        let begun = match is_called {
-            true => network.block_on(gateway.begin(peer.clone(), &session)).map(|()| None),
-            false => courier(database, &gateway, &session, &peer).map(Some),
-        };
-        match begun {
-            Ok(None) => called.push(peer.name),
-            Ok(Some(outcome)) => note(&outcome),
-            Err(said) => {
-                let details = json!({ "peer": peer.name, "done": false, "error": said });
-                note(&Outcome { peer: peer.name, is_done: false, said, details });
-            }
+    let (called, couriers): (Vec<_>, _) =
+        chosen(all, names)?.into_iter().partition(|peer| peer.url.starts_with("grpc"));
+    for peer in couriers {
+        note(&courier(database, &gateway, &session, &peer).unwrap_or_else(|said| Outcome::failed(&peer.name, said)));
+    }
+    let run = |peers: &[ServedPeer], time| Ok(sessions(database, &mut gateway, &session, peers, time));
+    with_second_try(&called, timeout, run)?.iter().for_each(note);
+    network.block_on(gateway.end_all());
+    if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
+}
+
+/// Begins new sessions with dialled peers, and waits until everything is exchanged. They stay open.
+fn sessions(
+    database: &Database,
+    gateway: &mut Gateway,
+    session: &Session,
+    peers: &[ServedPeer],
+    timeout: Duration,
+) -> Vec<Outcome> {
+    let names = Vec::from_iter(peers.iter().map(|peer| peer.name.clone()));
+    database.network.block_on(gateway.end(&names));
+    for peer in peers {
+        gateway.states().remove(&peer.name);
+        if let Err(said) = database.network.block_on(gateway.begin(peer.clone(), session)) {
+            gateway.states().note(&peer.name, |state| state.error = Some(said));
         }
     }
     let until = Instant::now() + timeout;
-    while !called.is_empty() {
-        let states = gateway.states().all();
-        let is_over = |name: &String| states.get(name).is_some_and(PeerState::is_over);
-        if called.iter().all(is_over) || Instant::now() >= until {
-            let state = |name: &String| states.get(name).cloned().unwrap_or_default();
-            called.drain(..).for_each(|name| note(&exchanged(&name, &state(&name), timeout)));
-            break;
+    loop {
+        let mut states = gateway.states().all();
+        if names.iter().all(|name| states.get(name).is_some_and(PeerState::is_over)) || Instant::now() >= until {
+            return names
+                .iter()
+                .map(|name| exchanged(name, &states.remove(name).unwrap_or_default(), timeout))
+                .collect();
         }
         std::thread::sleep(LOOKS_EVERY);
     }
-    network.block_on(gateway.end_all());
-    if unsynced.is_empty() { Ok(()) } else { Err(CommandError::Unsynced { peers: unsynced }) }
 }
 
 fn chosen(all: Vec<ServedPeer>, names: &[String]) -> Result<Vec<ServedPeer>, ConfigError> {
