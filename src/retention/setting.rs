@@ -13,7 +13,8 @@ use crate::site::Site;
 use crate::tracking::table;
 use crate::view::declare::own_stream;
 use crate::{catalog, sql_function};
-use gundb_core::forget::Log;
+use gundb_core::forget::{DAY_MS, Log};
+use gundb_core::restamp::duration_text;
 use gundb_core::retention::{Closing, KEEP_MS, RetentionError, Settings, short_keep_warning};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{StreamId, StreamName};
@@ -64,6 +65,11 @@ sql_function! {
         lock(&tracked.stream)?;
         if after_ms.is_some_and(|ms| !KEEP_MS.contains(&ms)) {
             return Err(Error::new(state::INVALID_PARAMETER, "after must be between one second and a hundred years").into());
+        }
+        if let Some(after) = after_ms.filter(|ms| *ms < DAY_MS).map(duration_text) {
+            let message = format!("changes of \"{}\" become final after only {after}", tracked.stream);
+            let hint = "An interval without a unit means seconds. After the commit, older changes cannot be reverted.";
+            boundary::warning_with_hint(message, hint)?;
         }
         keyring::read(|keys| close(keys.log()?, &tracked.stream, after_ms)).map(|()| call.void())
     }

@@ -1,7 +1,7 @@
 //! Deletions that wait at a [gate](super::gate), as the health check announces them.
 
 use super::gate::HOUR_MS;
-use super::setting::{overdue_before, window_at};
+use super::setting::{overdue_before, stamp, window_at};
 use super::{Delay, Plan, RetainedLog, next_hole};
 use crate::forget::DAY_MS;
 use crate::health::{Code, Problem, Tool};
@@ -28,8 +28,13 @@ impl Plan {
 
     /// Counts the events before a stamp that can be deleted from one clock up to another.
     fn count<L: RetainedLog>(&self, log: &L, from: &Clock, to: &Clock, before: Hlc) -> Result<u64, L::Error> {
+        self.count_once_cut(log, from, &to.meet(&self.closed), before)
+    }
+
+    /// Like [`Plan::count`], with the events of a table that no cut covers yet.
+    fn count_once_cut<L: RetainedLog>(&self, log: &L, from: &Clock, to: &Clock, before: Hlc) -> Result<u64, L::Error> {
         let mut count = 0;
-        for last in to.meet(&self.closed).iter() {
+        for last in to.iter() {
             let event_from = |seq| log.event_from(&Dot { seq, ..last });
             let mut seq = self.start(log, last)?.max(from.get(last.site, last.stream, last.lane));
             while let Some(seqs) = next_hole(event_from, (seq, last), before, &self.orders)? {
@@ -48,6 +53,19 @@ impl Plan {
         // After a restore the believed time is behind, and more events are old on the day that the gate opens.
         let ahead_ms = closed.map_or(0, |(closed_ms, _)| closed_ms + DAY_MS);
         let before = window_at(now_ms.min(gate.believed_ms() + ahead_ms), keep_ms);
+        // The cut may come only after the gate has opened again.
+        if let Some((wait_ms, reason @ Delay::Closing)) = closed {
+            let closed_before = before.min(stamp(now_ms.saturating_sub(gate.closed_after_ms)));
+            let events = self.count_once_cut(log, &Clock::new(), &gate.held, closed_before)?;
+            if events > all_before(before)? {
+                return Ok(Some(Announcement {
+                    reason,
+                    events,
+                    before: closed_before,
+                    due_ms: Some(now_ms + wait_ms),
+                }));
+            }
+        }
         // The wait of the first old events, with its reason.
         let mut first = None;
         if closed.is_some() && (gate.probation_ms() == 0 || self.count(log, &Clock::new(), &gate.ripe, before)? > 0) {
@@ -91,7 +109,8 @@ impl Announcement {
         let events = format!("{events} of stream {stream} from before {}", time_text(self.before.millis()));
         let why = match self.reason {
             Delay::Setting => "The retention is new, or keeps less than before.",
-            Delay::Copy => "This site was restored, copied or updated.",
+            Delay::Closing => "The table's history is closed earlier than before.",
+            Delay::Copy => "This site was restored, copied, promoted or updated.",
             Delay::Clock => "The system clock has jumped ahead, or this site was off for days.",
             Delay::Peer => "A peer that has never got them was dropped.",
             Delay::Probation => {

@@ -1,7 +1,7 @@
 //! The gate before any deletion of a stream's events, by [counted time](super::counted_time).
 //!
-//! Invariants, unless the owner approves: a shorter `keep`, a restore or a copy deletes nothing for a day. Without a
-//! keeper, an event stays for its *probation* after it has come here, and its age counts by the believed time.
+//! Invariants, unless the owner approves: a shorter `keep` or closing, a restore or a copy deletes nothing for a day.
+//! Without a keeper, an event stays for its *probation* after it has come here, and ages count by the believed time.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::counted_time::CountedTime;
 use super::setting::{definition, step_ms};
-use super::{RetainedLog, Setting};
+use super::{Closing, RetainedLog, Setting};
 use crate::forget::{DAY_MS, NewEvent};
 use crate::{Clock, Dot, SiteId, as_text};
 
@@ -26,7 +26,9 @@ const ABSENCE_MAX_MS: u64 = 366 * DAY_MS;
 pub enum Delay {
     /// The retention is new or shorter, or has no keeper any more.
     Setting,
-    /// The store was restored, copied or updated.
+    /// The table's history is closed earlier, which had kept events for longer than the retention.
+    Closing,
+    /// The store was restored, copied, promoted or updated.
     Copy,
     /// The system clock has jumped ahead.
     Clock,
@@ -51,6 +53,9 @@ pub(super) struct Arrival {
 pub struct Gate {
     keep_ms: u64,
     has_keeper: bool,
+    /// The age from which on a table's history is closed; 0 until a closing is known.
+    #[serde(default)]
+    pub(super) closed_after_ms: u64,
     /// The place of the store, as its host describes it.
     place: Option<String>,
     /// The peers that had never answered, with the number of sites that this one had met then.
@@ -66,7 +71,7 @@ pub struct Gate {
     arrivals: Vec<Arrival>,
     /// The heads of the stream's lanes.
     #[serde(skip)]
-    held: Clock,
+    pub(super) held: Clock,
     /// True if the stored note is too far behind.
     #[serde(skip)]
     pub is_changed: bool,
@@ -122,6 +127,7 @@ impl Gate {
         Gate {
             keep_ms: u64::MAX,
             has_keeper: false,
+            closed_after_ms: 0,
             place: None,
             unanswered: Default::default(),
             time: CountedTime::new(now_ms),
@@ -138,6 +144,13 @@ impl Gate {
         let former = self.place.replace(place);
         self.is_changed |= former != self.place;
         if former.is_some() && former != self.place { self.close(log, Delay::Copy) } else { Ok(()) }
+    }
+
+    /// Notes the closing of a table's history. Events stay until they are both old and closed.
+    pub(super) fn follow_closing<L: RetainedLog>(&mut self, log: &L, closing: &Closing) -> Result<(), L::Error> {
+        let former_ms = std::mem::replace(&mut self.closed_after_ms, closing.after_ms.unwrap_or(u64::MAX));
+        self.is_changed |= former_ms != self.closed_after_ms;
+        if self.closed_after_ms.max(self.keep_ms) < former_ms { self.close(log, Delay::Closing) } else { Ok(()) }
     }
 
     /// Notes the peers that have never answered. One that is missing without a new site in its place was dropped.

@@ -82,7 +82,10 @@ impl Plan {
         let (setting, id) = (settings.of(stream), StreamId::of_name(stream));
         let (held, holes) = (members.clock().restrict_to_streams(|other| other == id), log.holes(Some(id))?);
         let limits = log.consumers(stream)?.into_iter().map(|(name, done)| (Blocker::Consumer(name), done)).collect();
-        let gate = Gate::read(log, &setting, &held, now_ms)?;
+        let mut gate = Gate::read(log, &setting, &held, now_ms)?;
+        if let Some((gate, (closing, _))) = gate.as_mut().zip(settings.closing(members, stream)) {
+            gate.follow_closing(log, closing)?;
+        }
         let now_ms = gate.as_ref().map_or(now_ms, Gate::believed_ms);
         let mut plan = Plan {
             gate,
