@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::verdict::COURIER_MS;
+use super::verdict::{COURIER_MS, SESSION_MS};
 use super::{HeldReport, Link, Report};
 
 /// The intervals of the links that are not meant to be always open: couriers, and those whose interval was set.
@@ -15,6 +15,8 @@ pub struct Intervals {
     reported_ms: u64,
     /// True if the site gets no reports, as is usual for a device.
     is_uninformed: bool,
+    /// True if a link may have an edge node at one end, and has the default interval.
+    has_device: bool,
 }
 
 impl Intervals {
@@ -26,10 +28,16 @@ impl Intervals {
             Vec::from_iter(held.iter().filter_map(|one| Report::decode(&one.bytes)).flat_map(|one| one.peers));
         Intervals {
             is_uninformed: held.is_empty(),
+            has_device: own.iter().any(|link| interval_ms(link) == 0 && !link.is_database()),
             reported_ms: reported.iter().map(interval_ms).max().unwrap_or(0),
             own: own.iter().map(|link| (link.name.clone(), interval_ms(link))).collect(),
             longest_ms: own.iter().chain(&reported).map(interval_ms).max().unwrap_or(0),
         }
+    }
+
+    /// Returns the time for which a device may be away by default. A shorter period of events needs an open session.
+    pub(crate) fn of_devices(&self, period_ms: u64) -> u64 {
+        if self.has_device && period_ms >= SESSION_MS { SESSION_MS } else { 0 }
     }
 
     /// Returns the interval of a keeper, or that of the slowest link if it is no peer.

@@ -18,7 +18,7 @@ const SILENCE_MAX_MS: u64 = 60_000;
 const UNSENT_MAX_MS: u64 = 300_000;
 /// Default intervals: of a PostgreSQL site that lacks events, of any other site with sessions, and by courier.
 const DATABASE_MS: u64 = 300_000;
-const SESSION_MS: u64 = DAY_MS;
+pub(super) const SESSION_MS: u64 = DAY_MS;
 pub(super) const COURIER_MS: u64 = 30 * DAY_MS;
 /// Shortest and longest interval that can be set.
 pub const EXPECTED_MS: std::ops::RangeInclusive<u64> = 1_000..=36_525 * DAY_MS;
@@ -230,7 +230,7 @@ impl Link {
         self.has_session() || is_carried && self.contact_ms.is_some_and(|age| age < CURRENT_MS)
     }
 
-    fn is_database(&self) -> bool {
+    pub(super) fn is_database(&self) -> bool {
         self.software.as_ref().is_some_and(|software| software.contains(ON_POSTGRESQL))
     }
 

@@ -23,7 +23,7 @@ pub struct ClosedHistory<'a> {
     members: &'a Members,
     closing: &'a Closing,
     stated: &'a Event,
-    after_ms: u64,
+    pub(super) after_ms: u64,
     /// The heads of the stream's lanes.
     held: Clock,
 }

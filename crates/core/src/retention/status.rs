@@ -86,15 +86,17 @@ impl Blocker {
                 "Let this site catch up with its peers. Events of a third site come only from a peer with accept = any."
             }
             Blocker::MemberOfCut(_) => {
-                "That site must be connected and updated, exchange the table in both directions, have no long writing \
-                 transaction, and show the same closed_by in gundb.retention. If it is gone, retire it."
+                "Check the system clock here. That site must be connected and updated, exchange the table in both \
+                 directions, have no long writing transaction, and show the same closed_by in gundb.retention. If it \
+                 is gone, retire it."
             }
             Blocker::Clash => "Settle or accept the clashes that the check tables names.",
             Blocker::Order => "Approve that order, or restore its content.",
             Blocker::Cutting(_, remedy) => remedy,
             Blocker::Peer(_) => "Connect that peer. If you drop it, old events go that it has never got.",
             Blocker::Deleting => {
-                "A restored site deletes nothing until it has its key. For other causes, see \"Retention\" in the manual."
+                "A restored site deletes nothing until it has its key, and a standby only what its primary deletes. \
+                 For other causes, see \"Retention\" in the manual."
             }
         }
     }
@@ -181,7 +183,7 @@ pub fn blockers<L: RetainedLog>(
 ) -> Result<BTreeMap<String, Option<Blocker>>, L::Error> {
     let mut known = None;
     // Returns the time by which to judge a site that is awaited: before the contacts that it needs.
-    let mut judged_at = |blocker: &Blocker| {
+    let mut judged_at = |blocker: &Blocker, period_ms: u64| {
         let intervals = known.take().map_or_else(&intervals, Ok)?;
         let (contacts, interval_ms) = match blocker {
             Blocker::Keeper(name) | Blocker::Peer(name) => (CONTACTS_TO_DROP, intervals.of_keeper(name)),
@@ -189,12 +191,14 @@ pub fn blockers<L: RetainedLog>(
             Blocker::MemberOfCut(site) => (CONTACTS_TO_CUT, intervals.of_member(members.has_met(*site))),
             _ => (0, 0),
         };
+        let interval_ms = interval_ms.max(intervals.of_devices(period_ms));
         known = Some(intervals);
         Ok(now_ms.saturating_sub(interval_ms.saturating_mul(contacts)))
     };
     let mut all = BTreeMap::new();
     for setting in settings.own() {
         let plan = Plan::of(log, members, settings, &setting.stream, now_ms)?;
+        let mut judged_at = |blocker: &Blocker| judged_at(blocker, setting.keep_ms.unwrap_or(0));
         let overdue_at = |at_ms| match at_ms + DAY_MS < now_ms && members.sites().count() > 1 {
             true => plan.overdue_days_ago(log, at_ms),
             false => plan.overdue_at(log, at_ms, |_| true),
@@ -217,7 +221,10 @@ pub fn blockers<L: RetainedLog>(
             && all.get(name).map_or(closed.site() == settings.own, Option::is_none)
         {
             let laggard = |at_ms| Ok(closed.laggard(log, at_ms)?.map(Blocker::MemberOfCut));
-            all.insert(name.to_owned(), laggard(now_ms)?.map_or(Ok(None), |site| laggard(judged_at(&site)?))?);
+            all.insert(
+                name.to_owned(),
+                laggard(now_ms)?.map_or(Ok(None), |site| laggard(judged_at(&site, closed.after_ms)?))?,
+            );
         }
     }
     Ok(all)

@@ -88,7 +88,8 @@ impl Edge {
             ..Link::default()
         };
         let names = config.peers.iter().map(|peer| &peer.name).chain(config.expect.keys());
-        Intervals::of(&Vec::from_iter(names.map(link)), &self.reports(None))
+        let callers = config.listen.as_ref().map(|_| Link::default());
+        Intervals::of(&Vec::from_iter(names.map(link).chain(callers)), &self.reports(None))
     }
 
     /// Returns the sites that are retired or revoked.

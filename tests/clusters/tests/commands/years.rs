@@ -328,3 +328,41 @@ async fn sites_differ_that_have_dropped_the_same_number_of_different_events() {
     world.device("south", &["bundle", "import", &of_north]);
     has(world.device("north", &["compare", &world.path("south")]), "each site has dropped events that the other holds");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn earlier_closing_of_a_history_announces_its_deletion_and_waits() {
+    let mut world = World::new().await;
+    world.hub.run("CREATE TABLE stock (id serial PRIMARY KEY, qty int); SELECT gundb.track_table('stock')").await;
+    world.hub.run("SELECT gundb.close_history('stock', '90 days')").await;
+    world.hub.run("SELECT gundb.set_retention('stock', '1 h'); INSERT INTO stock (qty) VALUES (0)").await;
+    world.hub.run("DO $$ BEGIN FOR i IN 1 .. 10 LOOP UPDATE stock SET qty = i; COMMIT; END LOOP; END $$").await;
+    world.pass(2).await;
+    world.hub.run("SELECT gundb.approve_deletion('stock')").await;
+    has(world.warnings("hub", "SELECT gundb.close_history('stock', '90')"), "final after only 90 seconds");
+    has(world.problem("deletion_announced").await, "10 events of stream stock");
+    until(&world.hub, "SELECT last_cut IS NOT NULL FROM gundb.retention").await;
+    world.pass_hours(2).await;
+    until(&world.hub, "SELECT since IS NOT NULL FROM gundb.retention").await;
+    has(world.problem("deletion_announced").await, "closed earlier than before");
+    let inserts = "SELECT count(*) FROM tracked.stock WHERE type = 'Inserted'";
+    assert_eq!(world.hub.number(inserts).await, 1);
+    world.hub.run("SELECT gundb.approve_deletion('stock')").await;
+    until(&world.hub, &format!("SELECT ({inserts}) = 0")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn device_with_a_retention_may_call_only_once_a_day() {
+    let mut world = World::new().await;
+    let till = world.enrol("till").await;
+    world.device(&till, &["stream", "retain", "sales", "1d", "--kept-by", "hub"]);
+    for _ in 0..5 {
+        world.hub.run(SELL).await;
+        world.hub.run("SELECT gundb.acknowledge()").await;
+        world.sync(&till);
+        world.pass_hours(23).await;
+        let health = world.device(&till, &["health"]);
+        assert!(!health.contains("held up"), "{health}");
+    }
+    world.pass(4).await;
+    has(world.device(&till, &["health"]), "held up: keeper hub");
+}
