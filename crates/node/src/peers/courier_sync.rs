@@ -270,6 +270,7 @@ impl CourierSync {
             }
         }
         let (hellos, bundles): (Vec<_>, Vec<_>) = parcels.iter().partition(|parcel| hellos.contains(parcel));
+        let mut refused = Vec::new();
         for parcel in hellos.into_iter().chain(bundles) {
             if self.useless.contains_key(parcel) || self.kept.contains_key(parcel) {
                 continue;
@@ -279,7 +280,12 @@ impl CourierSync {
                 continue;
             };
             round.taken_bytes += bytes.len() as u64;
-            match self.take_one(store, mine, &bytes, round) {
+            let earlier = round.counts.refused.len();
+            let taken = self.take_one(store, mine, &bytes, round);
+            if round.counts.refused.len() > earlier {
+                refused.push((parcel, round.counts.refused.split_off(earlier)));
+            }
+            match taken {
                 // Leave the hello, so that copies of the directory include it.
                 Ok(ImportResult::Hello) if self.courier.keeps() => {}
                 // Leave the parcel, so that its sender sees that it is still in flight.
@@ -304,6 +310,16 @@ impl CourierSync {
                 Err(ImportError::Store(error)) => return Err(error.into()),
                 Err(ImportError::Mismatch(mismatch)) => return Err(mismatch.into()),
             }
+        }
+        // Other events may have brought what refused ones needed, such as their author's new key.
+        for (parcel, reasons) in refused {
+            let (bytes, mut again) = (self.courier.incoming().read(parcel)?, Round::default());
+            let is_repeated = round.counts.new > 0
+                && bytes.is_some_and(|bytes| {
+                    matches!(self.take_one(store, mine, &bytes, &mut again), Ok(ImportResult::All))
+                });
+            round.counts.new += again.counts.new;
+            round.counts.refused.extend(if is_repeated { again.counts.refused } else { reasons });
         }
         if !self.kept.is_empty() {
             let holds = store.clock()?;

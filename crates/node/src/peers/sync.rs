@@ -161,7 +161,8 @@ pub(super) fn corrected<E: std::fmt::Display>(
 ) -> Option<Outcome> {
     match outcome.is_done.then(obstacle)? {
         Ok(Some(reason)) => Some(outcome.held_up(&reason)),
-        Ok(None) => outcome.details["unapplied"].is_string().then(|| outcome.undone()),
+        Ok(None) => (outcome.details["unapplied"].is_string() || outcome.details["refused"][0].is_string())
+            .then(|| outcome.undone()),
         Err(error) => Some(outcome.held_up(&format!("It is unknown whether this site lacks events: {error}"))),
     }
 }
@@ -253,7 +254,7 @@ pub(super) fn carried(
     said.extend(unsent.iter().map(|warning| format!("; {warning}")));
     match &all.stopped {
         Some(fault) => said.push_str(&format!("; not everything was written: {fault}")),
-        None if is_medium && (!is_done || all.awaits_joining || unsent.is_some()) => {
+        None if is_medium && (!is_done || all.awaits_joining || unsent.is_some() || !all.counts.refused.is_empty()) => {
             said.push_str(". The rest is written: safe to remove");
         }
         None if is_medium && all.synced => said.push_str(". Everything is written and confirmed: safe to remove"),
@@ -381,6 +382,14 @@ pub(super) fn exchanged(peer: &str, state: &PeerState, timeout: Duration) -> Out
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stick_with_a_refused_transaction_is_not_done() {
+        let counts = gundb_replication::Counts { refused: vec!["forged".to_owned()], ..Default::default() };
+        let outcome = carried("hub", true, || Ok(Round { counts: counts.clone(), synced: true, ..Round::default() }));
+        let outcome = corrected(&outcome, || Ok::<_, String>(None)).expect("another outcome");
+        assert!(!outcome.is_done && outcome.said.ends_with("forged. The rest is written: safe to remove"));
+    }
 
     #[test]
     fn exchange_is_not_whole_while_a_stream_is_unsent_or_events_wait() {

@@ -329,3 +329,20 @@ async fn device_without_a_daemon_warns_of_a_silent_peer() {
     }
     assert_eq!(warn(&world), [false; 2]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn first_stick_brings_the_events_of_a_device_with_a_new_key() {
+    let world = World::new().await;
+    let till = world.enrol("till").await;
+    let (stick, hub) = (world.stick(), url(world.server.home(), "postgres", "hub"));
+    let code = world.device(&hub, &["invite", "ship", "--address", &stick]);
+    let trip = || (world.sync(&hub), world.sync("ship")).1;
+    world.sync(&hub);
+    world.device("ship", &["join", code.lines().next().expect("a code"), "--address", &stick]);
+    trip();
+    std::fs::remove_file(format!("{}/secret.key", world.path(&till))).expect("its key");
+    world.device(&till, &["append", "sales", "Sold"]);
+    world.enrol("till").await;
+    has(trip(), "Everything is written");
+    has(world.device("ship", &["read", "sales"]), "Sold");
+}
