@@ -8,6 +8,7 @@ use crate::pg::boundary;
 use crate::worker::transaction::transaction;
 use gundb_core::Hlc;
 use gundb_core::epochs::hourly_before;
+use gundb_site::Timer;
 use pgrx::PgLogLevel;
 use std::time::{Duration, Instant};
 
@@ -49,7 +50,7 @@ impl Packing {
         });
         match packed {
             // A large backlog takes at most a fifth of the time, as after an update from a release that packed nothing.
-            Ok(true) => self.at = Instant::now() + begun.elapsed() * 4,
+            Ok(true) => self.at = Instant::now() + Timer::rest(begun.elapsed(), 4),
             Ok(false) => {
                 self.at = begun + EVERY;
                 if is_seldom {

@@ -3,6 +3,7 @@
 use crate::error::Result;
 use crate::review::Review;
 use crate::worker::chore::chore;
+use gundb_site::Timer;
 use std::time::{Duration, Instant};
 
 /// Pause between reviews, and before the first.
@@ -32,7 +33,7 @@ impl Reviews {
                 self.review = chore(WHAT, Review::begin)?;
             }
             self.review.take_if(|review| review.is_done());
-            self.at = Instant::now() + if self.review.is_some() { begun.elapsed() * REST } else { EVERY };
+            self.at = Instant::now() + if self.review.is_some() { Timer::rest(begun.elapsed(), REST) } else { EVERY };
         }
         Ok(self.at.saturating_duration_since(Instant::now()))
     }

@@ -6,6 +6,7 @@ use crate::self_check::walk::{LISTED_MAX, Progress, Walk};
 use crate::settings;
 use crate::worker::chore::chore;
 use gundb_core::self_check::{FIRST_LOOK_MS, LOOK_EVERY_MS, REST};
+use gundb_site::Timer;
 use pgrx::pg_sys::Oid;
 use std::time::{Duration, Instant};
 
@@ -34,7 +35,7 @@ impl SelfCheck {
         if self.next_at() <= begun {
             self.pause_ms = self.step()?;
             self.since = Instant::now();
-            self.rested = self.since + begun.elapsed() * REST;
+            self.rested = self.since + Timer::rest(begun.elapsed(), REST);
         }
         Ok(self.next_at().saturating_duration_since(Instant::now()))
     }

@@ -21,9 +21,15 @@ impl Timer {
         Timer { due: Duration::ZERO, rested: time }
     }
 
+    /// Returns a rest of so many times the work's time. It has a limit, since the machine may have been frozen for days
+    /// during the work.
+    pub fn rest(took: Duration, times: u32) -> Duration {
+        (took * times).min(Timer::PAUSE_MAX)
+    }
+
     /// Returns the rest after a look that took so long, with which looking takes a twentieth of the time.
     pub fn rest_after(took: Duration) -> Duration {
-        (took * 20).clamp(Timer::PAUSE_MIN, Timer::PAUSE_MAX)
+        Timer::rest(took, 20).max(Timer::PAUSE_MIN)
     }
 
     /// Returns the time at which the work is to be done.

@@ -155,12 +155,12 @@ impl Upkeep {
             Duty::Revocations => Duration::ZERO,
             Duty::LateEvents if pause.is_zero() => Duration::ZERO,
             Duty::LateEvents => (took * 20).clamp(LATE_EVENTS_REST_MIN, REVOCATIONS_RETRY),
-            Duty::Orders if pause.is_zero() => took,
-            Duty::Retention if pause.is_zero() => took * 4,
+            Duty::Orders if pause.is_zero() => Timer::rest(took, 1),
+            Duty::Retention if pause.is_zero() => Timer::rest(took, 4),
             Duty::Orders | Duty::Retention => Timer::rest_after(took),
             Duty::Deletion => {
-                self.rested_if_busy = begun + took * 20;
-                took * self.pace.rest_after_deleting
+                self.rested_if_busy = now + Timer::rest(took, 19);
+                Timer::rest(took, self.pace.rest_after_deleting)
             }
         };
         self.timer(duty).set(now, rest, pause);

@@ -157,3 +157,19 @@ fn deleting_takes_its_share_of_the_time_and_less_beside_other_work() {
     upkeep.note_busy();
     assert_eq!(upkeep.next(), Duration::from_millis(200));
 }
+
+#[test]
+fn deleting_goes_on_soon_after_a_machine_was_frozen_during_a_step() {
+    let deletions = [Deleted::Some(1, gundb_core::Hlc::MIN); 2].into();
+    let mut host = Scripted { deletions, ..Scripted::default() };
+    let mut upkeep = Upkeep::new(PACE);
+    let Ok(()) = upkeep.finish(&[Duty::Retention], &mut host);
+    host.step_takes = Duration::from_secs(7 * 86_400);
+    let Ok(_) = upkeep.run(Duty::Deletion, &mut host);
+    upkeep.note_busy();
+    host.step_takes = Duration::ZERO;
+    host.now += Timer::PAUSE_MAX;
+    host.ran.clear();
+    let Ok(()) = upkeep.run_due(&mut host);
+    assert!(host.ran.iter().any(|step| step.starts_with("drop old events")), "{:?}", host.ran);
+}
