@@ -112,7 +112,11 @@ check-sql: extension-15
 	@tests/regress.sh 15 $(basename $(notdir $(wildcard tests/sql/*.sql)))
 
 test: setup ## Every tier of tests, with the minutes of each
-	@tests/tiers.sh test-core extensions test-sql test-clusters test-use
+	@tests/tiers.sh core-and-extensions test-sql test-clusters test-use
+
+# Each of these leaves a core idle for a third of its time, so they run together.
+.PHONY: core-and-extensions
+core-and-extensions: test-core extensions
 
 # These often wait for servers, so two run on each core, the longest first.
 test-use:
