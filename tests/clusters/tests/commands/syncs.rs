@@ -165,7 +165,7 @@ async fn failing_sessions_of_a_gateway_do_not_end_the_time_without_a_session() {
     let world = World::new().await;
     let hub = url(world.server.home(), "postgres", "hub");
     let (depot, _depot, code) = depot_inviting(&world, "hub");
-    has(world.device(&hub, &["join", &code]), "everything was exchanged");
+    has(world.device(&hub, &["join", &code]), ": everything was exchanged");
     world.hub.run(TRY_AGAIN).await;
     depot.says(&["append", "sales", "Sold"]);
     let _gateway = Daemon::start(&hub, &[]);
@@ -177,7 +177,7 @@ async fn gateway_says_at_which_end_events_wait() {
     let world = World::new().await;
     let hub = url(world.server.home(), "postgres", "hub");
     let (depot, _depot, code) = depot_inviting(&world, "hub");
-    has(world.device(&hub, &["join", &code]), "everything was exchanged");
+    has(world.device(&hub, &["join", &code]), ": everything was exchanged");
     world.hub.run("ALTER TABLE sales ADD CONSTRAINT known CHECK (type = 'Sold')").await;
     depot.says(&["append", "sales", "Lost"]);
     has(world.sync(&hub), "its events wait here");
@@ -250,7 +250,7 @@ async fn join_at_a_database_says_why_it_waits() {
     let shop = url(world.server.home(), "postgres", "shop");
     let said = world.device(&shop, &["join", &code, "--address", &nowhere, "--timeout", "12"]);
     has(said, "Still trying to reach hub: ");
-    has(world.device(&shop, &["join", &code, "--address", &address]), "everything was exchanged");
+    has(world.device(&shop, &["join", &code, "--address", &address]), ": everything was exchanged");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -258,13 +258,13 @@ async fn revoked_database_warns_from_the_first_call_of_its_gateway() {
     let world = World::new().await;
     let hub = url(world.server.home(), "postgres", "hub");
     let (depot, _depot, code) = depot_inviting(&world, "hub");
-    has(world.device(&hub, &["join", &code]), "everything was exchanged");
+    has(world.device(&hub, &["join", &code]), ": everything was exchanged");
     world.hub.run("SELECT gundb.expect_contact('depot', '7 days')").await;
     depot.says(&["revoke", "hub"]);
     has(world.sync(&hub), "is revoked");
     has(world.problem("peer_unreachable").await, "is revoked");
     depot.says(&["revoke", "hub", "--undo"]);
-    has(world.sync(&hub), "everything was exchanged");
+    has(world.sync(&hub), ": everything was exchanged");
     assert_eq!(world.problem("peer_unreachable").await, "");
 }
 
@@ -301,7 +301,7 @@ async fn first_sync_brings_the_events_of_a_device_with_a_new_key() {
     world.sync(&hub);
     std::fs::remove_file(format!("{}/secret.key", world.path("till"))).expect("its key");
     world.device("till", &["append", "sales", "Sold"]);
-    has(join("till"), "everything was exchanged");
+    has(join("till"), ": everything was exchanged");
     for site in ["van", &hub] {
         has(world.sync(site), "depot: everything was exchanged");
         has(world.device(site, &["read", "sales"]), "Sold");

@@ -331,18 +331,17 @@ async fn sites_differ_that_have_dropped_the_same_number_of_different_events() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn earlier_closing_of_a_history_announces_its_deletion_and_waits() {
-    let mut world = World::new().await;
+    let world = World::new().await;
     world.hub.run("CREATE TABLE stock (id serial PRIMARY KEY, qty int); SELECT gundb.track_table('stock')").await;
     world.hub.run("SELECT gundb.close_history('stock', '90 days')").await;
-    world.hub.run("SELECT gundb.set_retention('stock', '1 h'); INSERT INTO stock (qty) VALUES (0)").await;
+    world.hub.run("SELECT gundb.set_retention('stock', '1 s'); INSERT INTO stock (qty) VALUES (0)").await;
     world.hub.run("DO $$ BEGIN FOR i IN 1 .. 10 LOOP UPDATE stock SET qty = i; COMMIT; END LOOP; END $$").await;
-    world.pass(2).await;
+    // No timer is skipped: in the middle of a step, that would make the worker rest for minutes.
+    world.machine.set_clock(2 * 86_400);
     world.hub.run("SELECT gundb.approve_deletion('stock')").await;
     has(world.warnings("hub", "SELECT gundb.close_history('stock', '90')"), "final after only 90 seconds");
     has(world.problem("deletion_announced").await, "10 events of stream stock");
-    until(&world.hub, "SELECT last_cut IS NOT NULL FROM gundb.retention").await;
-    world.pass_hours(2).await;
-    until(&world.hub, "SELECT since IS NOT NULL FROM gundb.retention").await;
+    until(&world.hub, "SELECT last_cut IS NOT NULL AND since IS NOT NULL FROM gundb.retention").await;
     has(world.problem("deletion_announced").await, "closed earlier than before");
     let inserts = "SELECT count(*) FROM tracked.stock WHERE type = 'Inserted'";
     assert_eq!(world.hub.number(inserts).await, 1);
@@ -352,17 +351,23 @@ async fn earlier_closing_of_a_history_announces_its_deletion_and_waits() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn device_with_a_retention_may_call_only_once_a_day() {
-    let mut world = World::new().await;
+    const HAS_PLEDGED: &str = "SELECT data #> '{pledges,sales}' IS NOT NULL FROM gundb.event
+                                WHERE type = 'Acknowledged' AND site = gundb.site_id() ORDER BY hlc DESC LIMIT 1";
+    let world = World::new().await;
+    let set_hours = |hours: i64| [&world.devices, &world.machine].iter().for_each(|one| one.set_clock(hours * 3_600));
     let till = world.enrol("till").await;
     world.device(&till, &["stream", "retain", "sales", "1d", "--kept-by", "hub"]);
-    for _ in 0..5 {
+    world.sync(&till);
+    for call in 1..=5 {
         world.hub.run(SELL).await;
+        // This wakes the worker, whose own acknowledgement follows with the keeper's pledge.
         world.hub.run("SELECT gundb.acknowledge()").await;
+        until(&world.hub, HAS_PLEDGED).await;
         world.sync(&till);
-        world.pass_hours(23).await;
+        set_hours(call * 23);
         let health = world.device(&till, &["health"]);
         assert!(!health.contains("held up"), "{health}");
     }
-    world.pass(4).await;
+    set_hours(5 * 23 + 4 * 24);
     has(world.device(&till, &["health"]), "held up: keeper hub");
 }
