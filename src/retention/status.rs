@@ -143,8 +143,15 @@ fn blockers(log: &Database, settings: &Settings) -> Result<BTreeMap<String, Opti
     for name in settings.closed_here() {
         if let Some((history, closed)) =
             log.table(StreamId::of_name(name)).zip(ClosedHistory::of(settings, &members, name))
-            && let Some(blocker @ None) = all.get_mut(name)
+            && let Some(blocker) = all.get_mut(name)
         {
+            // After a jump of the clock, every member seems late.
+            if let Some(Blocker::MemberOfCut(_)) = blocker {
+                *blocker = retention::CutTime::read(log, name)?.obstacle(now_ms).or(blocker.take());
+            }
+            if blocker.is_some() {
+                continue;
+            }
             let draft =
                 catalog::cut(history.stream, CutFor::Draft)?.filter(|cut| cut.before < closed.overdue_before(now_ms));
             let unfinished = draft.map(|_| ("the cut is not finished", "If that lasts, see the server's log."));

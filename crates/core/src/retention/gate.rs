@@ -18,7 +18,7 @@ pub(super) const HOUR_MS: u64 = DAY_MS / 24;
 /// The probation, unless `keep` is shorter.
 const PROBATION_MAX_MS: u64 = 7 * DAY_MS;
 /// Jump of the clock after which nothing is deleted for a day. A shorter one may be a device that was off.
-const ABSENCE_MAX_MS: u64 = 366 * DAY_MS;
+pub(super) const ABSENCE_MAX_MS: u64 = 366 * DAY_MS;
 
 /// The reason why a gate keeps old events.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

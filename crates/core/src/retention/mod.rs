@@ -25,6 +25,7 @@
 mod announcement;
 mod closing;
 mod counted_time;
+mod cut_time;
 mod cuts;
 mod gate;
 mod holders;
@@ -44,6 +45,7 @@ use crate::{Clock, Dot, Event, Hlc, SiteId, StreamId};
 
 pub use announcement::Announcement;
 pub use closing::{ClosedHistory, Final, refuse_final};
+pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
 pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};

@@ -13,8 +13,8 @@ mod cutter;
 mod tables;
 mod walk;
 
-use gundb_core::forget::{Log, NewEvent};
-use gundb_core::retention::{Blocker, ClosedHistory, Cuts, Settings, late_events, uncovered};
+use gundb_core::forget::{DAY_MS, Log, NewEvent};
+use gundb_core::retention::{Blocker, ClosedHistory, CutTime, Cuts, Settings, late_events, uncovered};
 use gundb_core::tracked::Cut;
 use gundb_core::{Hlc, StreamId};
 use gundb_trust::Keyring;
@@ -91,6 +91,9 @@ pub fn obstacle<T: Tables>(site: &T, stream: &str) -> Result<Option<Blocker>, T:
     }
     site.in_snapshot(|| {
         let log = &*site.log()?;
+        if let Some(jump) = CutTime::read(log, stream)?.obstacle(site.now_ms()) {
+            return Ok(Some(jump));
+        }
         if site.has_events_to_hide(stream)? || !late_events(log, StreamId::of_name(stream))?.is_empty() {
             return blocked("an order to forget is not carried out yet", "See gundb.forgotten and gundb.pending.");
         }
@@ -132,6 +135,12 @@ fn begin<T: Tables>(site: &mut T, stream: &str, tried: Hlc) -> Result<Cutting, T
     let Some((own, due)) = if_closing(site, stream, |log, closed| Ok((log.site(), closed.due(log, done)?)))? else {
         return Ok(Cutting::Idle { tried, is_waiting: awaits_cut(site, stream)? });
     };
+    let now_ms = site.now_ms();
+    if let Some((name, note)) = site.in_snapshot(|| CutTime::read(&*site.log()?, stream))?.next_note(now_ms) {
+        site.set_gate_note(&name, &note)?;
+    }
+    // Acknowledgements keep the stamps of a clock that has been corrected since.
+    let due = due.filter(|before| before.millis() <= now_ms + DAY_MS);
     match (site.stored_cut(stream, CutFor::Draft)?.filter(|draft| draft.site == own), due) {
         (Some(draft), _) => Walk::new(site, stream, draft).map(Cutting::Writing),
         (None, Some(before)) => draft(site, stream, before, before),
