@@ -10,6 +10,7 @@
 #   setup.sh server  also installs PgBouncer, and pg_repack and pgaudit into the private PostgreSQL 15
 #   setup.sh postgis also installs PostGIS into the private PostgreSQL 15
 #   setup.sh browser installs Chromium, its driver, and the console's preferred font
+#   setup.sh web     installs MediaWiki and Redmine. Debian also installs and starts Apache, which no test uses
 #   setup.sh arm64   installs the cross compiler and qemu
 #
 # Invariants: existing software is left alone, so a second run takes no time. Every step is reported. Only Debian
@@ -66,6 +67,15 @@ list_missing() {
         need chromium have chromium
         need chromium-driver have chromedriver
         need fonts-inter test -d /usr/share/doc/fonts-inter
+        return
+    fi
+    if [[ ${1-} == web ]]; then
+        need php-cli have php
+        need php-pgsql compgen -G '/usr/lib/php/*/pgsql.so'
+        need mediawiki test -d /usr/share/mediawiki
+        need dbconfig-no-thanks test -d /usr/share/redmine
+        need redmine-pgsql test -e /usr/share/doc/redmine-pgsql
+        need redmine test -d /usr/share/redmine
         return
     fi
     if [[ ${1-} == deploy ]]; then
@@ -198,7 +208,7 @@ if [[ ${1-} == lint ]]; then
         say "installing $ACTIONLINT into target/actionlint"
         micromamba create --yes --quiet --prefix "$PWD/target/actionlint" --channel conda-forge "$ACTIONLINT"
     fi
-elif [[ ${1-} == deploy || ${1-} == arm64 || ${1-} == browser ]]; then
+elif [[ ${1-} == deploy || ${1-} == arm64 || ${1-} == browser || ${1-} == web ]]; then
     :
 elif [[ ${1-} == conda ]]; then
     for release in "${POSTGRES_CONDA[@]}"; do install_from_conda "$release"; done

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Runs unchanged applications with their web servers at two sites: connected, cut and healed (tests/two_sites).
+#
+#   two-sites.sh [NAME ...]                     gitea, mediawiki, redmine, gnuhealth, each with its profile; by default all
+#   two-sites.sh --without-profile [NAME ...]   shows what goes wrong without options, and counts the overlaps
+#   two-sites.sh --one-database [NAME ...]      tests the test: both web servers use one database, without gundb
+#
+#   PG_TREE=DIRECTORY   runs on that PostgreSQL, which has gundb installed, instead of target/pg/15
+#
+# Gitea comes from conda-forge, so it needs micromamba. Downloads, logs and a dump of each installed application stay
+# in target/two-sites. Remove NAME.sql there to install an application again.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+umask 022 # the applications run as another user when we are root
+
+readonly GITEA='gitea=1.25.5'
+cache=$PWD/target/two-sites requirements=tests/two_sites/requirements.txt
+
+names=() options=()
+for argument; do
+    if [[ $argument == -* ]]; then options+=("$argument"); else names+=("$argument"); fi
+done
+((${#names[@]})) || names=(gitea mediawiki redmine gnuhealth)
+
+mkdir -p "$cache"
+tests/python-environment.sh
+for name in "${names[@]}"; do
+    if [[ $name == mediawiki || $name == redmine ]]; then
+        tests/setup.sh web
+    elif [[ $name == gitea ]] && ! compgen -G "$cache/gitea/conda-meta/${GITEA/=/-}-*" >/dev/null; then
+        micromamba create --yes --quiet --no-deps --prefix "$cache/gitea" --override-channels -c conda-forge "$GITEA"
+    elif [[ $name == gnuhealth ]] && ! cmp -s "$requirements" "$cache/requirements.txt"; then
+        python3 -m venv "$cache/venv"
+        "$cache/venv/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$requirements"
+        cp "$requirements" "$cache"
+    fi
+done
+
+# shellcheck source=tests/cluster.sh
+source tests/cluster.sh
+[[ ! ${PG_TREE-} ]] || cluster_tree() { realpath "$PG_TREE"; }
+
+# Each site starts a copy of this server.
+cluster_start template 15 shared_preload_libraries= fsync=off jit=off max_locks_per_transaction=512 timezone=UTC
+cluster_stop template
+
+PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -u -m two_sites \
+    --home "$cluster_home" "${options[@]}" "${names[@]}"

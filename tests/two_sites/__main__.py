@@ -1,0 +1,48 @@
+"""Runs a day's work with unchanged applications at two sites."""
+
+import argparse
+import sys
+import traceback
+from pathlib import Path
+from typing import Any
+
+from load.bench import Bench
+from two_sites import gitea, gnuhealth, mediawiki, redmine
+from two_sites.application import CACHE
+from two_sites.day import Day
+from two_sites.sites import Mode
+
+DAYS: dict[str, type[Day[Any]]] = {
+    "gitea": gitea.GiteaDay,
+    "mediawiki": mediawiki.MediaWikiDay,
+    "redmine": redmine.RedmineDay,
+    "gnuhealth": gnuhealth.GnuHealthDay,
+}
+
+
+def passes(name: str, home: Path, mode: Mode) -> bool:
+    with Bench(home, program=Path(), is_full=False).lab() as lab:
+        try:
+            day = DAYS[name](lab, mode)
+            day.run()
+            return not day.failures
+        except Exception:
+            traceback.print_exc()
+            return False
+        finally:
+            (CACHE / f"{name}.log").write_bytes((lab.directory / "log").read_bytes())
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser("tests/two-sites.sh", description=__doc__)
+    parser.add_argument("names", nargs="+", choices=DAYS)
+    parser.add_argument("--without-profile", dest="mode", action="store_const", const=Mode.WITHOUT_PROFILE)
+    parser.add_argument("--one-database", dest="mode", action="store_const", const=Mode.ONE_DATABASE)
+    parser.add_argument("--home", type=Path, required=True, help=argparse.SUPPRESS)
+    arguments = parser.parse_args()
+    failed = [name for name in arguments.names if not passes(name, arguments.home, arguments.mode or Mode.PROFILE)]
+    print(f"FAILED: {', '.join(failed)}. The logs are in {CACHE}." if failed else "All passed.")
+    return 1 if failed else 0
+
+
+sys.exit(main())

@@ -1,0 +1,123 @@
+"""The databases of the hub and the branch. The branch is made from a dump of the hub's schema, and dials the hub."""
+
+import contextlib
+import json
+import subprocess
+from collections.abc import Iterator
+from datetime import datetime
+from enum import Enum, auto
+from pathlib import Path
+
+from psycopg.sql import quote
+
+from load.bench import Lab, Server
+from storm.production.world import ask
+from two_sites.application import CACHE, Application
+
+OWNER = "CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app"
+PRELOAD = "shared_preload_libraries=gundb"
+# The servers run without fsync, of which the check "durability" warns.
+ALARMS = """
+SELECT concat_ws(' ', "check", status, message) FROM gundb.health WHERE status <> 'OK' AND "check" <> 'durability'"""
+CONFLICTS = """
+SELECT concat_ws(' ', kind, concat_ws('.', view, "column"), count(*)) FROM gundb.conflict
+ GROUP BY kind, view, "column" ORDER BY 1"""
+
+
+class Mode(Enum):
+    PROFILE = auto()
+    WITHOUT_PROFILE = auto()
+    ONE_DATABASE = auto()
+
+
+def client(server: Server, program: str, *arguments: str, text: str = "") -> str:
+    command = [str(server.machines.template / "tree/bin" / program), *arguments, server.url]
+    return subprocess.run(command, input=text, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def restore(server: Server, dump: str) -> None:
+    client(server, "psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", text=dump)
+
+
+def installed(lab: Lab, application: type[Application]) -> str:
+    """Returns a dump of a new installation. It is kept, since installing takes minutes."""
+    dump = CACHE / f"{application.name}.sql"
+    if not dump.exists():
+        server = lab.server("installation")
+        server(OWNER)
+        application(lab, server.name, server).install()
+        dump.write_text(client(server, "pg_dump"))
+        lab.machines.stop(server.port)
+    return dump.read_text()
+
+
+class Sites:
+    def __init__(self, lab: Lab, application: type[Application], mode: Mode) -> None:
+        dump = installed(lab, application)
+        self.is_shared = mode != Mode.ONE_DATABASE
+        self.hub = self.branch = lab.site("hub", PRELOAD) if self.is_shared else lab.server("hub")
+        self.hub(OWNER)
+        restore(self.hub, dump)
+        self.arguments = quote(application.schema)
+        if mode == Mode.PROFILE:
+            profile = json.loads(Path(f"profiles/{application.name}.json").read_text())
+            self.arguments += f", skip => {quote(profile['skip'])}, options => {quote(json.dumps(profile['options']))}"
+            self.arguments += ", strict => true"
+        if self.is_shared:
+            self.branch = lab.server("branch", PRELOAD)
+            self.share()
+
+    def share(self) -> None:
+        dry_run = f"gundb.track_schema({self.arguments.removesuffix(', strict => true')}, dry_run => true)"
+        for fix in ask(self.hub.connection, f"SELECT fix FROM {dry_run} WHERE result = 'refused' AND fix <> ''"):
+            self.hub(fix)
+        local = ask(
+            self.hub.connection,
+            f"""SELECT "table"::text FROM gundb.track_schema({self.arguments}) WHERE result IN ('local', 'refused')""",
+        )
+        self.hub.until("NOT EXISTS (TABLE gundb.table_waiting)")
+        self.branch(OWNER)
+        restore(self.branch, client(self.hub, "pg_dump", "--schema-only"))
+        self.branch("SELECT gundb.set_site_name('branch')")
+        self.branch.dial(self.hub)
+        self.branch.sync()
+        self.branch(f"SELECT count(*) FROM gundb.track_schema({self.arguments}, begins => false)")
+        tables = self.hub("SELECT count(*) FROM gundb.tracked_table")
+        self.branch.until(f"SELECT count(begun_at) = {tables} FROM gundb.tracked_table", 1)
+        self.branch.until("SELECT bool_and(keys_left > 0) FROM gundb.key_block", 1)
+        if local:
+            only = [f"--table={table}" for table in local]
+            restore(self.branch, client(self.hub, "pg_dump", "--data-only", *only))
+        self.sync()
+
+    def sync(self) -> None:
+        if self.is_shared:
+            self.branch.sync()
+            for site in (self.hub, self.branch):
+                site.until("NOT EXISTS (TABLE gundb.pending)")
+
+    def await_rules(self, checked_after: datetime) -> None:
+        for site in (self.hub, self.branch):
+            site.until(f"NOT EXISTS (SELECT FROM gundb.table_rule WHERE checked > '{checked_after}' IS NOT TRUE)", 0.5)
+
+    @contextlib.contextmanager
+    def cut(self) -> Iterator[None]:
+        self.sync()
+        if self.is_shared:
+            self.branch("SELECT gundb.pause_peer('hub')")
+            self.hub.until("NOT EXISTS (SELECT FROM gundb.peer_status WHERE state = 'connected')")
+        try:
+            yield
+        finally:
+            if self.is_shared:
+                self.branch("SELECT gundb.resume_peer('hub')")
+        self.sync()
+
+
+def alarms(site: Server) -> list[str]:
+    return ask(site.connection, ALARMS)
+
+
+def conflicts(site: Server) -> list[str]:
+    """Returns the number of open conflicts by kind, table and column."""
+    return ask(site.connection, CONFLICTS)
