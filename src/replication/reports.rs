@@ -153,7 +153,8 @@ fn surveyed<T>(f: impl FnOnce(&Report, &[HeldReport], &BTreeMap<SiteId, String>,
 sql_function! {
     /// `site_states()`
     fn gundb_site_states(call) {
-        let (rows, sites) = (call.rows(), surveyed(survey)?);
+        let (rows, alerts) = (call.rows(), if_possible(alerts::own)?);
+        let sites = surveyed(|own, held, known, gone| survey(&Report { alerts, ..own.clone() }, held, known, gone))?;
         let is_site = |site: &&SiteStatus| site.site != Some(SiteId(Uuid::nil()));
         sites.iter().filter(is_site).for_each(|site| rows.push(&row(site)));
         Ok(rows.done())

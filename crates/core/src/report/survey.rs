@@ -259,7 +259,8 @@ impl<'a> Survey<'a> {
         if let Some(Witness { report, made_ms, .. }) = witness {
             (row.reported_ms, row.software) = (Some(*made_ms), Some(report.software.clone()));
             row.disk_free = report.disk.map(|disk| disk.free);
-            problems.extend(report.problems());
+            // This site's health has the details, and knows which checks only await evidence.
+            problems.extend(report.problems().filter(|(status, _)| row.state != "here" || *status >= Status::Warning));
         }
         // A hub's word alone does not make a site well.
         let absence_ms = link.filter(|link| !link.has_session()).map_or(0, Link::interval_ms);

@@ -117,7 +117,8 @@ pub fn run(edge: &Edge, check: Check, peers: &Peers, now_ms: u64) -> Result<Find
         | Check::Adoption
         | Check::ForeignKeys
         | Check::Standing
-        | Check::Tables => Finding::of_one(check, Problem::failed("an edge node does not have this check", None)),
+        | Check::Tables
+        | Check::Conflicts => Finding::of_one(check, Problem::failed("an edge node does not have this check", None)),
     })
 }
 

@@ -48,7 +48,8 @@ impl Reporter<StoreError> for Edge {
 impl Edge {
     /// Returns the state of all sites, given that of this one's peers.
     pub fn site_states(&self, peers: &[PeerStatus]) -> crate::error::Result<Vec<SiteStatus>> {
-        let own = self.report(PeerStatus::links(peers, now_ms()));
+        let links = PeerStatus::links(peers, now_ms());
+        let own = Report { alerts: self.own_alerts(&Peers::served(links.clone())), ..self.report(links) };
         Ok(survey(&own, &self.reports(None), &self.shown().definitions.sites, &self.gone_sites()?))
     }
 

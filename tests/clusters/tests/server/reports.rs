@@ -15,6 +15,8 @@ async fn hub_warns_of_a_branch_whose_table_is_critical_and_learns_no_value() {
     let problem = "SELECT coalesce(min(subject || ': ' || split_part(message, 'Z: ', 2)), '') FROM gundb.problem
                     WHERE code = 'site_critical'";
     comes_to(&hub, problem, "branch: A table was begun separately at two sites: public.item.").await;
+    let own = "SELECT min(status) FROM gundb.site_status WHERE state = 'here' AND problems ~ 'begun separately'";
+    comes_to(&branch, own, "CRITICAL").await;
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gundb_core::health::Status;
+use gundb_core::health::{Code, Status};
 use gundb_core::report::SiteStatus;
 use maud::{Markup, html};
 
@@ -35,7 +35,13 @@ pub fn problems(overview: &Overview, sites: &[OtherSite]) -> Vec<Problem> {
     }
     let mut by_text: BTreeMap<&str, Vec<&SiteStatus>> = BTreeMap::new();
     // A site that only lacks evidence needs nobody. It is not shown as well either.
-    for status in overview.states.iter().filter(|status| status.status >= Status::Warning) {
+    // The checks of this site have cards of their own. Only its row tells of its free space, and of its own clock.
+    let is_told_here = |status: &&SiteStatus| {
+        status.state != "here"
+            || status.disk_free.is_some_and(|free| free < 1 << 30)
+            || overview.found().any(|(_, problem)| problem.code == Code::PeerClockSkewed)
+    };
+    for status in overview.states.iter().filter(|status| status.status >= Status::Warning).filter(is_told_here) {
         status.problems.iter().for_each(|text| by_text.entry(text).or_default().push(status));
     }
     let own = |(text, alike): (&str, Vec<&SiteStatus>)| reported(text, &alike, sites, overview.now_ms);
