@@ -17,9 +17,9 @@ COMMENT ON FUNCTION gundb.track_schema(text, text[], boolean, boolean, boolean, 
     'those of gundb.why_local; NULL keeps this site''s list, or takes that of the first site. dry_run: changes nothing, '
     'and reads no rows. strict: fails, and tracks nothing, if any table is refused. begins: true makes this site the '
     'one that begins tables, false never does. theirs: as for gundb.track_table_with. tables: only these, even if they '
-    'are skipped or local. options: by table, as in {"product": {"sum": ["on_hand"]}}; also exclude, stream, '
-    'clash ("renumber" or "delete": the first step by which a row gives up a unique value), and '
-    'sequence, which becomes the default of an integer key that has none.';
+    'are skipped or local. options: by table, or under * for each, as in {"product": {"sum": ["on_hand"]}}; also '
+    'exclude, stream, sequence, clash, keys, sites, sequences, series, range, quiet, tied, home, home_columns, '
+    'references, unique, check and history. An option that a call omits stays.';
 
 CREATE FUNCTION gundb.why_local("table" text, columns text[] DEFAULT '{}') RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE

@@ -31,6 +31,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- include 520-recent.sql
 
+-- include 530-applications.sql
+
 -- replace 610-peers.sql compare
 
 -- include 620-contacts.sql sign_of_life

@@ -1,9 +1,10 @@
 //! The review of contested keys. Merging events notes the keys that may have conflicts; the review finds those of
-//! events that were there before, and drops the notes of keys that are settled.
+//! events that were there before, counts the conflicts of tracked tables, and drops the notes of settled keys.
 //!
 //! Must hold: once the search of a relation is done, each of its contested keys has a note. A review may take any
 //! number of transactions, since merging goes on noting meanwhile.
 
+use crate::catalog::KeyNote;
 use crate::error::Result;
 use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
@@ -11,15 +12,15 @@ use crate::pg::{advisory, spi};
 use crate::state::stream::Stream;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::histories::with_histories;
-use crate::tracking::table;
+use crate::tracking::{conflicts, table};
 use crate::view::conflict::judge;
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
 use crate::view::table::ViewTable;
 use crate::{catalog, sql_function};
-use gundb_core::Hlc;
+use gundb_core::sync::filter::SYSTEM_STREAM;
 use pgrx::pg_sys::{self, Oid};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// Maximum keys in one step, and the time after which it takes no more. The worker serves no peer meanwhile.
@@ -32,6 +33,8 @@ pub struct Review {
     left: Vec<Oid>,
     /// Its last key so far, after the view's number and whether only noted keys are read.
     after: Option<((i32, bool), String)>,
+    /// True if only the keys of tracked tables are reviewed whose conflicts have not been counted.
+    only_uncounted: bool,
 }
 
 impl Review {
@@ -43,7 +46,20 @@ impl Review {
             let gone = catalog::contested_relations()?.into_iter().filter(|relation| !left.contains(relation));
             gone.map(Some).try_for_each(catalog::clear_contested)?;
         }
-        Ok(Review { left, after: None })
+        Ok(Review { left, after: None, only_uncounted: false })
+    }
+
+    /// Begins to count the new conflicts in the tables of these streams.
+    pub fn of_news(streams: &BTreeSet<String>) -> Result<Review> {
+        let mut left = Vec::new();
+        if catalog::find_extension()?.is_some() && catalog::takes_options()? {
+            left = match streams.contains(SYSTEM_STREAM) {
+                true => catalog::tracked_tables()?.into_iter().map(|(table, _)| table).collect(),
+                false => streams.iter().filter_map(|name| table::of_stream(name).transpose()).collect::<Result<_>>()?,
+            };
+        }
+        let left = if left.is_empty() { left } else { catalog::uncounted_among(left.into_iter())? };
+        Ok(Review { left, after: None, only_uncounted: true })
     }
 
     pub fn is_done(&self) -> bool {
@@ -79,38 +95,32 @@ impl Review {
                     let is_contested = unsafe { judge(open, stream, &view)? };
                     // A deferred event may settle a key, and then be left out.
                     Ok(!catalog::has_deferred(view.number)?
-                        && self.next(relation, view.number, stream, |key| Ok(is_contested(key)?.then_some(None)))?)
+                        && self
+                            .next(relation, view.number, stream, |key| Ok(is_contested(key)?.then(KeyNote::default)))?)
                 })
             });
         }
         let Some(tracked) = table::find(relation)? else { return Ok(false) };
         with_histories(&tracked, Visibility::Snapshot, |histories| {
             let held = HeldHistory::of(histories)?;
-            let note = |key: &str| {
-                if held.each_clash(key, |_| ())? {
-                    return Ok(Some(None));
-                }
-                let changes = histories.contested_changes(key, catalog::contested_since(relation, key)?)?;
-                let since = histories.history_of_all(changes).contested_since();
-                histories.check().map(|()| since.map(Some))
-            };
+            let note = |key: &str| conflicts::review(histories, &held, key);
             unchanged(histories.stream, || self.next(relation, 0, histories.stream, note))
         })
     }
 
-    /// Reviews the next keys. `note` returns None for a settled key, and else the stamp for its note, if it has one.
+    /// Reviews the next keys. `note` returns None for a settled key.
     fn next(
         &mut self,
         relation: Oid,
         view: i32,
         stream: &Stream,
-        note: impl Fn(&str) -> Result<Option<Option<Hlc>>>,
+        note: impl Fn(&str) -> Result<Option<KeyNote>>,
     ) -> Result<bool> {
-        let search = catalog::search_of(relation, view)?;
+        let search = if self.only_uncounted { Some(true) } else { catalog::search_of(relation, view)? };
         let is_done = search == Some(true);
         let after = self.after.take().filter(|(of, _)| search.is_some() && *of == (view, is_done)).map(|(_, key)| key);
         let keys = match is_done {
-            true => catalog::noted_after(relation, after.as_deref(), KEYS_AT_ONCE)?,
+            true => catalog::noted_after(relation, after.as_deref(), self.only_uncounted, KEYS_AT_ONCE)?,
             // A policy would hide keys from the search.
             false if spi::as_table_owner(stream.table, || catalog::has_row_security(stream.table))? => {
                 return Ok(false);
@@ -122,7 +132,7 @@ impl Review {
         }
         let (begun, mut reviewed, mut contested) = (Instant::now(), Vec::new(), BTreeMap::new());
         for key in &keys {
-            contested.extend(note(key)?.map(|since| (key.clone(), since)));
+            contested.extend(note(key)?.map(|note| (key.clone(), note)));
             reviewed.push(key.clone());
             if begun.elapsed() > STEP_MAX {
                 break;

@@ -17,6 +17,8 @@ static STAMP_ACTOR: GucSetting<bool> = GucSetting::<bool>::new(false);
 static DIAL_PEERS: GucSetting<bool> = GucSetting::<bool>::new(true);
 static REQUIRE_SIGNATURES: GucSetting<Requirement> = GucSetting::<Requirement>::new(Requirement::Auto);
 static RECONNECT_MAX: GucSetting<i32> = GucSetting::<i32>::new(60);
+static AWAY: GucSetting<bool> = GucSetting::<bool>::new(false);
+static RULE_TIMEOUT: GucSetting<i32> = GucSetting::<i32>::new(60_000);
 static ROW_WAIT: GucSetting<i32> = GucSetting::<i32>::new(2_000);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
@@ -109,6 +111,16 @@ pub fn reconnect_max() -> Duration {
 /// Time for which arriving changes wait for a lock on a tracked table or its rows.
 pub fn row_wait() -> Duration {
     Duration::from_millis(ROW_WAIT.get().max(0) as u64)
+}
+
+/// Returns whether rows may be changed away from their home.
+pub fn is_away() -> bool {
+    AWAY.get()
+}
+
+/// Maximum time for the query of a declared rule.
+pub fn rule_timeout_ms() -> i32 {
+    RULE_TIMEOUT.get()
 }
 
 /// Silence after which a session asks the peer for a sign of life; None disables this.
@@ -275,6 +287,24 @@ pub fn register() {
         24 * 3600,
         GucContext::Sighup,
         GucFlags::UNIT_S,
+    );
+    GucRegistry::define_bool_guc(
+        c"gundb.away",
+        c"Allows changes to rows of tracked tables whose home is another site.",
+        c"Migrations of data need it, since no site is the home of all rows.",
+        &AWAY,
+        GucContext::Userset,
+        GucFlags::default(),
+    );
+    GucRegistry::define_int_guc(
+        c"gundb.rule_timeout",
+        c"Sets the maximum time for the query of a rule that is declared for a tracked table.",
+        c"gundb.health names a rule that takes longer.",
+        &RULE_TIMEOUT,
+        1,
+        24 * 3_600_000,
+        GucContext::Sighup,
+        GucFlags::UNIT_MS,
     );
     // Makes a misspelt gundb.… setting an error.
     // SAFETY: called from _PG_init, after all settings are defined.

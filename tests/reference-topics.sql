@@ -27,7 +27,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
        create_view, create_reducer_view, alter_view, set_view_begin, drop_view, view_at, view_history,
        conflicts, rebuild_view, gundb.view, gundb.conflict}'),
     (1, 'Tracked tables', 'Ordinary tables whose changes are events. [Their rules](tracked-tables.md).',
-     '{track_table, track_table_with, track_schema, untrack_table, once, table_conflicts, close_conflicts,
+     '{track_table, track_table_with, track_schema, untrack_table, table_options, once, table_conflicts, transaction_of, close_conflicts,
        orphans, gundb.tracked_table, gundb.key_block}'),
     (1, 'Peers', 'A peer is a site with which this one exchanges events. [Replication](replication.md) has the rules.',
      '{add_peer, set_peer_secret, alter_peer, pause_peer, resume_peer, drop_peer, grant_peer, revoke_peer, sync_now,

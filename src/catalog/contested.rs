@@ -3,13 +3,13 @@
 //! Must hold: notes are read and removed through the snapshot by which their events are read. A note that it does not
 //! show stays.
 
-use crate::catalog::argument::texts;
+use crate::catalog::argument::{hlcs, texts};
 use crate::catalog::{own_table, table_label};
 use crate::error::Result;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::Hlc;
 use gundb_core::StreamId;
-use gundb_core::tracked::{CLASH, DELETED, UPDATED};
+use gundb_core::tracked::{ACT, CLASH, DELETED, INSERTED, UPDATED};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeMap;
 
@@ -107,13 +107,27 @@ pub fn clashed_keys(table: Oid, history: Oid, bytes_max: i64) -> Result<Option<V
     as_table_owner(history, || spi::connect(keys)).map(Some)
 }
 
-/// Returns true if a key has an event that has settled a clash.
-pub fn has_clashed(history: Oid, key: &str) -> Result<bool> {
-    let label = table_label(history)?;
-    let statement = format!("SELECT FROM ONLY {label} WHERE key = $1 AND type <> '{UPDATED}' AND meta ? '{CLASH}'");
+/// Returns the keys of a tracked table that may have an open clash or overlap.
+pub fn disputed_keys(table: Oid, history: Oid) -> Result<Vec<String>> {
+    if let Some(keys) = contested_keys(table, 0)? {
+        return Ok(keys);
+    }
+    let statement = format!("SELECT key FROM ONLY {} GROUP BY key HAVING {}", table_label(history)?, is_disputable());
+    let keys =
+        |spi: &spi::Spi| Ok(spi.run(&statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.text(1)).collect());
+    as_table_owner(history, || spi::connect(keys))
+}
+
+/// Returns false if a key has no events that can belong to a clash or an overlap, other than counters.
+pub fn may_be_disputed(history: Oid, key: &str) -> Result<bool> {
+    let statement = format!("SELECT FROM ONLY {} WHERE key = $1 HAVING {}", table_label(history)?, is_disputable());
     as_table_owner(history, || {
         spi::connect(|spi| Ok(!spi.run(&statement, &[arg::text(key)], Mode::Read, 1)?.is_empty()))
     })
+}
+
+fn is_disputable() -> String {
+    format!("bool_or(meta ?| '{{{CLASH}, {ACT}}}') OR count(*) FILTER (WHERE type = '{INSERTED}') > 1")
 }
 
 /// Returns the keys that have several events with one id. Reads the whole index on ids.
@@ -134,11 +148,14 @@ fn bytes_of(table: Oid) -> Result<i64> {
     })
 }
 
-/// Returns the next noted keys.
-pub fn noted_after(relation: Oid, after: Option<&str>, keys_max: i64) -> Result<Vec<String>> {
-    let statement = "SELECT DISTINCT key FROM gundb.contested
-                      WHERE relation = $1 AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 ORDER BY key LIMIT $3";
-    read(statement, &[arg::oid(relation), arg::text_or_null(after), arg::int8(keys_max)], |row| row.text(1))
+/// Returns the next noted keys, or only those that wait to be counted.
+pub fn noted_after(relation: Oid, after: Option<&str>, only_uncounted: bool, keys_max: i64) -> Result<Vec<String>> {
+    let statement = format!(
+        "SELECT DISTINCT key FROM gundb.contested
+          WHERE relation = $1 AND key >= coalesce($2, '') AND key IS DISTINCT FROM $2 AND {} ORDER BY key LIMIT $3",
+        if only_uncounted { "lost IS NULL" } else { "true" }
+    );
+    read(&statement, &[arg::oid(relation), arg::text_or_null(after), arg::int8(keys_max)], |row| row.text(1))
 }
 
 /// Returns the next keys of a stream. Each costs one index lookup, however many events it has.
@@ -157,25 +174,123 @@ pub fn keys_after(table: Oid, label: &str, after: Option<&str>, keys_max: i64) -
     as_table_owner(table, || spi::connect(keys))
 }
 
-/// Leaves one note for each of these keys that is `contested`, with that stamp, and none for the others.
+/// The result of a review for a key that stays contested.
+#[derive(Default, PartialEq, Eq)]
+pub struct KeyNote {
+    pub since: Option<Hlc>,
+    /// None for a view.
+    pub lost: Option<i64>,
+    /// Names of the columns with open overlaps. An empty one stands for the whole row.
+    pub overlapping: Vec<String>,
+    pub is_given_twice: bool,
+}
+
+/// Leaves one note for each of these keys that is `contested`, and none for the others.
 pub fn review_keys(
     relation: Oid,
     stream: StreamId,
     keys: &[String],
-    mut contested: BTreeMap<String, Option<Hlc>>,
+    mut contested: BTreeMap<String, KeyNote>,
 ) -> Result<()> {
-    let has_since = keeps_since()?;
-    let since = if has_since { "since" } else { "NULL" };
+    let has_results = super::takes_options()?;
+    let results = if has_results { "since, lost, overlapping, is_given_twice" } else { "NULL, NULL, NULL, NULL" };
     let statement =
-        format!("SELECT key, ctid::text, {since} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)");
-    let note = |row: Row| Some((row.text(1)?, row.text(2)?, row.hlc(3)));
+        format!("SELECT key, ctid::text, {results} FROM gundb.contested WHERE relation = $1 AND key = ANY ($2)");
+    let note = |row: Row| {
+        let (overlapping, is_given_twice) = (row.text_array(5).unwrap_or_default(), row.bool(6) == Some(true));
+        Some((
+            row.text(1)?,
+            row.text(2)?,
+            KeyNote { since: row.hlc(3), lost: row.int8(4), overlapping, is_given_twice },
+        ))
+    };
     let mut notes = read(&statement, &[arg::oid(relation), texts_of(keys)], note)?;
-    notes.retain(|(key, _, since)| has_since && contested.get(key) != Some(since) || contested.remove(key).is_none());
+    notes.retain(|(key, _, note)| has_results && contested.get(key) != Some(note) || contested.remove(key).is_none());
     if !notes.is_empty() {
         let places = texts(notes.iter().map(|(_, place, _)| Some(place.as_str())));
         write("DELETE FROM gundb.contested WHERE ctid = ANY ($1::tid[])", &[places])?;
     }
-    contested.into_iter().try_for_each(|(key, since)| note_contested_since(relation, stream, &[key], since))
+    if !has_results {
+        return note_contested(relation, stream, &Vec::from_iter(contested.into_keys()));
+    }
+    contested.into_iter().try_for_each(|(key, note)| {
+        let args = [
+            arg::oid(relation),
+            arg::uuid(stream.0.as_bytes()),
+            arg::text(&key),
+            hlcs([note.since].into_iter())?,
+            arg::of(pg_sys::INT8OID, note.lost.map(Into::into)),
+            texts_of(&note.overlapping),
+            arg::bool(note.is_given_twice),
+        ];
+        write("INSERT INTO gundb.contested VALUES ($1, $2, $3, $4[1], $5, $6, $7)", &args)
+    })
+}
+
+/// Takes back the counts of keys whose conflicts were closed, so that the worker counts them again.
+pub fn uncount(table: Oid, stream: StreamId, keys: &[String]) -> Result<()> {
+    if !super::takes_options()? || keys.is_empty() {
+        return Ok(());
+    }
+    let statement = "UPDATE gundb.contested SET (lost, overlapping, is_given_twice) = (NULL, NULL, NULL)
+                      WHERE relation = $1 AND key = ANY ($2)";
+    write(statement, &[arg::oid(table), texts_of(keys)])?;
+    // A review may be replacing those notes.
+    note_contested_since(table, stream, keys, Some(Hlc::MAX))
+}
+
+/// Returns those of these tables that have notes without counts.
+pub fn uncounted_among(tables: impl Iterator<Item = Oid>) -> Result<Vec<Oid>> {
+    let statement = "SELECT t FROM unnest($1) t, LATERAL (SELECT FROM gundb.contested WHERE relation = t AND lost IS NULL LIMIT 1) c";
+    read(statement, &[arg::array(pg_sys::OIDOID, tables.map(|table| Some(table.into())))], |row| row.oid(1))
+}
+
+/// The counts in the notes of a tracked table.
+pub struct ConflictCounts {
+    pub table: Oid,
+    pub lost: i64,
+    /// Rows with overlaps, those of them whose key was given twice, and rows that wait to be counted.
+    pub overlapping: i64,
+    pub given_twice: i64,
+    pub uncounted: i64,
+    /// Names as in [`KeyNote::overlapping`].
+    pub columns: Vec<String>,
+}
+
+/// Returns the counts of all relations with notes.
+pub fn conflict_counts() -> Result<Vec<ConflictCounts>> {
+    let statement = "
+        SELECT c.relation, coalesce(sum(c.lost), 0)::int8, count(DISTINCT c.key) FILTER (WHERE c.overlapping <> '{}'),
+               count(DISTINCT c.key) FILTER (WHERE c.is_given_twice), count(DISTINCT c.key) FILTER (WHERE c.lost IS NULL),
+               ARRAY(SELECT DISTINCT unnest(o.overlapping) FROM gundb.contested o WHERE o.relation = c.relation ORDER BY 1)
+          FROM gundb.contested c GROUP BY 1 ORDER BY 1";
+    read(statement, &[], |row| {
+        Some(ConflictCounts {
+            table: row.oid(1)?,
+            lost: row.int8(2)?,
+            overlapping: row.int8(3)?,
+            given_twice: row.int8(4)?,
+            uncounted: row.int8(5)?,
+            columns: row.text_array(6).unwrap_or_default(),
+        })
+    })
+}
+
+/// Returns the relations whose search is done.
+pub fn searched_relations() -> Result<Vec<Oid>> {
+    read("SELECT relation FROM gundb.contested_search WHERE is_done", &[], |row| row.oid(1))
+}
+
+/// Makes the next review search a table again. Its notes stay meanwhile.
+pub fn search_again(table: Oid) -> Result<()> {
+    write("DELETE FROM gundb.contested_search WHERE relation = $1", &[arg::oid(table)])
+}
+
+/// Makes the worker count the conflicts of all noted keys of a table again.
+pub fn count_again(table: Oid) -> Result<()> {
+    let statement = "INSERT INTO gundb.contested SELECT relation, stream, key, since FROM gundb.contested
+                      WHERE relation = $1 AND overlapping <> '{}'";
+    write(statement, &[arg::oid(table)])
 }
 
 /// Removes the notes of a key that has no events any more.

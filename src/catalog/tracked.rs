@@ -224,11 +224,14 @@ pub fn refuse_if_tracked(stream: &str) -> Result<()> {
 
 /// Drops the triggers that track a table, and the one that protects its stream.
 pub fn drop_track_triggers(table: Oid, stream_table: Option<Oid>) -> Result<()> {
-    let table = table_label(table)?;
+    let (has_series, table) = (super::has_series_trigger(table)?, table_label(table)?);
     let stream = stream_table.map(table_label).transpose()?;
     spi::connect(|spi| {
         for trigger in ["gundb_track", "gundb_track_truncate"] {
             spi.run_once(&format!("DROP TRIGGER IF EXISTS {trigger} ON {table}"), Mode::Write)?;
+        }
+        if has_series {
+            spi.run_once(&format!("DROP TRIGGER gundb_series ON {table}"), Mode::Write)?;
         }
         if let Some(stream) = stream {
             spi.run_once(&format!("DROP TRIGGER IF EXISTS gundb_guard_tracked ON {stream}"), Mode::Write)?;
@@ -250,9 +253,8 @@ pub fn quoted_table(table: Oid) -> Result<String> {
 }
 
 /// Returns the name for the stream of a table: that of the table, after that of its schema if this is not `public`.
-/// The end of a name that is too long gives way to a hash.
 pub fn stream_name_of_table(table: Oid) -> Result<String> {
-    let mut name = spi::connect(|spi| {
+    let name = spi::connect(|spi| {
         let statement =
             "SELECT CASE n.nspname WHEN 'public' THEN c.relname ELSE n.nspname || '.' || c.relname END::text
                            FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
@@ -260,6 +262,11 @@ pub fn stream_name_of_table(table: Oid) -> Result<String> {
         let rows = spi.run(statement, &[arg::oid(table)], Mode::Latest, 1)?;
         rows.first().and_then(|row| row.text(1)).ok_or_else(|| internal("a table is gone"))
     })?;
+    Ok(shortened(name))
+}
+
+/// Replaces the end of a name that is too long by a hash.
+pub fn shortened(mut name: String) -> String {
     if name.len() > StreamName::BYTES_MAX {
         let hash = format!("_{:08x}", StreamId::of_name(&name).0.as_fields().0);
         while name.len() + hash.len() > StreamName::BYTES_MAX {
@@ -267,7 +274,7 @@ pub fn stream_name_of_table(table: Oid) -> Result<String> {
         }
         name += &hash;
     }
-    Ok(name)
+    name
 }
 
 /// Returns false for an extension before 0.4.0, which writes all events in the callback before commit.

@@ -43,6 +43,11 @@ pub fn table_definitions(key: &str, kinds: &[&str]) -> Result<Vec<TableDefinitio
     )
 }
 
+/// Returns the keys of the definitions of a type.
+pub fn defined_keys(kind: &str) -> Result<Vec<String>> {
+    read("SELECT DISTINCT d.key FROM gundb.definition d WHERE d.type = $1", &[arg::text(kind)], |row| row.text(1))
+}
+
 /// Returns the sites that track any table.
 pub fn tracking_sites() -> Result<Vec<SiteId>> {
     let statement = "SELECT DISTINCT d.site FROM gundb.definition d WHERE d.type = $1 ORDER BY 1";

@@ -1,18 +1,22 @@
 //! The sequences from which a tracked table takes integers. The statements run as the table's owner.
 
 use crate::catalog::tables::quote_identifier;
+use crate::catalog::tracked_schemas::select;
 use crate::catalog::{extension, table_label};
 use crate::error::Result;
 use crate::pg::sequence;
 use crate::pg::spi::{self, Mode, Row, arg};
 use gundb_core::tracked::key_blocks::{Block, STOPPED};
+use gundb_core::tracked::numbering::{STEPS_MAX, Stride};
 use pgrx::pg_sys::Oid;
 
 /// A sequence, and a column that takes its values.
 #[derive(Clone)]
 pub struct Sequence {
     pub oid: Oid,
-    table: Oid,
+    /// Invalid for a sequence that no column uses.
+    pub table: Oid,
+    pub name: String,
     /// Qualified and quoted name.
     pub label: String,
     pub column: String,
@@ -26,7 +30,11 @@ pub struct Sequence {
     pub bounds: Block,
     /// Greatest value that both the column's type and the sequence's can hold.
     pub type_max: i64,
-    increment: i64,
+    pub increment: i64,
+    start: i64,
+    cache: i64,
+    /// This site's keys, if the caller has found that the sequence is interleaved.
+    pub stride: Option<Stride>,
 }
 
 /// Returns the tracked tables that take values from a sequence.
@@ -45,28 +53,86 @@ pub fn sequences_of(table: Oid) -> Result<Vec<Sequence>> {
                    AND (SELECT count(*) FILTER (WHERE d.classid = 'pg_attrdef'::regclass) <= 1 FROM pg_depend d
                          WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = s.seqrelid),
                EXISTS (SELECT FROM pg_index i WHERE i.indrelid = a.attrelid AND i.indkey[0] = a.attnum),
-               s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, o.refobjid, o.refobjsubid
+               s.seqmin, s.seqmax, least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, o.refobjid, o.refobjsubid,
+               s.seqstart, s.seqcache, (SELECT c.relname::text FROM pg_class c WHERE c.oid = s.seqrelid), $1
           FROM gundb.table_sequences($1) t
           JOIN pg_sequence s ON s.seqrelid = t.sequence JOIN pg_type y ON y.oid = s.seqtypid
           JOIN pg_attribute a ON a.attrelid = $1 AND a.attname = t.\"column\"
           LEFT JOIN pg_depend o ON o.classid = 'pg_class'::regclass AND o.objid = s.seqrelid AND o.refobjsubid > 0";
-    let sequence = |row: Row| {
-        Some(Sequence {
-            oid: row.oid(1)?,
-            table,
-            label: row.text(2)?,
-            column: row.text(3)?,
-            is_owned: row.bool(4)?,
-            owner: row.oid(10).zip(row.int4(11).map(|number| number as usize - 1)),
-            is_indexed: row.bool(5)?,
-            bounds: Block { first: row.int8(6)?, last: row.int8(7)? },
-            type_max: i64::MAX >> (64 - 8 * row.int4(8)?),
-            increment: row.int8(9)?,
-        })
-    };
-    spi::connect(|spi| {
-        Ok(spi.run(statement, &[arg::oid(table)], Mode::Latest, 0)?.iter().filter_map(sequence).collect())
+    select(statement, &[arg::oid(table)], sequence_of)
+}
+
+fn sequence_of(row: Row) -> Option<Sequence> {
+    Some(Sequence {
+        oid: row.oid(1)?,
+        table: row.oid(15).unwrap_or(Oid::INVALID),
+        name: row.text(14)?,
+        label: row.text(2)?,
+        column: row.text(3).unwrap_or_default(),
+        is_owned: row.bool(4)?,
+        owner: row.oid(10).zip(row.int4(11).map(|number| number as usize - 1)),
+        is_indexed: row.bool(5)?,
+        bounds: Block { first: row.int8(6)?, last: row.int8(7)? },
+        type_max: i64::MAX >> (64 - 8 * row.int4(8)?),
+        increment: row.int8(9)?,
+        start: row.int8(12)?,
+        cache: row.int8(13)?,
+        stride: None,
     })
+}
+
+/// A sequence of an application, with a numeric column that it feeds, if there is any.
+pub struct SchemaSequence {
+    pub sequence: Sequence,
+    /// The tables to whose columns or defaults it belongs.
+    pub users: Vec<Oid>,
+    /// False if it descends or cycles.
+    pub can_be_divided: bool,
+}
+
+/// Returns the sequences of a schema, other than those of extensions.
+pub fn sequences_of_schema(schema: &str) -> Result<Vec<SchemaSequence>> {
+    let statement = "
+        WITH used AS MATERIALIZED (
+            SELECT u.sequence, array_agg(a.attrelid::text) AS tables,
+                   min(ARRAY[a.attrelid::int8, a.attnum]) FILTER (WHERE t.typcategory = 'N') AS fed
+              FROM (SELECT d.objid, d.refobjid, d.refobjsubid FROM pg_depend d JOIN pg_sequence s ON s.seqrelid = d.objid
+                     WHERE d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND d.refobjsubid > 0
+                     UNION
+                    SELECT d.refobjid, f.adrelid, f.adnum FROM pg_depend d JOIN pg_attrdef f ON f.oid = d.objid
+                     WHERE d.classid = 'pg_attrdef'::regclass AND d.refclassid = 'pg_class'::regclass AND d.refobjsubid = 0
+                   ) u (sequence, relation, attnum)
+              JOIN pg_attribute a ON (a.attrelid, a.attnum) = (u.relation, u.attnum) JOIN pg_type t ON t.oid = a.atttypid
+             GROUP BY 1)
+        SELECT c.oid, c.oid::regclass::text, a.attname::text, false, false, s.seqmin, s.seqmax,
+               least(nullif(a.attlen, -1), y.typlen)::integer, s.seqincrement, NULL::oid, NULL::integer, s.seqstart,
+               s.seqcache, c.relname::text, a.attrelid, u.tables, s.seqincrement > 0 AND NOT s.seqcycle
+          FROM pg_sequence s JOIN pg_class c ON c.oid = s.seqrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+          JOIN pg_type y ON y.oid = s.seqtypid LEFT JOIN used u ON u.sequence = c.oid
+          LEFT JOIN pg_attribute a ON a.attrelid = u.fed[1]::oid AND a.attnum = u.fed[2]::int2
+         WHERE n.nspname = $1
+           AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')
+         ORDER BY c.relname";
+    select(statement, &[arg::text(schema)], |row| {
+        let users = row.text_array(16).unwrap_or_default().into_iter().filter_map(|oid| oid.parse::<u32>().ok());
+        let (users, can_be_divided) = (users.map(Oid::from).collect(), row.bool(17)?);
+        Some(SchemaSequence { sequence: sequence_of(row)?, users, can_be_divided })
+    })
+}
+
+/// Creates a sequence whose type holds `type_max`, unless a relation has its name.
+pub fn create_sequence(schema: &str, name: &str, type_max: i64, increment: i64) -> Result<()> {
+    let kind = [(i16::MAX.into(), "smallint"), (i32::MAX.into(), "integer")].into_iter().find(|it| type_max <= it.0);
+    let (label, kind) = (super::quote_table(schema, name)?, kind.map_or("bigint", |(_, kind)| kind));
+    let statement = format!("CREATE SEQUENCE IF NOT EXISTS {label} AS {kind} INCREMENT {}", increment.max(1));
+    spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop))
+}
+
+/// Returns the greatest value that rows have in a column, within a block.
+pub fn greatest_in(table: Oid, column: &str, Block { first, last }: Block) -> Result<Option<i64>> {
+    let (column, table) = (quote_identifier(column), table_label(table)?);
+    let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
+    Ok(select(&statement, &[arg::int8(first), arg::int8(last)], |row| row.int8(1))?.pop())
 }
 
 /// Returns true if the integers at a position of a unique index count up without gaps, among all rows that agree in its
@@ -149,11 +215,57 @@ impl Sequence {
         self.greatest_key(block)?.map_or(Ok(()), |key| self.advance_to(key))
     }
 
-    fn greatest_key(&self, Block { first, last }: Block) -> Result<Option<i64>> {
-        let (column, table) = (quote_identifier(&self.column), table_label(self.table)?);
-        let statement = format!("SELECT max({column})::bigint FROM {table} WHERE {column} BETWEEN $1 AND $2");
-        let args = [arg::int8(first), arg::int8(last)];
-        spi::connect(|spi| Ok(spi.run(&statement, &args, Mode::Latest, 1)?.first().and_then(|row| row.int8(1))))
+    pub fn greatest_key(&self, block: Block) -> Result<Option<i64>> {
+        if self.table == Oid::INVALID { Ok(None) } else { greatest_in(self.table, &self.column, block) }
+    }
+
+    /// Returns true if the bounds are still those that were read.
+    pub fn is_unchanged(&self) -> bool {
+        sequence::bounds(self.oid) == Some((self.bounds.first, self.bounds.last))
+    }
+
+    /// Waits for all who have drawn from the sequence, and sets its increment.
+    pub fn count_by(&mut self, increment: i64) -> Result<()> {
+        self.increment = increment;
+        self.alter(&format!("INCREMENT {increment}"))
+    }
+
+    /// Returns true if the sequence has the parameters of a stride.
+    pub fn follows(&self, stride: Stride) -> bool {
+        (self.bounds, self.increment, self.start, self.cache)
+            == (Block { first: 1, last: stride.keys.last }, stride.keys.step(), stride.after(0), 1)
+    }
+
+    /// Makes the sequence give the keys of a stride, after those that rows have.
+    pub fn interleave(&mut self, stride: Stride) -> Result<()> {
+        let (is_new, last, step, start) =
+            (!self.follows(stride), stride.keys.last, stride.keys.step(), stride.after(0));
+        if is_new {
+            (self.bounds, self.increment, self.start, self.cache) = (Block { first: 1, last }, step, start, 1);
+            let restart = if self.bounds.contains(self.position()?) { "" } else { "RESTART" };
+            self.alter(&format!("INCREMENT {step} MINVALUE 1 MAXVALUE {last} START {start} CACHE 1 {restart}"))?;
+        }
+        self.stride = Some(stride);
+        self.realign()?;
+        let mut passed = None;
+        while (is_new || self.is_indexed)
+            && let position = self.position()?
+            && passed.replace(position).is_none_or(|before| position - before > step * 1_000)
+        {
+            self.pass_rows(Block { first: position, last: (position + step * STEPS_MAX).min(last) })?;
+        }
+        Ok(())
+    }
+
+    /// Gives an interleaved sequence its remainder back. Returns true if it had lost it.
+    pub fn realign(&self) -> Result<bool> {
+        let Some(stride) = self.stride else { return Ok(false) };
+        let round_up = || {
+            let position = self.position()?;
+            let (key, is_called) = stride.setting_after(position);
+            if stride.has(position) { Ok(()) } else { sequence::set(self.oid, key, is_called) }
+        };
+        Ok(!stride.has(self.position()?) && sequence::alone(self.oid, true, round_up)?)
     }
 
     /// Advances the sequence to `key`, never backwards.
@@ -168,6 +280,8 @@ impl Sequence {
     pub fn advance(&self, key: i64, is_called: bool) -> Result<()> {
         /// Maximum values to draw. For more, the other transactions are waited for.
         const DRAWS_MAX: i64 = 1_000_000;
+        let rounded = self.stride.map(|stride| stride.setting_after(key - i64::from(!is_called)));
+        let (key, is_called) = rounded.unwrap_or((key, is_called));
         let is_behind = || self.is_behind(key, is_called);
         if !is_behind()? {
             return Ok(());

@@ -84,6 +84,7 @@ sql_function! {
         givers.values().try_for_each(Giver::warn_of_refusal)?;
         references.iter().rev().try_for_each(|(foreign_key, parents)| {
             let _settings = tracking::pinned::Settings::pin();
+            let _away = tracking::options::home::away();
             foreign_key.clear(parents)
         })?;
         let rows = items.iter().filter(|item| item.stream.is_none()).count();

@@ -11,6 +11,8 @@ unsafe extern "C-unwind" {
     fn nextval_internal(sequence: Oid, checks_privileges: bool) -> i64;
     fn LockRelationOid(sequence: Oid, mode: pg_sys::LOCKMODE);
     fn setval3_oid(call: FunctionCallInfo) -> Datum;
+    fn pg_sequence_last_value(call: FunctionCallInfo) -> Datum;
+    fn currval_oid(call: FunctionCallInfo) -> Datum;
     fn DirectFunctionCall3Coll(function: pg_sys::PGFunction, collation: Oid, a: Datum, b: Datum, c: Datum) -> Datum;
 }
 
@@ -25,6 +27,28 @@ pub fn set(sequence: Oid, value: i64, is_called: bool) -> Result<()> {
 pub fn draw(sequence: Oid) -> Result<i64> {
     // SAFETY: an error is caught.
     try_pg(|| unsafe { nextval_internal(sequence, true) })
+}
+
+/// Returns the last value that any session has drawn, unless none has since the sequence was set. Keeps ALTER SEQUENCE
+/// away until the transaction ends.
+pub fn last_drawn(sequence: Oid) -> Result<Option<i64>> {
+    ask(pg_sequence_last_value, sequence)
+}
+
+/// Runs `currval`.
+pub fn last_drawn_here(sequence: Oid) -> Result<Option<i64>> {
+    ask(currval_oid, sequence)
+}
+
+fn ask(function: unsafe extern "C-unwind" fn(FunctionCallInfo) -> Datum, sequence: Oid) -> Result<Option<i64>> {
+    #[repr(C)]
+    struct WithArgument(pg_sys::FunctionCallInfoBaseData, pg_sys::NullableDatum);
+    let argument = pg_sys::NullableDatum { value: sequence.into(), isnull: false };
+    let mut call = WithArgument(pg_sys::FunctionCallInfoBaseData { nargs: 1, ..Default::default() }, argument);
+    let pointer = (&raw mut call).cast();
+    // SAFETY: the layout of LOCAL_FCINFO; both functions take a sequence, and return bigint.
+    let value = try_pg(|| unsafe { function(pointer) })?;
+    Ok((!call.0.isnull).then_some(value.value() as i64))
 }
 
 /// Runs `f` while no other transaction has drawn from a sequence, or can. Returns false if one has, unless `waits`.

@@ -73,6 +73,8 @@ struct Progress {
     exceptions: Vec<(pg_sys::Oid, Option<CommandId>)>,
     /// True if a deferred trigger will write the events.
     is_trigger_queued: bool,
+    /// True once a row was inserted, or a sum changed.
+    is_act: bool,
 }
 
 /// The changes at the start of a subtransaction.
@@ -89,6 +91,7 @@ impl Changes {
             written_before: None,
             exceptions: Vec::new(),
             is_trigger_queued: false,
+            is_act: false,
         },
     };
 
@@ -120,6 +123,7 @@ impl Changes {
             changes.contexts.push((number, context.map(str::to_owned)));
         }
         changes.rows.push(first);
+        self.progress.is_act |= !first.existed;
         let unwritten = self.progress.unwritten.entry(table.to_u32()).or_insert(number..number);
         unwritten.end += 1;
         unwritten.len() == 1
@@ -142,6 +146,15 @@ impl Changes {
     pub fn are_written_before(&mut self, command: CommandId, except: &[pg_sys::Oid]) {
         self.progress.exceptions = except.iter().map(|table| (*table, self.written_before(*table))).collect();
         self.progress.written_before = Some(command);
+    }
+
+    /// Returns true if the transaction's updates and deletes are to be [marked](gundb_core::tracked::ACT).
+    pub fn is_act(&self) -> bool {
+        self.progress.is_act
+    }
+
+    pub fn note_amount(&mut self) {
+        self.progress.is_act = true;
     }
 
     pub fn is_trigger_queued(&self) -> bool {

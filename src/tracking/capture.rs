@@ -17,6 +17,8 @@ use crate::sql_function;
 use crate::state::changes::{First, TableChanges};
 use crate::state::transaction;
 use crate::tracking::changes::{Expected, write};
+use crate::tracking::content::{Row, is_same};
+use crate::tracking::options::{home, interleaved, series};
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::unfinished::{are_written, unfinished_tables};
 use crate::tracking::versions::{self, tid_of};
@@ -24,8 +26,11 @@ use crate::tracking::{blank, commit_trigger, merge, reach, refusal, rows, used_k
 use pgrx::pg_sys::{self, Datum, Oid};
 use std::rc::Rc;
 
+const BEFORE_ROW: u32 = pg_sys::TRIGGER_EVENT_BEFORE | pg_sys::TRIGGER_EVENT_ROW;
+
 sql_function! {
-    /// `gundb.track()`: the trigger, AFTER INSERT OR UPDATE OR DELETE FOR EACH ROW, and BEFORE TRUNCATE.
+    /// `gundb.track()`: the trigger, AFTER INSERT OR UPDATE OR DELETE FOR EACH ROW, and BEFORE TRUNCATE. A table
+    /// with a series also has it BEFORE INSERT OR UPDATE.
     fn gundb_track(call) {
         // SAFETY: `call` holds PostgreSQL's own fcinfo.
         unsafe {
@@ -34,6 +39,9 @@ sql_function! {
                 return Err(Error::new(state::WRONG_OBJECT, "this function can only be called as a trigger").into());
             }
             let trigger = &*context.cast::<pg_sys::TriggerData>();
+            if trigger.tg_event & BEFORE_ROW == BEFORE_ROW {
+                return series::into_range(trigger).map(Datum::from);
+            }
             if restore::is_open() {
                 return Ok(Datum::null());
             }
@@ -43,9 +51,13 @@ sql_function! {
             match trigger.tg_event & pg_sys::TRIGGER_EVENT_OPMASK {
                 pg_sys::TRIGGER_EVENT_TRUNCATE => truncate(trigger.tg_relation)?,
                 event => {
-                    refusal::refuse_unfit_row(trigger, event)?;
+                    let tracked = table::of_relation(trigger.tg_relation)?;
+                    refusal::refuse_unfit_row(&tracked, trigger, event)?;
                     if event == pg_sys::TRIGGER_EVENT_INSERT {
-                        used_keys::refuse_used_key(&*table::of_relation(trigger.tg_relation)?)?;
+                        used_keys::refuse_used_key(&tracked)?;
+                    }
+                    if tracked.is_watched {
+                        watch(&tracked, trigger, event)?;
                     }
                     note(trigger, event)?;
                 }
@@ -53,6 +65,26 @@ sql_function! {
         }
         Ok(Datum::null())
     }
+}
+
+/// Raises an error if the table's options forbid a change, and notes whether it adds to a sum.
+unsafe fn watch(tracked: &Tracked, trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
+    // SAFETY: a row trigger's data, whose slots hold rows of the table.
+    unsafe {
+        let (old, new) = match (event, Row::of_slot(trigger.tg_trigslot)) {
+            (pg_sys::TRIGGER_EVENT_INSERT, row) => (None, Some(row)),
+            (pg_sys::TRIGGER_EVENT_UPDATE, row) => (Some(row), Some(Row::of_slot(trigger.tg_newslot))),
+            (_, row) => (Some(row), None),
+        };
+        home::refuse_stranger(tracked, old.as_ref(), new.as_ref())?;
+        let Some(new) = new else { return Ok(()) };
+        series::refuse_unfit(tracked, old.as_ref(), &new)?;
+        let Some(old) = old else { return interleaved::refuse_stray_key(tracked, &new) };
+        if tracked.columns.iter().any(|column| column.is_sum && !is_same(column, &old, &new)) {
+            transaction::with(|t| t.changes.note_amount());
+        }
+    }
+    Ok(())
 }
 
 /// Notes the first version of a changed row, unless it is noted already.

@@ -10,8 +10,10 @@ use crate::error::{Result, internal};
 use crate::pg::boundary::check_interrupts;
 use crate::settings;
 use crate::state::changes::{First, TableChanges, Tid};
+use crate::state::transaction;
 use crate::tracking::content::{Before, Content, Row};
 use crate::tracking::events::Appender;
+use crate::tracking::options::series;
 use crate::tracking::table::Tracked;
 use crate::tracking::told::ExpectedRow;
 use crate::tracking::versions::{Version, Versions};
@@ -38,7 +40,8 @@ pub unsafe fn write_moves(relation: pg_sys::Relation, tracked: &Tracked, gone: &
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of(relation) };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
-    let mut writer = Writer { versions, content, appender, expected: None, moves: Vec::new(), unmerged: Vec::new() };
+    let mut writer =
+        Writer { tracked, versions, content, appender, expected: None, moves: Vec::new(), unmerged: Vec::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -77,7 +80,7 @@ pub unsafe fn write(
     // SAFETY: the caller's promise.
     let versions = unsafe { Versions::of(relation) };
     let (content, appender) = (Content::of(tracked), Appender::open(tracked)?);
-    let mut writer = Writer { versions, content, appender, expected, moves: Vec::new(), unmerged: Vec::new() };
+    let mut writer = Writer { tracked, versions, content, appender, expected, moves: Vec::new(), unmerged: Vec::new() };
     let mut memory = PgMemoryContexts::new("gundb changed rows");
     // SAFETY: nothing that is allocated for a row is used after it.
     let mut in_memory = |f: &mut dyn FnMut() -> Result<()>| unsafe {
@@ -119,6 +122,7 @@ enum KeyChange {
 }
 
 struct Writer<'a> {
+    tracked: &'a Tracked,
     versions: Versions,
     content: Content<'a>,
     appender: Appender,
@@ -248,6 +252,7 @@ impl<'a> Writer<'a> {
     }
 
     fn inserted(&mut self, changes: &TableChanges, number: usize, row: &Row, former: Option<String>) -> Result<()> {
+        series::refuse_outdated(self.tracked, None, row)?;
         // SAFETY: a row of the table.
         let key = unsafe { self.content.key(row)? };
         let (kind, before) = match self.expected_at(&key) {
@@ -262,6 +267,7 @@ impl<'a> Writer<'a> {
     }
 
     fn updated(&mut self, changes: &TableChanges, number: usize, before: &Row, row: &Row) -> Result<()> {
+        series::refuse_outdated(self.tracked, Some(before), row)?;
         // SAFETY: rows of the table.
         unsafe {
             let key = self.expected.map(|_| self.content.key(row)).transpose()?;
@@ -285,10 +291,13 @@ impl<'a> Writer<'a> {
         &mut self,
         changes: &TableChanges,
         number: usize,
-        event: RowEvent,
+        mut event: RowEvent,
         other_key: Option<(&str, String)>,
     ) -> Result<()> {
         self.appender.set_context(changes.context(number))?;
+        if event.kind != INSERTED && transaction::with(|t| t.changes.is_act()) {
+            self.appender.mark(&mut event);
+        }
         match other_key {
             Some((name, key)) => self.appender.push_noting(event, name, Json::String(key)),
             None => self.appender.push(event),

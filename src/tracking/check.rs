@@ -10,7 +10,7 @@ use crate::tracking::content::{Content, Row};
 use crate::tracking::histories::{Histories, change, with_histories};
 use crate::tracking::lookup::{Lookup, with_lookup};
 use crate::tracking::table::Tracked;
-use crate::tracking::told::{ExpectedRow, own_text, told};
+use crate::tracking::told::{ExpectedRow, alike_everywhere, own_text, told};
 use crate::view::check_cursor::{BlockCursor, KeyCursor, event_mark};
 use crate::view::difference::{Difference, DifferingValue, Problem, Scope};
 use crate::view::online_build::with_stream;
@@ -30,7 +30,11 @@ pub fn subject(tracked: &Tracked) -> Subject {
         let first = column.first.as_ref().map(ToString::to_string);
         subject.with_column(&column.property, &[Some(&column.type_name), first.as_deref()])
     };
-    tracked.columns.iter().fold(Subject::new(StreamId::of_name(&tracked.stream), None), with_column)
+    tracked
+        .columns
+        .iter()
+        .filter(|column| !column.is_series)
+        .fold(Subject::new(StreamId::of_name(&tracked.stream), None), with_column)
 }
 
 /// Compares the next rows with their events, through the active snapshot. Returns true if there are more.
@@ -83,7 +87,7 @@ fn fold_next(histories: &Histories, cursor: &mut KeyCursor, tally: &mut Tally) -
     let fold = |events: Vec<(Change, EventMark)>| {
         let (changes, marks) = events.into_iter().unzip();
         let row = histories.history(changes).row().map(|row| told(tracked, &row));
-        (Contribution::of(marks, row.as_deref()), row)
+        (Contribution::of(marks, row.as_deref().map(|row| alike_everywhere(tracked, row)).as_deref()), row)
     };
     let mut expected = Vec::with_capacity(keys.len());
     for (key, mut events) in keys {

@@ -1,9 +1,10 @@
 //! The closed history of a table, as far as this site still holds it. Rows do not need it, but conflicts do: a clash
-//! stays open after a cut, and an event that comes again after one counts twice.
+//! or an overlap stays open after a cut, and an event that comes again after one counts twice.
 
 use crate::catalog;
 use crate::error::Result;
 use crate::tracking::histories::{Histories, History};
+use crate::tracking::overlaps;
 use gundb_core::retention::{Cuts, uncovered};
 use gundb_core::tracked::{ConflictKind, Cut, RowConflict};
 
@@ -33,26 +34,33 @@ impl<'a> HeldHistory<'a> {
         Ok(self.histories.history_under(self.base.as_ref(), self.histories.changes(key)?))
     }
 
-    /// Passes the open clashes of a key to `found` that the present cut hides. Returns true if there are any.
-    pub fn each_clash(&self, key: &str, mut found: impl FnMut(&RowConflict)) -> Result<bool> {
-        if self.base == self.histories.cut || !catalog::has_clashed(self.histories.stream.table, key)? {
+    /// Passes the open clashes and overlaps of a key to `found` that the present cut hides. Returns true if it has any.
+    pub fn each_hidden(&self, key: &str, mut found: impl FnMut(&RowConflict)) -> Result<bool> {
+        let Histories { tracked, stream, cut, .. } = self.histories;
+        if self.base == *cut || tracked.options().series.is_none() && !catalog::may_be_disputed(stream.table, key)? {
             return Ok(false);
         }
         let whole = self.whole(key)?;
-        let is_covered = |one: &RowConflict| self.cuts.last().is_some_and(|cut| cut.covers(&one.other.mark));
-        let mut clashes = whole.conflicts(|_| false);
-        clashes.retain(|one| one.kind == ConflictKind::Clash && is_covered(one));
-        clashes.iter().for_each(&mut found);
-        Ok(!clashes.is_empty())
+        let mut hidden = whole.conflicts(|_| false);
+        hidden.retain(|one| one.kind == ConflictKind::Clash);
+        hidden.extend(overlaps::of(tracked, &whole));
+        hidden.retain(|one| self.hides(one));
+        hidden.iter().for_each(&mut found);
+        Ok(!hidden.is_empty())
     }
 
-    /// Returns the newest cut that covers no open clash, if the present one covers any.
+    /// Returns true if the present cut covers an event of a conflict.
+    pub fn hides(&self, one: &RowConflict) -> bool {
+        self.cuts.last().is_some_and(|cut| cut.covers(&one.other.mark) || cut.covers(&one.winner.mark))
+    }
+
+    /// Returns the newest cut that covers no open clash or overlap, if the present one covers any.
     pub fn cut_before_clashes(&self) -> Result<Option<Option<Cut>>> {
         let Histories { tracked, stream, cut, .. } = self.histories;
         let mut lost = Vec::new();
         if self.base != *cut {
-            for key in catalog::clashed_keys(tracked.table, stream.table, i64::MAX)?.unwrap_or_default() {
-                self.each_clash(&key, |clash| lost.push(clash.other.mark))?;
+            for key in catalog::disputed_keys(tracked.table, stream.table)? {
+                self.each_hidden(&key, |one| lost.extend([one.other.mark, one.winner.mark]))?;
             }
         }
         Ok((!lost.is_empty()).then(|| self.cuts.iter().rfind(|cut| !lost.iter().any(|mark| cut.covers(mark))).cloned()))

@@ -14,6 +14,10 @@ pub struct Column {
     pub name: String,
     /// Name in events.
     pub property: String,
+    /// Name in definitions. It differs from `property` only in a series, at a site other than the first.
+    pub declared: String,
+    /// True if each site has its own counter in it.
+    pub is_series: bool,
     /// Position of the first column with which constraints tie this one, or its own.
     pub group: usize,
     /// True if events have the amounts that were added, not the values.
@@ -75,6 +79,8 @@ impl Column {
         Column {
             place,
             name,
+            declared: property.clone(),
+            is_series: false,
             property,
             group: place,
             is_sum: false,
@@ -98,6 +104,11 @@ impl Column {
             is_stale: false,
             needs_event: false,
         }
+    }
+
+    /// Returns the greatest value of an integer type; None for other types.
+    pub fn integer_max(&self) -> Option<i64> {
+        matches!(self.form, Form::Smallint | Form::Integer | Form::Bigint).then(|| i64::MAX >> (64 - 8 * self.length))
     }
 
     /// Returns whether a value keeps its text when it is cast to the type of another column.

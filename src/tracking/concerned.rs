@@ -8,7 +8,8 @@
 use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Visibility};
 use crate::tracking::declarations::{TABLE_CONFIGURED, TABLE_RENAMED};
-use crate::tracking::keys::{CLAIMED, GIVEN, REQUESTED, SPENT};
+use crate::tracking::ledger::{CLAIMED, GIVEN, INTERLEAVED, REQUESTED, SPENT};
+use crate::tracking::options::definitions::{OPTIONS_CONFIRMED, TABLE_OPTIONS};
 use crate::view::online_build::with_stream;
 use core::ops::ControlFlow;
 use gundb_core::members::ACKNOWLEDGED;
@@ -42,9 +43,12 @@ impl Concerned {
 
     fn add(&mut self, kind: &str, key: Option<&str>) -> ControlFlow<()> {
         match kind {
-            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED => self.streams.extend(key.map(str::to_owned)),
+            STREAM_DECLARED | TABLE_TRACKED | TABLE_CONFIGURED | TABLE_OPTIONS | OPTIONS_CONFIRMED => {
+                self.streams.extend(key.map(str::to_owned))
+            }
             CLAIMED | REQUESTED | GIVEN | SPENT => self.ledgers.extend(key.map(str::to_owned)),
-            ACKNOWLEDGED | TABLE_RENAMED => {}
+            // A `KeysSpent` comes with an interleaving.
+            INTERLEAVED | ACKNOWLEDGED | TABLE_RENAMED => {}
             _ => self.is_everything = true,
         }
         if self.is_everything { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

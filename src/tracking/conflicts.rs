@@ -1,7 +1,8 @@
 //! The writes to a tracked table that lost, and the event by which a person accepts that.
 
-use crate::catalog::{self, RowEvent, may_read};
+use crate::catalog::{self, KeyNote, RowEvent, may_read};
 use crate::error::{Error, Result, state};
+use crate::pg::attempt::if_possible;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
 use crate::pg::{advisory, spi};
@@ -10,14 +11,15 @@ use crate::sql_function;
 use crate::tracking::capture::write_all;
 use crate::tracking::closed::HeldHistory;
 use crate::tracking::events::Appender;
-use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::histories::{Histories, History, with_histories};
+use crate::tracking::overlaps;
 use crate::tracking::table::{self, Tracked};
 use crate::tracking::told::text_for;
 use crate::tracking::unfinished::refuse_unfinished;
-use gundb_core::Hlc;
-use gundb_core::Json;
-use gundb_core::tracked::{CLOSES, Change, RowConflict, UPDATED};
+use gundb_core::tracked::{CLOSES, Change, ConflictKind, RowConflict, UPDATED};
+use gundb_core::{Hlc, Json, StreamId};
 use pgrx::pg_sys::{self, Datum, Oid};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 sql_function! {
@@ -65,6 +67,7 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
     let count = keys.len() as i64;
     keys.sort();
     keys.dedup();
+    catalog::uncount(tracked.table, StreamId::of_name(&tracked.stream), &keys)?;
     spi::as_table_owner(tracked.table, || {
         let mut appender = Appender::open(tracked)?;
         settings::with_context(|context| appender.set_context(context))?;
@@ -78,7 +81,6 @@ fn close(tracked: &Tracked, key: Option<&str>) -> Result<i64> {
 /// Passes each conflict of a key, or of all keys, to `found`.
 fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut(&str, &RowConflict)) -> Result<()> {
     let tracked = histories.tracked;
-    let is_time = |property: &str| tracked.columns.iter().any(|column| column.property == property && column.is_time);
     let held = HeldHistory::of(histories)?;
     let with_repeated_ids = match key {
         _ if held.base == histories.cut => Vec::new(),
@@ -89,9 +91,8 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
         held.whole(&key)?.repeated_across(&held.cuts).iter().for_each(|conflict| found(&key, conflict));
     }
     let mut list = |key: &str, changes| {
-        let history = histories.history(changes);
-        history.conflicts(is_time).iter().for_each(|conflict| found(key, conflict));
-        held.each_clash(key, |clash| found(key, clash)).map(drop)
+        shown(tracked, &held, &histories.history(changes)).iter().for_each(|conflict| found(key, conflict));
+        held.each_hidden(key, |conflict| found(key, conflict)).map(drop)
     };
     let keys =
         if let Some(key) = key { Some(vec![key.to_owned()]) } else { catalog::contested_keys(tracked.table, 0)? };
@@ -102,12 +103,53 @@ fn each_conflict(histories: &Histories, key: Option<&str>, mut found: impl FnMut
     })
 }
 
+/// Returns the conflicts of a row under the present cut.
+fn shown<'h>(tracked: &Tracked, held: &HeldHistory, history: &'h History) -> Vec<RowConflict<'h>> {
+    let mut all = history.conflicts(|property| tracked.column(property).is_some_and(|column| column.is_time));
+    all.extend(overlaps::of(tracked, history).into_iter().filter(|one| !held.hides(one)));
+    all
+}
+
+/// Returns the note that a review leaves for a key; None if the key is settled.
+pub fn review(histories: &Histories, held: &HeldHistory, key: &str) -> Result<Option<KeyNote>> {
+    let tracked = histories.tracked;
+    let changes = histories.contested_changes(key, catalog::contested_since(tracked.table, key)?)?;
+    let (history, mut since) =
+        (histories.history(changes.clone()), histories.history_of_all(changes).contested_since());
+    let (mut lost, mut overlapping, mut is_given_twice) = (0, BTreeSet::new(), false);
+    let mut count = |one: &RowConflict| {
+        if one.kind != ConflictKind::Overlap {
+            lost += 1;
+            return;
+        }
+        overlapping.insert(one.column.map_or("", |property| name_of(tracked, property)).to_owned());
+        is_given_twice |= overlaps::is_given_twice(tracked, one);
+        since = since.into_iter().chain([one.stamp()]).min();
+    };
+    shown(tracked, held, &history).iter().for_each(&mut count);
+    let has_hidden = held.each_hidden(key, count)?;
+    histories.check()?;
+    if !overlapping.is_empty() && tracked.options().series.is_some() {
+        if_possible(|| overlaps::raise_counters(tracked, key, &history))?;
+    }
+    let note = KeyNote {
+        since: since.filter(|_| !has_hidden),
+        lost: Some(lost),
+        overlapping: Vec::from_iter(overlapping),
+        is_given_twice,
+    };
+    Ok((has_hidden || since.is_some()).then_some(note))
+}
+
+fn name_of<'a>(tracked: &'a Tracked, property: &'a str) -> &'a str {
+    overlaps::column_of(tracked, property).map_or(property, |column| &column.name)
+}
+
 /// Returns a row of `table_conflicts`.
 fn row(histories: &Histories, key: &str, one: &RowConflict) -> [Option<Datum>; 7] {
-    let column = |property: &str| histories.tracked.columns.iter().find(|column| column.property == property);
     let dot = |change: &Change| Some(ret::dot(&change.mark.dot(histories.stream.id)));
     let text = |json: &Json| text_for(json).map(|text| ret::text(&text));
-    let name = one.column.map(|property| ret::text(column(property).map_or(property, |column| &column.name)));
+    let name = one.column.map(|property| ret::text(name_of(histories.tracked, property)));
     let (kind, key) = (Some(ret::text(one.kind.name())), Some(ret::text(key)));
     [kind, key, name, dot(one.winner), text(&one.winner_value), dot(one.other), text(&one.other_value)]
 }

@@ -85,6 +85,17 @@ impl Row {
     pub fn value(&self, column: &Column) -> Option<Datum> {
         (!self.nulls[column.place]).then(|| self.values[column.place])
     }
+
+    /// Returns the value of a column of an integer type.
+    pub fn integer(&self, column: &Column) -> Option<i64> {
+        let value = self.value(column)?.value();
+        match column.form {
+            Form::Smallint => Some((value as i16).into()),
+            Form::Integer => Some((value as i32).into()),
+            Form::Bigint => Some(value as i64),
+            _ => None,
+        }
+    }
 }
 
 /// The state of a row before a change.

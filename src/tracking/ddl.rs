@@ -17,6 +17,7 @@ use crate::tracking::column::Column;
 use crate::tracking::declarations::declare_name;
 use crate::tracking::key::key_places;
 use crate::tracking::keys::{self, Turn};
+use crate::tracking::options::{ranges, series};
 use crate::tracking::rows::with_relation;
 use crate::tracking::statement::{self, Statement};
 use crate::tracking::table::{self, Tracked};
@@ -125,7 +126,12 @@ pub unsafe fn before(node: *const pg_sys::Node, is_subcommand: bool) -> Result<O
 
 /// Runs after a utility statement.
 pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards) -> Result<()> {
-    for table in sequence.map(catalog::tables_of_sequence).transpose()?.unwrap_or_default() {
+    if sequence.is_some() && !restore::is_open() {
+        ranges::maintain_all()?;
+    }
+    for table in
+        sequence.filter(|it| *it != Oid::INVALID).map(catalog::tables_of_sequence).transpose()?.unwrap_or_default()
+    {
         confine_sequences(table)?;
     }
     let unfinished = rewrites.then(unfinished_tables).transpose()?;
@@ -162,6 +168,11 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards
             refusal::refuse_sum(&now, column)?;
         }
     }
+    for column in now.columns.iter().filter(|column| column.is_series) {
+        if before.column(&column.declared).is_some_and(|old| series::refuse_column(&before, old).is_ok()) {
+            series::refuse_column(&now, column)?;
+        }
+    }
     sums::tell_of_checks(Some(&before), &now)?;
     if now.declarations.is_shared()? {
         refuse_new_values(&before, &now, &statement)?;
@@ -195,8 +206,10 @@ pub fn after(Afterwards { altered, rewrites, guards_keys, sequence }: Afterwards
 
 /// Puts the sequences of a shared table back into this site's blocks, before anybody can draw a key of another site's.
 fn confine_sequences(table: Oid) -> Result<()> {
+    let is_divided =
+        |tracked: &Tracked| Result::Ok(tracked.options().is_interleaved() || tracked.declarations.is_shared()?);
     match table::find(table)? {
-        Some(tracked) if tracked.declarations.is_shared()? && !restore::is_open() && !catalog::is_being_restored()? => {
+        Some(tracked) if is_divided(&tracked)? && !restore::is_open() && !catalog::is_being_restored()? => {
             keys::maintain(&tracked, Turn::Migration).map(drop)
         }
         _ => Ok(()),

@@ -4,7 +4,9 @@
 use crate::catalog;
 use crate::error::Result;
 use crate::pg::spi;
+use crate::tracking::options::definitions::{self, Confirmation, Declared, OPTIONS_CONFIRMED, TABLE_OPTIONS};
 use gundb_core::SiteId;
+use gundb_core::tracked::options::TableOptions;
 use gundb_core::tracked::{FirstStep, Layout, Layouts, Lineage, Membership, TABLE_TRACKED};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,16 +42,27 @@ pub struct Declarations {
     pub lineage: Lineage,
     /// The site that began this site's table. None if it was last tracked by a version before 0.3.2.
     pub origin: Option<SiteId>,
+    /// The options that travel, as they hold here.
+    pub options: TableOptions,
+    /// The schema whose numbers they use, and this site's number if they need one.
+    pub schema: Option<String>,
+    pub number: Option<u32>,
+    /// The last confirmation of each site.
+    pub confirmations: BTreeMap<SiteId, Confirmation>,
 }
 
 impl Declarations {
     pub fn read(stream: &str) -> Result<Declarations> {
         let (mut layouts, mut configurations) = (Vec::<(SiteId, Layout)>::new(), Vec::new());
-        let mut definers = BTreeSet::new();
-        for definition in catalog::table_definitions(stream, &[TABLE_TRACKED, TABLE_CONFIGURED])? {
+        let (mut definers, mut declared, mut confirmations) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
+        let kinds = [TABLE_TRACKED, TABLE_CONFIGURED, TABLE_OPTIONS, OPTIONS_CONFIRMED];
+        for definition in catalog::table_definitions(stream, &kinds)? {
             definers.extend(definition.is_trusted.then_some(definition.site));
             match definition.kind.as_str() {
                 TABLE_TRACKED => layouts.extend(definition.data().map(|layout| (definition.site, layout))),
+                TABLE_OPTIONS if definitions::counts(&definition)? => declared.extend(definition.data::<Declared>()),
+                TABLE_OPTIONS => {}
+                OPTIONS_CONFIRMED => confirmations.extend(definition.data().map(|data| (definition.site, data))),
                 _ => configurations.extend(definition.data().map(|data| (definition.is_trusted, data))),
             }
         }
@@ -62,7 +75,13 @@ impl Declarations {
         if layouts.iter().any(|(site, _)| !definers.contains(site)) {
             definers.extend(own_sites()?);
         }
-        Ok(Declarations { layouts, configurations, definers, lineage, origin })
+        declared.retain(|one| Some(SiteId(one.origin)) == origin);
+        let schema = declared.first().map(|first| first.schema.clone());
+        let options =
+            declared.into_iter().fold(TableOptions::default(), |all, one| one.options.travelling().after(&all));
+        let number =
+            schema.as_deref().filter(|_| options.needs_numbers()).map(definitions::own_number).transpose()?.flatten();
+        Ok(Declarations { layouts, configurations, definers, lineage, origin, options, schema, number, confirmations })
     }
 
     /// Returns the layouts of the sites that share an origin, in total order.

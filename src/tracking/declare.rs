@@ -17,6 +17,7 @@ use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
 use crate::tracking::first::{self, Proposals};
+use crate::tracking::options::series;
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
@@ -99,6 +100,7 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     sums::tell_of_checks(before.as_deref(), &tracked)?;
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, keys::Turn::Tracking)?;
+        series::ensure_trigger(&tracked)?;
         for sequence in catalog::sequences_of(table)? {
             if as_table_owner(table, || sequence.is_used_up())? {
                 boundary::notice_with_hint(
@@ -174,7 +176,7 @@ fn resume(table: Oid, name: &str, stream_table: Oid, options: &Options) -> Resul
     }
     as_table_owner(table, || catalog::create_track_triggers(table, stream_table, &tracked.arguments))?;
     if has_members || has_events_of_others(stream_table, &own)? {
-        let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.property));
+        let only_here = tracked.columns.iter().filter(|column| !declarations.knows(&column.declared));
         join::give_rows(&tracked, &first::properties(only_here), options.theirs)?;
         merge::rewrite_all(&tracked, None)?;
         // That has noted the contested keys.
@@ -395,6 +397,7 @@ sql_function! {
         as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::delete_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
+        [true, false].into_iter().try_for_each(|is_check| catalog::set_rule_queries(table, is_check, &Default::default()).map(drop))?;
         untracked::note(table, &tracked.stream)?;
         Ok(call.void())
     }

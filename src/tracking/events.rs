@@ -13,7 +13,7 @@ use crate::state::{shared, transaction};
 use crate::tracking::table::Tracked;
 use gundb_core::json::Object;
 use gundb_core::limits::KEY_BYTES_MAX;
-use gundb_core::tracked::{LATE, SEEN};
+use gundb_core::tracked::{ACT, LATE, SEEN};
 use gundb_core::{Json, Limits, canonical_text};
 use pgrx::PgMemoryContexts;
 use pgrx::pg_sys::{self, Oid};
@@ -93,6 +93,14 @@ impl Appender {
     pub fn push_noting(&mut self, mut event: RowEvent, name: &str, value: Json) -> Result<()> {
         self.note(&mut event, name, value);
         self.push(event)
+    }
+
+    /// Notes in an event that its transaction has inserted rows or added to sums.
+    pub fn mark(&self, event: &mut RowEvent) {
+        match (&self.context, &event.meta) {
+            (None, None) => event.meta = Some(["{\"", ACT, "\": true}"].concat()),
+            _ => self.note(event, ACT, Json::Bool(true)),
+        }
     }
 
     fn note(&self, event: &mut RowEvent, name: &str, value: Json) {

@@ -31,12 +31,12 @@ pub type Proposals = BTreeMap<String, Option<String>>;
 pub fn publish(tracked: &Tracked, origin: SiteId, mut first: Proposals) -> Result<()> {
     let (layouts, here) = (tracked.declarations.layouts_of(Some(origin)), run::site()?);
     let is_outdated = tracked.declarations.own_layout()?.is_some_and(|layout| layout.types.is_empty());
-    for column in tracked.all_columns().filter(|column| !layouts.is_decided(&column.property)) {
-        let is_unknown = layouts.0.iter().all(|(_, layout)| !layout.has(&column.property));
+    for column in tracked.all_columns().filter(|column| !layouts.is_decided(&column.declared)) {
+        let is_unknown = layouts.0.iter().all(|(_, layout)| !layout.has(&column.declared));
         if (is_unknown || is_outdated)
             && let Some(value) = defaults::added_value(tracked.table, column)?
         {
-            first.entry(column.property.clone()).or_insert(Some(value));
+            first.entry(column.declared.clone()).or_insert(Some(value));
         }
     }
     let holding = layouts.defined_values(&tracked.declarations.definers);
@@ -76,7 +76,7 @@ pub fn reread(tracked: &Tracked) -> Result<Rc<Tracked>> {
 pub fn mark_fresh<'a>(tracked: &Tracked, columns: impl Iterator<Item = &'a Column>) -> Result<()> {
     let is_shared = |column: &Column| tracked.columns.iter().any(|other| other.place == column.place);
     let basis = |column| if is_shared(column) { tracked.basis(column) } else { Basis::default() };
-    let bases = columns.map(|column| (column.property.as_str(), basis(column))).collect::<Vec<_>>();
+    let bases = columns.map(|column| (column.declared.as_str(), basis(column))).collect::<Vec<_>>();
     if !bases.is_empty() {
         catalog::set_column_bases(&tracked.stream, &bases)?;
         table::invalidate(tracked.table);
@@ -106,7 +106,11 @@ pub fn rewrite_stale(tracked: &Tracked) -> Result<()> {
 pub fn undecided(tracked: &Tracked) -> Vec<(&Column, SiteId)> {
     let (declarations, layouts) = (&tracked.declarations, tracked.declarations.shared_layouts());
     let site = |column: &Column| layouts.who_decides(&column.property, declarations.exclusions(&column.property) > 0);
-    tracked.value_columns().filter_map(|column| Some((column, site(column)?))).collect()
+    tracked
+        .value_columns()
+        .filter(|column| !column.is_series)
+        .filter_map(|column| Some((column, site(column)?)))
+        .collect()
 }
 
 /// Decides the first values that are up to this site: each becomes the commonest value of the rows without an event,

@@ -7,8 +7,9 @@ use crate::pg::scan::Visibility;
 use crate::pg::spi;
 use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, with_histories};
+use crate::tracking::options::health::Findings;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::{blank, clashes, first, reach, refusal, stage};
+use crate::tracking::{blank, clashes, first, keys, reach, refusal, stage};
 use crate::view::build::clock_of;
 use crate::{catalog, sql_function};
 use gundb_core::SiteId;
@@ -37,7 +38,7 @@ pub fn check() -> Result<Finding> {
 
 fn all_problems() -> Result<Vec<Problem>> {
     let own = own_sites()?;
-    let mut all = Vec::new();
+    let (mut all, mut of_options) = (Vec::new(), Findings::default());
     for (table, _) in catalog::tracked_tables()? {
         let mut found = Vec::new();
         // SAFETY: conditional, so it never waits.
@@ -47,13 +48,16 @@ fn all_problems() -> Result<Vec<Problem>> {
         } else if let Some(tracked) = table::find(table)? {
             found.extend(failure(table)?);
             spi::as_table_owner(table, || {
-                with_histories(&tracked, Visibility::Snapshot, |histories| problems(histories, &own, &mut found))
+                with_histories(&tracked, Visibility::Snapshot, |histories| {
+                    problems(histories, &own, &mut of_options, &mut found)
+                })
             })?;
         }
         for problem in found {
             all.push(problem.about(catalog::quoted_table(table)?));
         }
     }
+    all.extend(of_options.finish()?);
     crate::tracking::schema::drift::problems(&mut all)?;
     Ok(all)
 }
@@ -68,7 +72,12 @@ fn failure(table: pg_sys::Oid) -> Result<Option<Problem>> {
 }
 
 /// Adds the other problems of a table.
-fn problems(histories: &Histories, own: &BTreeSet<SiteId>, found: &mut Vec<Problem>) -> Result<()> {
+fn problems(
+    histories: &Histories,
+    own: &BTreeSet<SiteId>,
+    of_options: &mut Findings,
+    found: &mut Vec<Problem>,
+) -> Result<()> {
     let tracked = histories.tracked;
     let label = catalog::quoted_table(tracked.table)?;
     let clock = clock_of(histories.stream, Visibility::Snapshot)?;
@@ -111,6 +120,8 @@ fn problems(histories: &Histories, own: &BTreeSet<SiteId>, found: &mut Vec<Probl
         });
     }
     clashes::problems(histories, found)?;
+    let writers = BTreeSet::from_iter(clock.iter().map(|head| Some(head.site).filter(|site| !own.contains(site))));
+    of_options.of_table(tracked, &label, writers.len())?;
     found.extend(reach::problem(tracked, &clock)?);
     column_problems(tracked, &label, found)?;
     sequence_problems(tracked, &label, found)?;
@@ -210,6 +221,7 @@ fn column_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> 
 }
 
 fn sequence_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -> Result<()> {
+    let awaits_number = tracked.options().is_interleaved() && tracked.declarations.number.is_none();
     for sequence in catalog::sequences_of(tracked.table)? {
         if !catalog::may_own(sequence.oid)? {
             let message =
@@ -217,7 +229,7 @@ fn sequence_problems(tracked: &Tracked, label: &str, found: &mut Vec<Problem>) -
             let is_shared = !tracked.declarations.layouts_of_others(tracked.declarations.origin)?.is_empty();
             let problem = Problem::new(Code::SequenceOwner, Status::Critical.when(is_shared), message);
             found.push(problem.advise(format!("ALTER SEQUENCE {} OWNER TO the owner of the table.", sequence.label)));
-        } else if sequence.is_used_up()? {
+        } else if !awaits_number && !keys::has_range(tracked, &sequence) && sequence.is_used_up()? {
             let message = format!("Sequence {} has no keys, so inserts into {label} fail.", sequence.label);
             let problem = Problem::critical(Code::SequenceEmpty, message)
                 .advise("Exchange events in both directions with a site that tracks the table; it gives keys by itself.")

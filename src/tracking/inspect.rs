@@ -10,7 +10,7 @@ use crate::tracking::histories::{Histories, with_histories};
 use crate::tracking::rows::{each, with_relation};
 use crate::tracking::sync;
 use crate::tracking::table::{self, Tracked};
-use crate::tracking::told::told;
+use crate::tracking::told::{alike_everywhere, told};
 use crate::{catalog, sql_function};
 use gundb_core::RowsDigest;
 use gundb_core::tracked::Change;
@@ -108,7 +108,8 @@ pub fn digest(tracked: &Tracked) -> Result<[u8; 16]> {
     let add_rows = |relation| unsafe {
         each(relation, pg_sys::GetActiveSnapshot(), |row| {
             let mut digest = RowsDigest::new();
-            digest.add(&content.told(row)?.iter().map(Option::as_deref).collect::<Vec<_>>());
+            digest
+                .add(&alike_everywhere(tracked, &content.told(row)?).iter().map(Option::as_deref).collect::<Vec<_>>());
             sum = sum.wrapping_add(u128::from_be_bytes(digest.finish()));
             Ok(())
         })

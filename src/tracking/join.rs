@@ -153,7 +153,9 @@ impl<'a> Differences<'a> {
 
     fn first_difference(&self, here: ExpectedRow, there: ExpectedRow) -> Result<Option<String>> {
         for (column, (here, there)) in self.tracked.columns.iter().zip(here.into_iter().zip(there)) {
-            let Some((here, there)) = here.zip(there).filter(|(here, there)| here != there) else { continue };
+            let Some((here, there)) = here.zip(there).filter(|(here, there)| here != there && !column.is_series) else {
+                continue;
+            };
             let read = |json: &str| own_text(json).map_or(Ok(None), |text| shown(column, &text));
             let value = read(&here)?;
             if value.is_none() || value != read(&there)? {

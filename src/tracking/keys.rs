@@ -1,53 +1,23 @@
-//! Keeps each sequence of a tracked table within a block of keys that this site owns, by its MINVALUE and MAXVALUE.
-//! [`gundb_core::tracked::key_blocks`] decides; its ledger is in the system stream.
+//! Keeps each sequence of a tracked table to the keys that this site owns: to a block by its MINVALUE and MAXVALUE, or
+//! to interleaved keys by its increment. [`gundb_core::tracked::key_blocks`] decides.
 //!
 //! Must hold: a gift and the bounds that exclude it commit together. A sequence that no other site shares is not
 //! touched.
 
-use crate::catalog::{self, Sequence, TableDefinition};
+use crate::catalog::{self, Sequence};
 use crate::error::Result;
 use crate::log::run;
 use crate::pg::{advisory, random, spi};
+use crate::tracking::ledger::{Keys, ledger_of};
 use crate::tracking::table::{self, Tracked};
 use gundb_core::SiteId;
-use gundb_core::tracked::key_blocks::{Block, Entry, KEY_MAX, Ledger, Situation};
+use gundb_core::tracked::key_blocks::{Block, Entry, Situation};
+use gundb_core::tracked::options::listed;
 use pgrx::pg_sys::Oid;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::collections::BTreeSet;
-use uuid::Uuid;
-
-pub(super) const CLAIMED: &str = "KeysClaimed";
-pub(super) const REQUESTED: &str = "KeysRequested";
-pub(super) const GIVEN: &str = "KeysGiven";
-pub(super) const SPENT: &str = "KeysSpent";
 
 /// Namespace of the locks on ledgers.
 const LEDGERS: &str = "gundb keys";
-
-/// Maximum requests of a site that may not define here, so that it cannot take all keys.
-const UNTRUSTED_REQUESTS_MAX: usize = 16;
-
-/// The data of an entry.
-#[derive(Serialize, Deserialize)]
-struct Data {
-    /// Origin of the table; tables that were begun apart have separate ledgers.
-    origin: Option<Uuid>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    to: Option<Uuid>,
-    /// In a request, the last block that the site has.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    keys: Option<(i64, i64)>,
-}
-
-/// A sequence with its ledger.
-struct Keys {
-    sequence: Sequence,
-    /// Key of the ledger's definitions.
-    name: String,
-    origin: Option<Uuid>,
-    ledger: Ledger,
-}
 
 /// The occasion on which a table's keys are maintained.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,10 +53,13 @@ impl Maintained {
                 return Ok(true);
             }
             // Bounds can change without a change of the table.
-            if crate::pg::sequence::bounds(sequence.oid) != Some((sequence.bounds.first, sequence.bounds.last)) {
+            if !sequence.is_unchanged() {
                 return Ok(false);
             }
             let position = sequence.position()?;
+            if let Some(stride) = sequence.stride {
+                return Ok(stride.has(position) && !stride.keys.is_ending(position));
+            }
             let situation = Situation { site, position, members: &[], may_give: false, now_ms: run::now_ms() };
             let ahead =
                 Block { first: position, last: position.saturating_add(ledger.block_keys()).min(sequence.bounds.last) };
@@ -114,6 +87,21 @@ pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<Maintained> {
             return keys.sequence.confine(None);
         }
         keys.claim(site)?;
+        let (options, schema) = (tracked.options(), tracked.declarations.schema.as_deref().unwrap_or_default());
+        if options.is_interleaved() && keys.to_interleave(site, options.site_count())?.is_some() {
+            // A gift would end the chance, so none is made while this site waits for its number.
+            if tracked.declarations.number.is_none() {
+                return Ok(());
+            }
+            keys.interleave(site, options.site_count(), schema)?;
+        }
+        if keys.ledger.interleaving().is_some() {
+            is_waiting |= !may_give || keys.ledger.has_young_request(site, run::now_ms());
+            if take_turns(keys, site, may_give)? {
+                return Ok(());
+            }
+        }
+        let members = if keys.ledger.interleaving().is_some() { &[] } else { &members[..] };
         if keys.ledger.is_shared(site) && keys.sequence.is_indexed {
             // Rows that a site brought along, or that came back after a restore.
             let first = keys.sequence.position()?;
@@ -121,9 +109,7 @@ pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<Maintained> {
             keys.sequence.pass_rows(Block { first, last })?;
         }
         let (position, now_ms) = (keys.sequence.position()?, run::now_ms());
-        while let Some(entry) =
-            keys.ledger.next_entry(&Situation { site, position, members: &members, may_give, now_ms })
-        {
+        while let Some(entry) = keys.ledger.next_entry(&Situation { site, position, members, may_give, now_ms }) {
             keys.append(site, entry)?;
         }
         if keys.ledger.is_shared(site) || keys.sequence.bounds.last == 0 {
@@ -133,6 +119,42 @@ pub fn maintain(tracked: &Tracked, turn: Turn) -> Result<Maintained> {
         Ok(())
     })?;
     Ok(Maintained { is_waiting, all })
+}
+
+/// Maintains a sequence whose ledger is interleaved. Returns false if this site counts in blocks all the same.
+fn take_turns(keys: &mut Keys, site: SiteId, may_give: bool) -> Result<bool> {
+    let position = keys.sequence.position()?;
+    let (stride, has_block) = (keys.stride(), !keys.ledger.blocks(site).is_empty());
+    let is_ending = match stride.map(|stride| stride.keys) {
+        Some(all) if position <= all.last => all.is_ending(position),
+        // It has got its block for lack of keys, or else under an earlier release.
+        Some(all) => keys.sequence.greatest_key(Block { first: all.last / 2, last: all.last })?.is_some(),
+        None => false,
+    };
+    let before = keys.sequence.stride.take();
+    match stride.filter(|_| !(is_ending && has_block)) {
+        Some(stride) => keys.sequence.interleave(stride)?,
+        None if keys.sequence.increment != 1 => keys.sequence.count_by(1)?,
+        None => {}
+    }
+    if keys.sequence.stride != before {
+        let sequence = &keys.sequence;
+        let users = if sequence.is_owned { vec![sequence.table] } else { catalog::tables_of_sequence(sequence.oid)? };
+        users.into_iter().for_each(table::invalidate);
+    }
+    if keys.sequence.stride.is_none() {
+        let awaits_number = keys.schema.is_some() && keys.number.is_none() && !has_block;
+        return if awaits_number { keys.sequence.confine(None).map(|()| true) } else { Ok(false) };
+    }
+    let situation = Situation { site, position, members: &[], may_give, now_ms: run::now_ms() };
+    // Otherwise it would give those keys again when it returns to blocks.
+    if let Some(used) = keys.ledger.current(site, position).filter(|block| block.contains(position)) {
+        keys.append(site, Entry::Spent(used))?;
+    }
+    while let Some(entry) = keys.ledger.next_entry(&situation).filter(|entry| is_ending || *entry != Entry::Request) {
+        keys.append(site, entry)?;
+    }
+    Ok(true)
 }
 
 /// Locks the ledgers of a table's sequences if they are free. A transaction that has one may go on to lock the table,
@@ -147,12 +169,12 @@ pub fn try_lock(tracked: &Tracked) -> Result<bool> {
 /// Lifts the bounds of a table's sequences.
 pub fn release(tracked: &Tracked) -> Result<()> {
     let site = run::site()?;
-    for_each(
-        tracked,
-        |Keys { sequence, ledger, .. }| {
-            if sequence.is_owned && ledger.is_shared(site) { sequence.release() } else { Ok(()) }
-        },
-    )
+    for_each(tracked, |Keys { sequence, ledger, .. }| {
+        if sequence.is_owned && sequence.stride.take().is_some() {
+            sequence.count_by(1)?;
+        }
+        if sequence.is_owned && ledger.is_shared(site) { sequence.release() } else { Ok(()) }
+    })
     .map(drop)
 }
 
@@ -160,22 +182,30 @@ pub fn release(tracked: &Tracked) -> Result<()> {
 pub fn are_shared(tracked: &Tracked) -> Result<bool> {
     let (site, mut are_shared) = (run::site()?, false);
     for sequence in catalog::sequences_of(tracked.table)? {
-        let (name, origin) = ledger_of(&sequence)?;
-        are_shared |= read(&name, origin)?.is_shared(site);
+        are_shared |= Keys::of(sequence)?.ledger.is_shared(site);
     }
     Ok(are_shared)
 }
 
-/// Skips one to two hundredths of a block in each shared sequence. The distance is random, because the same backup may
-/// be restored twice.
+/// Skips one to two hundredths of a block in each shared sequence, or less in an interleaved one.
 pub fn skip_ahead(tracked: &Tracked) -> Result<()> {
     for_each(tracked, |Keys { sequence, ledger, .. }| {
-        let (position, least) = (sequence.position()?, ledger.block_keys() / 100);
-        let more = i64::from(u32::from_be_bytes(random::bytes()?)) % least.max(1);
-        let distance = (least + more).min(sequence.bounds.last.saturating_sub(position) / 2);
-        if ledger.is_shared(run::site()?) { sequence.advance_to(position + distance) } else { Ok(()) }
+        let (position, in_block) = (sequence.position()?, ledger.block_keys() / 100);
+        let least = sequence.stride.map_or(in_block, |stride| stride.skip(position, in_block));
+        if ledger.is_shared(run::site()?) { skip(sequence, least) } else { Ok(()) }
     })
     .map(drop)
+}
+
+/// Skips between once and twice as many values. The distance is random, because one backup may be restored twice.
+pub fn skip(sequence: &Sequence, least: i64) -> Result<()> {
+    let (position, more) = (sequence.position()?, i64::from(u32::from_be_bytes(random::bytes()?)) % least.max(1));
+    sequence.advance_to(position + (least + more).min(sequence.bounds.last.saturating_sub(position) / 2))
+}
+
+/// Returns true if a table's sequence counts in a [range](crate::tracking::options::ranges), and needs no ledger.
+pub fn has_range(tracked: &Tracked, sequence: &Sequence) -> bool {
+    listed(&tracked.options().sequences).contains(&sequence.name)
 }
 
 /// Runs `f` for each sequence of a table, as the table's owner. Returns them.
@@ -186,110 +216,15 @@ fn for_each(tracked: &Tracked, mut f: impl FnMut(&mut Keys) -> Result<()>) -> Re
     }
     spi::as_table_owner(tracked.table, || {
         for sequence in catalog::sequences_of(tracked.table)? {
-            if tracked.columns.iter().all(|column| column.name != sequence.column) {
+            if tracked.columns.iter().all(|column| column.name != sequence.column) || has_range(tracked, &sequence) {
                 continue;
             }
             let (name, origin) = ledger_of(&sequence)?;
             advisory::lock_name(LEDGERS, &name)?;
-            let mut keys = Keys { ledger: read(&name, origin)?, sequence, name, origin };
+            let mut keys = Keys::read(sequence, name, origin)?;
             f(&mut keys)?;
             all.push(keys);
         }
         Ok(all)
     })
-}
-
-/// Returns name and origin of a sequence's ledger. It is named after the column that has the sequence to itself,
-/// which outlasts renames, or else after the sequence. A ledger stays in use when other users come or go.
-fn ledger_of(sequence: &Sequence) -> Result<(String, Option<Uuid>)> {
-    if let Some((table, place)) = sequence.owner
-        && let Some(owner) = table::find(table)?
-        && let (Some(origin), Some((_, property))) = (owner.declarations.origin, owner.properties.get(&place))
-    {
-        let (name, origin) = (format!("{}/{property}", owner.stream), Some(origin.0));
-        if read(&name, origin)?.claimed() > 0 || sequence.is_owned && read(&sequence.label, None)?.claimed() == 0 {
-            return Ok((name, origin));
-        }
-    }
-    let of_sequence = (sequence.label.clone(), None);
-    if read(&sequence.label, None)?.claimed() > 0 {
-        return Ok(of_sequence);
-    }
-    Ok(ledgers_of_users(sequence)?.into_iter().min().unwrap_or(of_sequence))
-}
-
-/// Returns the ledgers that the columns which use a sequence have already, as after OWNED BY NONE.
-fn ledgers_of_users(sequence: &Sequence) -> Result<Vec<(String, Option<Uuid>)>> {
-    let mut ledgers = Vec::new();
-    for table in catalog::tables_of_sequence(sequence.oid)? {
-        let Some(user) = table::find(table)? else { continue };
-        for used in catalog::sequences_of(table)?.iter().filter(|used| used.oid == sequence.oid) {
-            let Some(column) = user.columns.iter().find(|column| column.name == used.column) else { continue };
-            let (name, origin) =
-                (format!("{}/{}", user.stream, column.property), user.declarations.origin.map(|it| it.0));
-            if read(&name, origin)?.claimed() > 0 {
-                ledgers.push((name, origin));
-            }
-        }
-    }
-    Ok(ledgers)
-}
-
-fn read(name: &str, origin: Option<Uuid>) -> Result<Ledger> {
-    let entry = |definition: TableDefinition| {
-        let data = definition.data::<Data>().filter(|data| data.origin == origin)?;
-        let block = data.keys.map(|(first, last)| Block { first, last });
-        let entry = match definition.kind.as_str() {
-            CLAIMED => Entry::Claim(block?),
-            REQUESTED => Entry::Request,
-            GIVEN => Entry::Gift(SiteId(data.to?), block?),
-            _ => Entry::Spent(block?),
-        };
-        Some((definition, entry, block.is_none()))
-    };
-    let definitions = catalog::table_definitions(name, &[CLAIMED, REQUESTED, GIVEN, SPENT])?;
-    let mut entries = definitions.into_iter().filter_map(entry).collect::<Vec<_>>();
-    // No other site can take the keys from the one that began the table, whatever its clock says.
-    entries
-        .sort_by_key(|(definition, entry, _)| !matches!(entry, Entry::Claim(_)) || Some(definition.site.0) != origin);
-    let (mut ledger, mut requests) = (Ledger::default(), BTreeMap::new());
-    for (TableDefinition { site, hlc, is_trusted, .. }, entry, had_no_keys) in entries {
-        // A first request that has crossed an unasked gift is answered already.
-        if had_no_keys && !ledger.blocks(site).is_empty() {
-            continue;
-        }
-        let count = requests.entry(site).or_insert(0);
-        *count += usize::from(entry == Entry::Request && !is_trusted);
-        if entry != Entry::Request || *count <= UNTRUSTED_REQUESTS_MAX {
-            ledger.record(site, hlc.millis(), entry);
-        }
-    }
-    Ok(ledger)
-}
-
-impl Keys {
-    /// Claims all keys if nobody has, or the further ones of a type that has become wider.
-    fn claim(&mut self, site: SiteId) -> Result<()> {
-        let Sequence { bounds, type_max, .. } = self.sequence;
-        let claimed = self.ledger.claimed();
-        let is_widened = [i16::MAX.into(), i32::MAX.into()].contains(&claimed) && type_max > claimed;
-        if claimed > 0 && !(is_widened && self.ledger.blocks(site).iter().any(|block| block.contains(claimed))) {
-            return Ok(());
-        }
-        let readable = if self.sequence.position()? > KEY_MAX { i64::MAX - 1 } else { KEY_MAX };
-        let last = if is_widened || bounds.last <= 0 { type_max } else { bounds.last.min(type_max) };
-        self.append(site, Entry::Claim(Block { first: bounds.first.max(1), last: last.min(readable) }))
-    }
-
-    fn append(&mut self, site: SiteId, entry: Entry) -> Result<()> {
-        let (kind, to, block) = match entry {
-            Entry::Claim(block) => (CLAIMED, None, Some(block)),
-            Entry::Request => (REQUESTED, None, self.ledger.blocks(site).last().copied()),
-            Entry::Gift(to, block) => (GIVEN, Some(to.0), Some(block)),
-            Entry::Spent(block) => (SPENT, None, Some(block)),
-        };
-        self.ledger.record(site, run::now_ms(), entry);
-        let keys = block.map(|block| (block.first, block.last));
-        catalog::define_for_table(kind, &self.name, &Data { origin: self.origin, to, keys })
-    }
 }

@@ -28,14 +28,14 @@ pub fn share_columns(before: &Tracked, now: &Tracked, origin: SiteId, places_bef
             varying.push(column.property.clone());
         }
         own.insert(
-            column.property.clone(),
+            column.declared.clone(),
             added.map_or_else(|| defaults::default_value(now.table, column), |it| Ok(Some(it)))?,
         );
     }
-    let known = first::properties(now.columns.iter().filter(is_new).filter(|it| now.declarations.knows(&it.property)));
+    let known = first::properties(now.columns.iter().filter(is_new).filter(|it| now.declarations.knows(&it.declared)));
     first::publish(now, origin, own.clone())?;
     let now = first::reread(now)?;
-    let gives_way = |column: &&Column| now.basis(column).first != own[&column.property];
+    let gives_way = |column: &&Column| now.basis(column).first != own[&column.declared];
     let replaced = now.columns.iter().filter(is_new).filter(gives_way).collect::<Vec<_>>();
     for Column { name, first, .. } in &replaced {
         let value = first.as_ref().map(ToString::to_string).unwrap_or_default();

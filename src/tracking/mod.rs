@@ -25,7 +25,8 @@
 //! | `reach` | changes that no peer takes |
 //! | `upkeep` | work that follows from the declarations of other sites |
 //! | `sync` | differences between a table and its history |
-//! | `keys`, `used_keys` | blocks of keys for sequences; keys that were given out after a backup |
+//! | `options` | interleaved keys, ranges, homes and rules |
+//! | `keys`, `ledger`, `used_keys` | this site's keys of sequences; their ledger; those given out after a backup |
 //! | `key_guard`, `setval` | guards of the key, and of the blocks of sequences |
 //! | `clashes`, `closed`, `sums` | open clashes; conflicts in closed history; sums under a CHECK |
 //! | `ddl`, `statement`, `migration` | migrations of the schema: what they may do, and the values that they give |
@@ -33,7 +34,7 @@
 //! | `undo`, `forget` | reverts, applied to the table; orders to forget a row |
 //! | `untracked` | tables that are no longer tracked, and may have forgotten rows |
 //! | `past`, `inspect` | earlier states; checks |
-//! | `conflicts`, `health` | writes that lost; problems that an operator must know of |
+//! | `conflicts`, `overlaps`, `health` | writes that lost; transactions that overlap; other problems |
 //! | `check`, `mend`, `lookup` | steps of the self-check; ending its differences; rows by key and by block |
 
 mod begin;
@@ -47,7 +48,7 @@ pub mod column;
 pub mod commit;
 mod commit_trigger;
 pub mod concerned;
-mod conflicts;
+pub mod conflicts;
 mod constraints;
 mod content;
 mod conversion;
@@ -65,11 +66,14 @@ mod join;
 mod key;
 pub mod key_guard;
 pub mod keys;
+mod ledger;
 mod lookup;
 pub mod mend;
 pub mod merge;
 mod migration;
 mod once;
+pub mod options;
+pub mod overlaps;
 pub mod past;
 pub mod pinned;
 mod reach;

@@ -5,7 +5,8 @@
 use crate::error::{Error, state};
 use crate::pg::call::ret;
 use crate::pg::spi::{self, Mode};
-use crate::pg::{advisory, boundary};
+use crate::pg::{advisory, boundary, guc};
+use crate::tracking::options::home;
 use crate::{catalog, sql_function};
 
 const MIGRATION_RUN: &str = "MigrationRun";
@@ -28,7 +29,10 @@ sql_function! {
             return Ok(ret::bool(false));
         }
         if let Some(statement) = call.text(1) {
+            let _away = home::away();
             spi::connect_as_caller(|spi| spi.run_once(statement, Mode::Write).map(drop))?;
+        } else {
+            guc::set_for_transaction(home::AWAY, c"on");
         }
         catalog::define_for_table(MIGRATION_RUN, name, &serde_json::json!({ "name": name }))?;
         Ok(ret::bool(true))

@@ -78,6 +78,16 @@ impl Histories<'_> {
         Ok(self.stand_alone(&changes).then_some((from, changes)))
     }
 
+    /// Returns true if the events of a key from a stamp on may be in conflict with any.
+    pub fn is_contested_since(&self, key: &str, from: Hlc) -> Result<bool> {
+        let mut changes = Vec::new();
+        self.skim(EventScan::KeyFrom { index: self.by_key, key, from }, |event| {
+            changes.push(RawChange::of(event).decode());
+            true
+        })?;
+        Ok(self.are_contested(self.last_before(key, from)?, changes.iter()))
+    }
+
     /// Returns changes that have all conflicts of a key. `since` is the stamp in its notes: of two events that are in
     /// conflict, the later one is not before it.
     pub fn contested_changes(&self, key: &str, since: Option<Hlc>) -> Result<Vec<Change>> {

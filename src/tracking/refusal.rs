@@ -8,7 +8,7 @@ use crate::settings;
 use crate::tracking::column::Column;
 use crate::tracking::constraints::{Constraint, Kind};
 use crate::tracking::content::{Before, Content, Row, is_same};
-use crate::tracking::table::{self, Tracked};
+use crate::tracking::table::Tracked;
 use pgrx::pg_sys::{self, Oid};
 
 const USE_STREAM: &str = "For a log that only grows, use a stream: SELECT gundb.create_stream('name').";
@@ -127,6 +127,8 @@ pub fn refuse_sum(tracked: &Tracked, column: &Column) -> Result<()> {
     };
     let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
         ("it is part of the key".to_owned(), "Leave the column out of sum.".to_owned())
+    } else if column.is_series {
+        ("it is a series".to_owned(), "Leave the column out of sum.".to_owned())
     } else if let Some(Constraint { name, kind, .. }) = tracked.constraints.iter().find(binds) {
         let why = match kind {
             Kind::Check => "ties it to other columns, which a total of several sites need not fit",
@@ -152,6 +154,8 @@ pub fn refuse_exclusion(tracked: &Tracked, column: &Column) -> Result<()> {
     };
     let (why, hint) = if tracked.value_columns().all(|other| other.place != column.place) {
         ("it is part of the key".to_owned(), "Leave the column out of exclude.".to_owned())
+    } else if column.is_series {
+        ("it is a series".to_owned(), "Leave the column out of exclude.".to_owned())
     } else if let Some(constraint) = tracked.constraints.iter().find(binds) {
         let why = format!("constraint \"{}\" could refuse rows of other sites", constraint.name);
         (why, "Drop the constraint, or leave the column out of exclude.".to_owned())
@@ -169,7 +173,7 @@ pub fn refuse_exclusion(tracked: &Tracked, column: &Column) -> Result<()> {
 ///
 /// # Safety
 /// The data of a row trigger of a tracked table.
-pub unsafe fn refuse_unfit_row(trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
+pub unsafe fn refuse_unfit_row(tracked: &Tracked, trigger: &pg_sys::TriggerData, event: u32) -> Result<()> {
     unsafe extern "C-unwind" {
         fn toast_raw_datum_size(value: pg_sys::Datum) -> usize;
     }
@@ -182,7 +186,7 @@ pub unsafe fn refuse_unfit_row(trigger: &pg_sys::TriggerData, event: u32) -> Res
     };
     // SAFETY: the caller's promise.
     unsafe {
-        let (tracked, limit) = (table::of_relation(trigger.tg_relation)?, settings::max_event_bytes());
+        let limit = settings::max_event_bytes();
         let may_be_nan = |column: &Column| column.is_sum && !column.by_value;
         // Compression saves at most 255 parts of 256.
         let may_be_large = u32::from((*(*tuple).t_data).t_infomask) & pg_sys::HEAP_HASEXTERNAL != 0
@@ -192,7 +196,7 @@ pub unsafe fn refuse_unfit_row(trigger: &pg_sys::TriggerData, event: u32) -> Res
         }
         let (old, new) = (old.map(|slot| Row::of_slot(slot)), Row::of_slot(new));
         let (before, mut content, mut bytes) =
-            (old.as_ref().map_or(Before::Nothing, Before::Row), Content::of(&tracked), 0);
+            (old.as_ref().map_or(Before::Nothing, Before::Row), Content::of(tracked), 0);
         for (number, column) in tracked.columns.iter().enumerate().filter(|(_, column)| column.length == -1) {
             if old.as_ref().is_none_or(|old| !is_same(column, old, &new)) {
                 content.amount(number, Before::Nothing, &new)?;

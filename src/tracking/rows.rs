@@ -11,6 +11,7 @@ use crate::settings;
 use crate::tracking::begin::Snapshot;
 use crate::tracking::content::{Content, Row};
 use crate::tracking::events::Appender;
+use crate::tracking::options::home;
 use crate::tracking::table::Tracked;
 use gundb_core::tracked::DELETED;
 use pgrx::PgMemoryContexts;
@@ -28,6 +29,7 @@ pub unsafe fn delete_all(relation: pg_sys::Relation, tracked: &Tracked) -> Resul
         // SAFETY: the caller's promise.
         unsafe {
             each(relation, snapshot.get(), |row| {
+                home::refuse_stranger(tracked, Some(row), None)?;
                 appender.push(RowEvent::new(DELETED, content.key(row)?, "{}".to_owned()))
             })?;
         }

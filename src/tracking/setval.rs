@@ -11,6 +11,8 @@ use crate::log::restore;
 use crate::pg::call::ret;
 use crate::pg::{sequence, spi};
 use crate::sql_function;
+use crate::tracking::ledger::Keys;
+use crate::tracking::options::ranges;
 use crate::tracking::{keys, table};
 use gundb_core::tracked::key_blocks::Block;
 use pgrx::pg_sys::Oid;
@@ -31,19 +33,25 @@ sql_function! {
     }
 }
 
-/// Returns the shared tables that take keys from a sequence. Returns none if PostgreSQL will refuse to set it.
+/// Returns the shared tables that take keys from a sequence, or the sequence itself if it counts in a range. Returns
+/// none if PostgreSQL will refuse to set it.
 fn shared_uses(oid: Oid) -> Result<Vec<(Oid, Sequence)>> {
     let mut uses = Vec::new();
     let is_bounded = sequence::bounds(oid).is_some_and(|(first, last)| Block { first, last }.may_confine());
     if !is_bounded || !sequence::may_set(oid) || restore::is_open() {
         return Ok(uses);
     }
+    if let Some(ranged) = ranges::find(oid)? {
+        return Ok(vec![(oid, ranged)]);
+    }
     for table in catalog::tables_of_sequence(oid)? {
         let Some(tracked) = table::find(table)? else { continue };
         if spi::as_table_owner(table, || Ok(catalog::may_own(oid)? && keys::are_shared(&tracked)?))? {
             let is_it =
                 |one: &Sequence| one.oid == oid && tracked.columns.iter().any(|column| column.name == one.column);
-            uses.extend(catalog::sequences_of(table)?.into_iter().filter(is_it).map(|sequence| (table, sequence)));
+            for sequence in catalog::sequences_of(table)?.into_iter().filter(is_it) {
+                uses.push((table, Keys::of(sequence)?.sequence));
+            }
         }
     }
     Ok(uses)
@@ -51,6 +59,7 @@ fn shared_uses(oid: Oid) -> Result<Vec<(Oid, Sequence)>> {
 
 /// Moves a sequence ahead to a value in its block, or else past the keys that rows have there. Returns its position.
 fn move_on(sequence: &Sequence, value: i64, is_called: bool) -> Result<i64> {
+    sequence.realign()?;
     let position = sequence.position()?;
     let ahead = Block { first: position, ..sequence.bounds };
     if ahead.contains(value) {

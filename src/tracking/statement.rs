@@ -29,7 +29,7 @@ pub struct Statement {
     pub changes_owner: bool,
     /// True if it may give the altered table a sequence, or change one.
     pub changes_sequences: bool,
-    /// The sequence that it alters.
+    /// The sequence that it alters; invalid if it creates one.
     pub sequence: Option<Oid>,
     /// Further tables that it makes parents or partitions.
     pub relatives: Vec<Oid>,
@@ -106,6 +106,9 @@ pub unsafe fn read(node: *const pg_sys::Node) -> Result<Option<Statement>> {
             T_AlterSeqStmt => {
                 (it.tables, it.sequence) =
                     (Some(Vec::new()), relation((*node.cast::<pg_sys::AlterSeqStmt>()).sequence)?);
+            }
+            T_CreateSeqStmt if (*(*node.cast::<pg_sys::CreateSeqStmt>()).sequence).relpersistence as u8 != b't' => {
+                (it.tables, it.sequence) = (Some(Vec::new()), Some(Oid::INVALID));
             }
             T_RenameStmt => it.altered = relation((*node.cast::<pg_sys::RenameStmt>()).relation)?,
             T_AlterObjectSchemaStmt => it.altered = relation((*node.cast::<pg_sys::AlterObjectSchemaStmt>()).relation)?,

@@ -7,7 +7,7 @@
 //!
 //! Unsafe: relation and index descriptors.
 
-use crate::catalog::{self, Basis};
+use crate::catalog::{self, Basis, Sequence};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::relation::{attribute, triggers};
 use crate::state::stream;
@@ -15,10 +15,12 @@ use crate::tracking::column::Column;
 use crate::tracking::constraints::{self, Constraint, Kind, UniqueIndex};
 use crate::tracking::declarations::{Choices, Declarations};
 use crate::tracking::key::key_places;
-use gundb_core::SiteId;
+use gundb_core::tracked::numbering::{Range, counter_property};
+use gundb_core::tracked::options::{Quiet, TableOptions, listed};
 use gundb_core::tracked::{ADD, FirstValues, Layout, UniqueConstraint, tied_groups};
+use gundb_core::{Json, SiteId};
 use pgrx::pg_sys::{self, Oid};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CStr;
 use std::rc::Rc;
@@ -47,9 +49,49 @@ pub struct Tracked {
     pub ever_summed: Vec<String>,
     /// The last time at which a write found nothing to [tell](crate::tracking::reach), with the peers' generation.
     pub last_checked: Cell<Option<(Instant, u32)>>,
+    /// True if a sum or an option needs a look at each changed row.
+    pub is_watched: bool,
+    /// The interleaved sequences with the numbers of their columns, read when first needed.
+    pub interleaved: OnceCell<Vec<(usize, Sequence)>>,
+    pub at_home: RefCell<AtHome>,
+}
+
+/// The rows of which earlier writes have found that their home is here.
+pub enum AtHome {
+    None,
+    All,
+    /// Rows with the keys that a sequence gives while it is unchanged, and with keys up to a floor.
+    Keys(Box<Sequence>, Option<i64>),
 }
 
 impl Tracked {
+    /// Returns the options that travel, by properties.
+    pub fn options(&self) -> &TableOptions {
+        &self.declarations.options
+    }
+
+    /// Returns true if the option `quiet` covers a property.
+    pub fn is_quiet(&self, property: &str) -> bool {
+        self.options().quiet == Some(Quiet::Table(true))
+            || self.options().quiet_columns().iter().any(|it| it == property)
+    }
+
+    /// Returns the range of this site's counters; None while it has no number.
+    pub fn range(&self) -> Option<Range> {
+        self.declarations.number.map(|number| Range::of(number, self.options().range_size()))
+    }
+
+    /// Returns the column that definitions have this property for.
+    pub fn column(&self, property: &str) -> Option<&Column> {
+        self.all_columns().find(|column| column.declared == property)
+    }
+
+    /// Returns the positions of the columns that refer to other rows, by a foreign key or by the option `references`.
+    pub fn references(&self) -> constraints::Places {
+        let declared = self.options().references.iter().flatten().filter_map(|(property, _)| self.column(property));
+        declared.map(|column| column.place).chain(constraints::references(&self.constraints)).collect()
+    }
+
     /// Returns the columns that events have, other than those of the key.
     pub fn value_columns(&self) -> impl Iterator<Item = &Column> {
         self.columns.iter().enumerate().filter(|(number, _)| !self.key.contains(number)).map(|(_, column)| column)
@@ -86,8 +128,8 @@ impl Tracked {
             origin: origin.0,
             key,
             columns: self.properties.values().cloned().collect(),
-            types: self.all_columns().map(|column| (column.property.clone(), column.type_name.clone())).collect(),
-            places: self.all_columns().map(|column| (column.property.clone(), column.place)).collect(),
+            types: self.all_columns().map(|column| (column.declared.clone(), column.type_name.clone())).collect(),
+            places: self.all_columns().map(|column| (column.declared.clone(), column.place)).collect(),
             ..Layout::default()
         }
     }
@@ -282,9 +324,14 @@ pub unsafe fn describe(
     // A key never changes, so it ties nothing.
     let named =
         |constraint: &Constraint| constraint.places.iter().copied().filter(|place| !key.contains(place)).collect();
-    let groups = tied_groups(constraints.iter().map(named));
+    let options = &declarations.options;
+    let chosen = |group: &Vec<String>| {
+        let tied = properties.iter().filter(|(_, (_, it))| group.contains(it) && !choices.sum.contains(it));
+        tied.map(|(place, _)| *place).filter(|place| !key.contains(place)).collect()
+    };
+    let groups = tied_groups(constraints.iter().map(named).chain(listed(&options.tied).iter().map(chosen)));
     let layouts = declarations.shared_layouts();
-    let (first_values, current) = (layouts.first_values(&declarations.definers), layouts.current());
+    let (mut first_values, current) = (layouts.first_values(&declarations.definers), layouts.current());
     let (mut columns, mut excluded) = (Vec::new(), Vec::new());
     for (place, (name, property)) in &properties {
         // SAFETY: a column of the open table.
@@ -292,7 +339,15 @@ pub unsafe fn describe(
         column.group = *groups.iter().find(|group| group.contains(place)).and_then(|all| all.first()).unwrap_or(place);
         column.is_sum = choices.sum.contains(property) && !key.contains(place);
         column.is_crdt &= declarations.origin.is_some();
-        column.first = first_values.get(property).cloned();
+        if listed(&options.series).contains(property) && !key.contains(place) {
+            let number = declarations.number.unwrap_or(0);
+            (column.is_series, column.is_sum, column.property) = (true, false, counter_property(property, number));
+            let first =
+                Range::of(number, options.range_size()).block().first.min(column.integer_max().unwrap_or(i64::MAX));
+            let first = Json::parse(&first.to_string(), Default::default()).unwrap_or(Json::Null);
+            first_values.entry(column.property.clone()).or_insert(first);
+        }
+        column.first = first_values.get(&column.property).cloned();
         // SAFETY: a column of the open table.
         let varies =
             || unsafe { pg_sys::contain_mutable_functions(pg_sys::build_column_default(relation, *place as i32 + 1)) };
@@ -312,6 +367,9 @@ pub unsafe fn describe(
     let key = key.iter().filter_map(|place| columns.iter().position(|column| column.place == *place)).collect();
     let crdts = columns.iter().filter(|column| column.is_crdt).map(|column| column.property.clone()).collect();
     let ever_summed = declarations.ever_summed();
+    let is_watched = options.has_home()
+        || options.is_interleaved()
+        || columns.iter().any(|column| column.is_sum || column.is_series);
     let mut tracked = Tracked {
         table,
         stream,
@@ -326,6 +384,9 @@ pub unsafe fn describe(
         crdts,
         ever_summed,
         last_checked: Cell::new(None),
+        is_watched,
+        interleaved: OnceCell::new(),
+        at_home: RefCell::new(AtHome::None),
     };
     mark_stale(&mut tracked).map(|()| tracked)
 }
@@ -338,7 +399,7 @@ fn mark_stale(tracked: &mut Tracked) -> Result<()> {
     let recorded = catalog::column_bases(&tracked.stream)?;
     for number in (0..tracked.columns.len()).filter(|number| !tracked.key.contains(number)) {
         let column = &tracked.columns[number];
-        let now = (column.property.clone(), tracked.basis(column));
+        let now = (column.declared.clone(), tracked.basis(column));
         tracked.columns[number].is_stale = now.1 != Basis::default() && !recorded.contains(&now);
     }
     Ok(())

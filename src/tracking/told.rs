@@ -30,6 +30,14 @@ pub fn told(tracked: &Tracked, row: &Row) -> ExpectedRow {
     tracked.columns.iter().map(value).collect()
 }
 
+/// Returns the values of a row without its counters, which differ between sites.
+pub fn alike_everywhere<'a>(tracked: &Tracked, row: &'a [Option<String>]) -> Cow<'a, [Option<String>]> {
+    if tracked.options().series.is_none() {
+        return row.into();
+    }
+    row.iter().zip(&tracked.columns).filter(|(_, column)| !column.is_series).map(|(json, _)| json.clone()).collect()
+}
+
 /// Returns the text that a column's type reads, from the value in an event. None for null.
 pub fn text_for(json: &Json) -> Option<Cow<'_, str>> {
     match json {

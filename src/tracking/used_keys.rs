@@ -13,6 +13,7 @@ use crate::pg::{advisory, spi};
 use crate::state::place::{Standing, standing};
 use crate::state::shared;
 use crate::tracking::keys;
+use crate::tracking::options::ranges;
 use crate::tracking::table::{self, Tracked};
 use pgrx::pg_sys::{self, Oid};
 use std::cell::RefCell;
@@ -37,7 +38,7 @@ pub fn skip_keys(done: &mut Vec<Oid>, patience: LockTimeout) -> Result<()> {
         }
     }
     tables.retain(|(table, _)| !done.contains(table));
-    if tables.is_empty() {
+    if attempt(patience, || ranges::skip_ahead(done))?.is_ok() && tables.is_empty() {
         let database = shared::database()?;
         // SAFETY: reads the clock.
         database.set_keys_fresh(database.running().run, unsafe { pg_sys::GetCurrentTimestamp() });
@@ -66,7 +67,7 @@ pub fn refuse_used_key(tracked: &Tracked) -> Result<()> {
         if is_fresh(run) {
             return Ok(());
         }
-        if !spi::as_table_owner(tracked.table, || keys::are_shared(tracked))? {
+        if tracked.options().sequences.is_none() && !spi::as_table_owner(tracked.table, || keys::are_shared(tracked))? {
             UNSHARED.with_borrow_mut(|all| all.insert((tracked.table, run)));
             return Ok(());
         }

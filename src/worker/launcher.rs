@@ -56,6 +56,17 @@ fn description(name: &str, function: &str) -> pg_sys::BackgroundWorker {
     }
 }
 
+/// Describes a process for one database, whose start and end wake this one.
+pub(super) fn for_database(kind: &str, function: &str, database: Oid) -> pg_sys::BackgroundWorker {
+    pg_sys::BackgroundWorker {
+        bgw_restart_time: pg_sys::BGW_NEVER_RESTART,
+        bgw_main_arg: Datum::from(database),
+        // SAFETY: this process's id.
+        bgw_notify_pid: unsafe { pg_sys::MyProcPid },
+        ..description(&format!("{kind}: database {}", database.to_u32()), function)
+    }
+}
+
 /// Registers the launcher; called while the library is preloaded.
 pub fn register() {
     // pg_upgrade requires that nobody else is connected.
@@ -215,11 +226,7 @@ fn start_due(workers: &mut Workers) -> Result<Option<Duration>> {
 
 /// Starts a worker, or postpones that if no slot is free. Returns the time to look at it again.
 fn start(workers: &mut Workers, database: Oid) -> Result<Instant> {
-    let mut description = description(&format!("gundb worker: database {}", database.to_u32()), "gundb_worker_main");
-    description.bgw_restart_time = pg_sys::BGW_NEVER_RESTART;
-    description.bgw_main_arg = Datum::from(database);
-    // SAFETY: this process's id.
-    description.bgw_notify_pid = unsafe { pg_sys::MyProcPid };
+    let mut description = for_database("gundb worker", "gundb_worker_main", database);
     let mut handle = core::ptr::null_mut();
     // SAFETY: PostgreSQL copies the description; the handle lives in this process until it ends.
     let is_registered = unsafe { pg_sys::RegisterDynamicBackgroundWorker(&mut description, &mut handle) };

@@ -26,6 +26,7 @@
 //! | `violations` | protocol violations of peers |
 //! | `epochs` | schedule for packing epochs |
 //! | `reviews` | schedule for reviewing the keys with conflicts |
+//! | `rules` | the process that checks declared rules, and its schedule |
 //! | `self_check` | schedule for comparing rows with their events |
 //! | `store` | this database as the sessions' store |
 //!
@@ -44,6 +45,7 @@ mod notices;
 mod peers;
 mod probes;
 mod reviews;
+mod rules;
 mod self_check;
 mod store;
 mod tables;
@@ -174,6 +176,7 @@ fn work(mine: &Database) -> Result<bool> {
     let (mut packing, mut key_blocks) = (epochs::Packing::new(), tables::KeyBlocks::default());
     let mut upkeep = upkeep::Upkeep::new(Instant::now());
     let (mut reviews, mut self_check) = (reviews::Reviews::new(), self_check::SelfCheck::new());
+    let mut rules = rules::RuleChecks::new(Instant::now());
     let mut probes = probes::Probes::default();
     let mut callers = callers::Callers::new(Instant::now());
     let mut waiting_tables = waiting_tables::WaitingTables::default();
@@ -217,8 +220,11 @@ fn work(mine: &Database) -> Result<bool> {
         deferred.run_due(mine)?;
         let tables_in = waiting_tables.run_due(mine.peers_generation())?;
         let keys_in = key_blocks.run_due(mine.peers_generation())?;
+        let touched = key_blocks.take_touched();
+        reviews.news(now, &touched.streams);
+        rules.news(!touched.streams.is_empty(), touched.has_options);
         upkeep.run_due(mine)?;
-        let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?);
+        let tidy_in = packing.run_due()?.min(reviews.run_due()?).min(self_check.run_due()?).min(rules.run_due(now)?);
         let probes_in = probes.run_due(mine.peers_generation(), &mut peers, &mut notices)?;
         let callers_in = callers.run_due(mine, &mut notices)?;
         let more = peers.run_due(mine, &mut notices, || mine.is_called() && Instant::now() >= tell_at)?;

@@ -11,14 +11,17 @@ use crate::pg::scan::Visibility;
 use crate::pg::subtransaction;
 use crate::state::place::{Standing, standing};
 use crate::tracking::concerned::Concerned;
+use crate::tracking::options::{declare, follow, ranges};
 use crate::tracking::table::Tracked;
 use crate::tracking::upkeep::{self, Left, Rewrite};
 use crate::tracking::{keys, merge, table, used_keys};
 use crate::worker::chore::{chore, log_failure};
 use crate::worker::transaction::transaction;
 use gundb_core::sync::filter::SYSTEM_STREAM;
+use gundb_core::tracked::options::TableOptions;
 use gundb_core::{Clock, SiteId};
 use pgrx::pg_sys::{self, Oid};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -30,10 +33,16 @@ const STEP_MAX: Duration = Duration::from_millis(5);
 /// Maximum tables whose sequences are looked at in one transaction, since each takes locks.
 const TABLES_AT_ONCE: usize = 32;
 
+thread_local! {
+    /// True if late rows may have been written, whose conflicts are noted only then.
+    static HAS_RETRIED: Cell<bool> = const { Cell::new(false) };
+}
+
 /// Tries the late rows that are due. Returns whether any are left.
 pub fn retry_late_rows() -> Result<bool> {
     for table in transaction(catalog::late_tables)? {
         for_table(table, || merge::retry_due(table))?;
+        HAS_RETRIED.set(true);
     }
     Ok(!transaction(catalog::late_tables)?.is_empty())
 }
@@ -61,9 +70,27 @@ pub struct KeyBlocks {
     skipped: Vec<Oid>,
     /// Rewrites that are under way, by stream.
     rewrites: BTreeMap<String, Rewrite>,
+    /// True if new definitions may concern the sequences that count in ranges.
+    are_ranges_due: bool,
+    /// The options and choices under which each table's overlaps were last counted, by stream.
+    counted_under: BTreeMap<String, TableOptions>,
+    touched: Touched,
+}
+
+/// The tracked tables that have got events or definitions, for the worker's other duties.
+#[derive(Default)]
+pub struct Touched {
+    pub streams: Vec<String>,
+    /// True if their options may have changed.
+    pub has_options: bool,
 }
 
 impl KeyBlocks {
+    pub fn take_touched(&mut self) -> Touched {
+        self.touched.streams.extend(HAS_RETRIED.take().then(|| SYSTEM_STREAM.to_owned()));
+        core::mem::take(&mut self.touched)
+    }
+
     pub fn news(&mut self, now: Instant, streams: &[String]) {
         self.streams.extend(streams.iter().cloned());
         if streams.iter().any(|name| name == SYSTEM_STREAM) {
@@ -93,6 +120,11 @@ impl KeyBlocks {
             match for_table(Oid::INVALID, || self.begin_round())? {
                 Some(true) => self.streams.clear(),
                 _ => self.due_at(begun + CHECK_EVERY),
+            }
+            self.touched.streams.extend(self.round.iter().map(|(_, stream)| stream.clone()));
+            self.are_ranges_due = self.are_ranges_due && chore("divide sequences", ranges::maintain_all)?.is_none();
+            if self.are_ranges_due {
+                self.due_at(begun + CHECK_EVERY);
             }
             self.leave_out_settled()?;
         }
@@ -143,6 +175,7 @@ impl KeyBlocks {
             concerned = Concerned::read(stream.table, &Vec::from_iter(lanes))?;
         }
         if concerned.is_everything || !concerned.streams.is_empty() {
+            self.are_ranges_due = !catalog::tracked_tables()?.is_empty();
             // A new site gets keys of every sequence.
             concerned.is_everything |= core::mem::replace(&mut self.sites, catalog::tracking_sites()?) != self.sites;
         }
@@ -179,6 +212,16 @@ impl KeyBlocks {
         let pause = match for_table(table, || reporting(table, || maintain(table, rewrite, turn)))?.flatten() {
             Some((Left::Nothing, settled)) => {
                 self.rewrites.remove(&stream);
+                self.touched.has_options = true;
+                if let Some(options) = settled.as_ref().map(|(tracked, _)| declare::present(tracked))
+                    && self
+                        .counted_under
+                        .insert(stream.clone(), options.clone())
+                        .is_some_and(|before| before != options)
+                {
+                    for_table(table, || if catalog::takes_options()? { catalog::count_again(table) } else { Ok(()) })?;
+                    self.touched.streams.push(stream.clone());
+                }
                 self.settled.extend(settled.map(|settled| (stream, settled)));
                 return Ok(());
             }
@@ -206,11 +249,13 @@ fn maintain(table: Oid, rewrite: Rewrite, turn: Option<keys::Turn>) -> Result<(L
         return Ok((Left::Waiting, None));
     }
     let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
+    let is_waiting = follow::follow(&tracked)?;
+    let Some(tracked) = table::find(table)? else { return Ok((Left::Nothing, None)) };
     let keys = match turn {
         Some(turn) => keys::try_lock(&tracked)?.then(|| keys::maintain(&tracked, turn)).transpose()?,
         None => Some(keys::Maintained::default()),
     };
-    Ok(match (upkeep::step(&tracked, rewrite)?, keys.filter(|keys| !keys.is_waiting)) {
+    Ok(match (upkeep::step(&tracked, rewrite)?, keys.filter(|keys| !keys.is_waiting && !is_waiting)) {
         (Left::Nothing, None) => (Left::Waiting, None),
         // Any event may let a blank copy join.
         (left, keys) => (left, keys.filter(|_| !tracked.is_blank()).map(|keys| (tracked, keys))),

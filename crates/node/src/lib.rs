@@ -1,7 +1,7 @@
 //! The edge node of gundb: the streams, folds, bundles and sessions of a PostgreSQL site, in one key-value file and a
 //! few megabytes of memory.
 //!
-//! Begin at [`Edge`]. The modules without a link are internal. The default feature `cli` adds the last three.
+//! Begin at [`Edge`]. The modules without a link are internal. The default feature `cli` adds the last four.
 //!
 //! | module | contents |
 //! |---|---|
@@ -13,6 +13,7 @@
 //! | `site` | one interface to an edge store and to a PostgreSQL site |
 //! | `peers` | sessions and couriers with other sites, and the daemon that runs them |
 //! | `durable` | directory entries that survive a power cut |
+//! | `advice` | options for the tables of an application, from their histories; profiles |
 //! | `command` | the command line |
 //! | `http` | the service for applications over HTTP, and the socket in the store |
 //! | `web` | the console, pages for a browser |
@@ -22,6 +23,8 @@
 #![cfg_attr(not(feature = "cli"), allow(dead_code, reason = "some items serve only the program"))]
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used))]
 
+#[cfg(feature = "cli")]
+mod advice;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod command;

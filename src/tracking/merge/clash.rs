@@ -12,6 +12,7 @@ use crate::tracking::column::Column;
 use crate::tracking::content::Row;
 use crate::tracking::declarations::{Declarations, own_sites};
 use crate::tracking::events::Appender;
+use crate::tracking::first;
 use crate::tracking::histories::{Histories, History};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::numbers::{Numbers, Offer};
@@ -19,7 +20,6 @@ use crate::tracking::merge::row::{self, Lack};
 use crate::tracking::merge::writer::{Found, Triggers, Writer, with_writer};
 use crate::tracking::table::Tracked;
 use crate::tracking::versions::tid_of;
-use crate::tracking::{constraints, first};
 use gundb_core::Json;
 use gundb_core::tracked::{CLASH, CLOSES, Claim, Concession, FirstStep, Patch, Settlement, UPDATED, UniqueColumn};
 use pgrx::pg_sys::ItemPointerData;
@@ -202,9 +202,9 @@ fn confirmed(
 
 /// Returns the columns of a constraint in which a row can give way. References to other rows come last. `next` is the
 /// position of the column that may be renumbered, and a free number.
-fn columns(tracked: &Tracked, constraint: usize, next: Option<(usize, i64)>) -> Result<Vec<UniqueColumn>> {
+pub fn columns(tracked: &Tracked, constraint: usize, next: Option<(usize, i64)>) -> Result<Vec<UniqueColumn>> {
     let (places, index) = (&tracked.constraints[constraint].places, tracked.unique_index(constraint)?);
-    let references = constraints::references(&tracked.constraints);
+    let references = tracked.references();
     let mut columns = tracked.value_columns().filter(|column| places.contains(&column.place)).collect::<Vec<_>>();
     columns.sort_by_key(|column| references.contains(&column.place));
     let described = |column: &Column| {

@@ -16,7 +16,7 @@ use crate::pg::scan::{EventScan, Scan, Stored, Visibility};
 use crate::pg::spi;
 use crate::tracking::histories::{Histories, change};
 use gundb_core::forget::NO_SALT;
-use gundb_core::tracked::{Action, UPDATED};
+use gundb_core::tracked::{ACT, Action, UPDATED};
 use gundb_core::{Dot, Event, Json, Lane, SiteId};
 use pgrx::pg_sys::{self, TransactionId};
 use std::collections::HashMap;
@@ -77,7 +77,9 @@ impl Informed {
 
     /// Returns the values that an arriving event sets, if it is an informed update that does nothing else.
     pub fn values(&self, histories: &Histories, event: &Stored) -> Option<Vec<(String, Json)>> {
-        let is_plain = event.kind == UPDATED && event.salt != NO_SALT && jsonb::is_empty_object(event.meta);
+        let is_bare = jsonb::is_empty_object(event.meta)
+            || jsonb::members_where(event.meta, |name| name != ACT).is_some_and(|others| others.is_empty());
+        let is_plain = event.kind == UPDATED && event.salt != NO_SALT && is_bare;
         if !is_plain || *self.has_several.get(&self.hasher.hash_one(event.key?))? {
             return None;
         }

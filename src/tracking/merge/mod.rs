@@ -36,6 +36,7 @@ mod writer;
 
 pub use arrival::{bring_in, mark_late};
 pub use batch::{refresh, rewrite, rewrite_all, rewrite_spoken};
+pub use clash::columns as unique_columns;
 pub use input::Input;
 pub use late::{retry, retry_due};
 pub use queue::write_tables;

@@ -7,7 +7,7 @@ use crate::catalog::{self, Sequence};
 use crate::error::Result;
 use crate::pg::attempt::{LockTimeout, attempt};
 use crate::pg::spi;
-use crate::tracking::constraints::{self, UniqueIndex};
+use crate::tracking::constraints::UniqueIndex;
 use crate::tracking::content::Row;
 use crate::tracking::merge::writer::Writer;
 use crate::tracking::table::Tracked;
@@ -43,7 +43,7 @@ impl Numbered {
     /// Returns the column of an index that is a running number. Among several columns that takes evidence: any other
     /// integer may refer to something, and another number would refer to something else.
     fn choose(tracked: &Tracked, index: &UniqueIndex, sequences: &[Sequence]) -> Result<Option<Numbered>> {
-        let references = constraints::references(&tracked.constraints);
+        let references = tracked.references();
         let table = catalog::qualified_name(tracked.table)?.table;
         let name = |numbered: &Numbered| &tracked.columns[numbered.column].name;
         let candidate = |&(at, place): &(usize, usize)| {

@@ -6,8 +6,9 @@ use crate::tracking::histories::{Histories, History, RawChange};
 use crate::tracking::merge::holders::Holder;
 use crate::tracking::merge::informed::Informed;
 use crate::tracking::merge::writer::{Found, Writer};
+use crate::tracking::options::interleaved;
 use gundb_core::fold::EventPosition;
-use gundb_core::tracked::{CARRIED, Change, Patch, merge_crdts, number};
+use gundb_core::tracked::{Action, CARRIED, Change, Patch, merge_crdts, number};
 use gundb_core::{Clock, Dot, StreamId};
 use gundb_core::{Hlc, Json, Lane, SiteId};
 use std::collections::BTreeMap;
@@ -140,6 +141,7 @@ pub fn write(
     let is_concerned = |constraint: &usize| {
         found == Found::Nothing || changed.iter().any(|place| tracked.constraints[*constraint].places.contains(place))
     };
+    interleaved::pass_keys(tracked, &row, &changed)?;
     writer.stage(&row)?;
     if tracked.unique_constraints().any(|constraint| is_concerned(&constraint)) {
         let holders = writer.holders(tracked.unique_constraints().filter(is_concerned))?;
@@ -189,7 +191,12 @@ pub fn wanted(writer: &mut Writer, histories: &Histories, key: &str, key_row: &R
         true => counting_changes(writer, histories, key, arrived)?,
         false => first.iter().map(RawChange::decode).collect(),
     };
-    Ok(Wanted { is_long, ..of_history(writer, histories, key_row, lack, changes)? })
+    // New events of lives that have ended may overlap.
+    let may_lack_new =
+        is_long && changes.first().is_some_and(|it| it.action == Action::Delete && it.mark.hlc >= arrived.since);
+    let wanted = of_history(writer, histories, key_row, lack, changes)?;
+    let is_contested = wanted.is_contested || may_lack_new && histories.is_contested_since(key, arrived.since)?;
+    Ok(Wanted { is_long, is_contested, ..wanted })
 }
 
 /// Returns the changes of a key, if possible without those of lives that have ended.

@@ -8,16 +8,20 @@ use crate::pg::guc::GucGuard;
 use crate::pg::spi;
 use crate::sql_function;
 use crate::state::transaction;
+use crate::tracking::ledger::Keys;
+use crate::tracking::options::{declare, ranges};
 use crate::tracking::schema::arrival::await_histories;
+use crate::tracking::schema::forecast::Forecast;
 use crate::tracking::schema::lock_budget::LockBudget;
 use crate::tracking::schema::outcome::{Outcome, Plan, Refusal};
 use crate::tracking::schema::parents::Parents;
-use crate::tracking::schema::request::{Request, TableOptions, parse_options};
+use crate::tracking::schema::request::{Request, parse_options};
 use crate::tracking::schema::rules::{self, Rules};
 use crate::tracking::schema::surprises;
 use crate::tracking::table;
 use gundb_core::quantity;
 use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::options::{EACH_TABLE, TableOptions};
 use pgrx::pg_sys::Oid;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -33,6 +37,8 @@ struct Arguments<'a> {
     theirs: bool,
     tables: Option<Vec<String>>,
     options: BTreeMap<String, TableOptions>,
+    /// The member `*` of the options.
+    each: TableOptions,
 }
 
 /// A table, with what was asked for it and what came of that.
@@ -40,6 +46,8 @@ struct Attempt {
     table: Oid,
     request: Request,
     outcome: Outcome,
+    /// The warnings that only a dry run gives.
+    forecast: Vec<String>,
 }
 
 sql_function! {
@@ -64,7 +72,7 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     let Arguments { schema, dry_run, .. } = *arguments;
     let tables = catalog::tables_of_schema(schema)?;
     arguments.refuse_unknown_tables(&tables)?;
-    await_histories(tables.iter().filter(|table| arguments.request_for(table).is_some()))?;
+    await_histories(tables.iter().filter(|table| arguments.concerns(table)))?;
     if !dry_run {
         rules::lock(schema)?;
     }
@@ -73,6 +81,8 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
     if !dry_run {
         rules.declare()?;
     }
+    let each = declare::for_each_table(schema, &arguments.each, dry_run)?;
+    let mut forecast = Forecast::new(&tables);
     let (mut budget, parents) = (LockBudget::default(), Parents::read(schema)?);
     let (mut attempts, mut differing) = (BTreeMap::new(), Vec::new());
     let mut last_notice = Instant::now();
@@ -84,7 +94,7 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         // The result says what the notices of each table would.
         let _quiet = GucGuard::new(c"client_min_messages", c"warning");
         let table = &tables[at];
-        let Some(request) = arguments.request_for(table) else { continue };
+        let Some(request) = arguments.request_for(table, &each, &rules)? else { continue };
         let plan = Plan::of(table, &request, &rules)?;
         let differing_parent = parents.of(table.oid).iter().find(|parent| differing.contains(*parent));
         let outcome = match (plan.predict()?, differing_parent) {
@@ -98,11 +108,20 @@ fn track_schema(arguments: &Arguments) -> Result<Vec<Attempt>> {
         if matches!(&outcome, Outcome::Refused(refusal) if refusal.sqlstate == *state::BEGUN_APART) {
             differing.push(table.oid);
         }
-        attempts.insert(at, Attempt { table: table.oid, request, outcome });
+        let forecast = match outcome {
+            Outcome::Tracked | Outcome::Joined | Outcome::Already | Outcome::Waits(_) if dry_run => {
+                forecast.of_table(table, &*plan.described()?, &request.options)?
+            }
+            _ => Vec::new(),
+        };
+        attempts.insert(at, Attempt { table: table.oid, request, outcome, forecast });
     }
     let attempts: Vec<Attempt> = attempts.into_values().collect();
     if !dry_run {
         hand_to_worker(&attempts)?;
+        ranges::maintain_all()?;
+    } else if arguments.tables.is_none() {
+        forecast.warn(schema, &each, &rules)?;
     }
     Ok(attempts)
 }
@@ -144,6 +163,7 @@ impl<'a> Arguments<'a> {
                 .into());
         }
         let options = call.arg(7).map(|options| parse_options(&catalog::jsonb_text(options)?)).transpose()?;
+        let mut options = options.unwrap_or_default();
         Ok(Arguments {
             schema,
             skip,
@@ -152,7 +172,8 @@ impl<'a> Arguments<'a> {
             begins: call.bool(4),
             theirs: call.required(call.bool(5), "theirs")?,
             tables: call.text_array(6)?,
-            options: options.unwrap_or_default(),
+            each: options.remove(EACH_TABLE).unwrap_or_default(),
+            options,
         })
     }
 
@@ -163,13 +184,33 @@ impl<'a> Arguments<'a> {
         Err(Error::new(state::UNDEFINED_TABLE, message).into())
     }
 
-    /// Returns None for a table that the call does not concern.
-    fn request_for(&self, table: &SchemaTable) -> Option<Request> {
-        self.tables.as_ref().is_none_or(|names| names.contains(&table.name)).then(|| Request {
-            options: self.options.get(&table.name).cloned().unwrap_or_default(),
-            theirs: self.theirs,
-            is_named: self.tables.is_some(),
-        })
+    fn concerns(&self, table: &SchemaTable) -> bool {
+        self.tables.as_ref().is_none_or(|names| names.contains(&table.name))
+    }
+
+    /// Returns None for a table that the call does not concern. A table that this site begins gets all options that
+    /// are `held` for each table; others have got them already.
+    fn request_for(&self, table: &SchemaTable, held: &TableOptions, rules: &Rules) -> Result<Option<Request>> {
+        if !self.concerns(table) {
+            return Ok(None);
+        }
+        let mut options = self.options.get(&table.name).cloned().unwrap_or_default();
+        if *held != TableOptions::default() || self.each != TableOptions::default() {
+            let (tracked, columns) = (table::find(table.oid)?, catalog::column_facts(table.oid)?);
+            let present = tracked.as_deref().map(declare::present).unwrap_or_default();
+            let inherited = match tracked {
+                None if rules.may_begin() => held.clone(),
+                _ => TableOptions {
+                    history: held.history.clone().filter(|_| tracked.is_none()),
+                    sites: held.sites.filter(|_| present.sites.is_none() && options.keys.or(self.each.keys).is_some()),
+                    range: held.range.filter(|_| present.range.is_none() && options.series.is_some()),
+                    ..TableOptions::default()
+                },
+            };
+            let own = |name: &str| columns.iter().any(|column| column.name == name).then(|| name.to_owned());
+            options = options.with_each(&self.each.clone().or(&inherited).with_columns(own), &present);
+        }
+        Ok(Some(Request { options, theirs: self.theirs, is_named: self.tables.is_some() }))
     }
 }
 
@@ -200,12 +241,42 @@ impl Attempt {
         }
         let tracked = table::find(self.table)?;
         let [sum, exclude] = self.request.choices(tracked.as_deref());
-        let has_sequence = self.request.options.sequence.is_some();
-        for surprise in surprises::all(self.table, tracked.is_some(), &sum, &exclude, has_sequence)? {
+        let options = self.request.options.clone().or(&tracked.as_deref().map(declare::present).unwrap_or_default());
+        if self.request.options.is_interleaved() {
+            why.extend(self.keeping_blocks()?);
+        }
+        for surprise in surprises::all(self.table, tracked.is_some(), &sum, &exclude, &options)? {
             why.push(surprise.warning);
             fix.extend(surprise.fix);
         }
+        why.extend(self.forecast.iter().cloned());
         Ok((result, why, fix))
+    }
+
+    /// Returns a warning for each sequence that cannot be interleaved.
+    fn keeping_blocks(&self) -> Result<Vec<String>> {
+        let mut warnings = Vec::new();
+        for sequence in catalog::sequences_of(self.table)? {
+            let Keys { sequence, ledger, .. } = Keys::of(sequence)?;
+            let why = match ledger.owner_of(0) {
+                _ if ledger.interleaving().is_some()
+                    || !matches!(self.outcome, Outcome::Tracked | Outcome::Already) =>
+                {
+                    continue;
+                }
+                Some(claimant) if !ledger.may_interleave(claimant) => "another site has got one",
+                _ if sequence.increment != 1 => "its increment is not 1",
+                _ if spi::as_table_owner(sequence.oid, || sequence.position())? > sequence.type_max / 2 => {
+                    "half of its type is used"
+                }
+                _ => continue,
+            };
+            warnings.push(format!(
+                "sequence {} keeps blocks, whose keys do not rise with time, since {why}",
+                sequence.label
+            ));
+        }
+        Ok(warnings)
     }
 
     fn lacks_keys(&self) -> Result<bool> {

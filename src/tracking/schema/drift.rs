@@ -199,7 +199,8 @@ fn track_schema(schema: &str) -> String {
     format!("SELECT * FROM gundb.track_schema({});", quote_literal(schema))
 }
 
-fn list(names: &[String]) -> String {
+/// Returns the first names, and the number of the others.
+pub fn list(names: &[String]) -> String {
     match names.split_at_checked(NAMES_MAX) {
         Some((shown, more)) if !more.is_empty() => format!("{} and {} more", shown.join(", "), more.len()),
         _ => names.join(", "),

@@ -14,15 +14,17 @@
 //! | `lock_budget` | the number of tables that fit into a transaction |
 //! | `waiting` | tables that the worker tracks later |
 //! | `surprises` | warnings of columns that behave otherwise at several sites |
+//! | `forecast` | the further warnings of a dry run |
 //! | `drift` | checks of health that compare the tables and columns of sites |
 
 mod arrival;
 mod call;
 pub mod drift;
+mod forecast;
 mod lock_budget;
 mod outcome;
 mod parents;
 mod request;
-mod rules;
+pub mod rules;
 pub mod surprises;
 pub mod waiting;

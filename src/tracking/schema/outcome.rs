@@ -7,6 +7,8 @@ use crate::error::{Error, ErrorClass, Failure, Result, sentence, state};
 use crate::pg::subtransaction;
 use crate::state::stream;
 use crate::tracking::declarations::{Declarations, own_sites, stream_for};
+use crate::tracking::options::declare as options;
+use crate::tracking::rows::with_relation;
 use crate::tracking::schema::request::{Request, chosen_columns};
 use crate::tracking::schema::rules::Rules;
 use crate::tracking::table::{self, Tracked};
@@ -82,8 +84,16 @@ impl<'a> Plan<'a> {
         {
             return Ok(Outcome::Refused(refusal));
         }
+        let changes_options = step != Step::StayLocal
+            && self.request.has_further_options()
+            && match subtransaction::attempt(|| self.changes_options())? {
+                Ok(changes) => changes,
+                // Its home may be a site of which this one has not heard yet.
+                Err(failure) if step == Step::Wait && failure.sqlstate().as_bytes() == state::INVALID_PARAMETER => true,
+                Err(failure) => return self.outcome_of(failure),
+            };
         Ok(match step {
-            Step::Keep if !self.changes_choices() => Outcome::Already,
+            Step::Keep if !self.changes_choices() && !changes_options => Outcome::Already,
             Step::StayLocal => {
                 let why = self.table.why_local.clone().filter(|_| !self.facts.is_skipped);
                 Outcome::Local(why.unwrap_or_else(|| "it is skipped".to_owned()))
@@ -97,7 +107,7 @@ impl<'a> Plan<'a> {
     /// Takes the step, for which [`Plan::predict`] has returned `predicted`.
     pub fn carry_out(&self, predicted: Outcome) -> Result<Outcome> {
         let tracks = matches!(predicted, Outcome::Tracked | Outcome::Joined);
-        if matches!(predicted, Outcome::Local(_) | Outcome::Refused(_))
+        if matches!(predicted, Outcome::Local(_) | Outcome::Refused(_) | Outcome::Locked(_))
             || !tracks && self.request.options.sequence.is_none()
         {
             return Ok(predicted);
@@ -110,12 +120,38 @@ impl<'a> Plan<'a> {
             let mut options = self.request.for_tracking(self.facts.step() != Step::Begin);
             // At the site that began first, `theirs` would give way to a site that is giving way itself.
             options.theirs &= self.facts.step() == Step::Join;
-            Ok(match declare::track(self.table.oid, &options)?.declarations.origin {
-                Some(_) => predicted,
-                None => Outcome::Waits("no other site has its columns yet; migrate one of them first".to_owned()),
-            })
+            let stays = self.facts.step() == Step::Keep && !self.changes_choices();
+            if !stays && declare::track(self.table.oid, &options)?.is_blank() {
+                return Ok(Outcome::Waits("no other site has its columns yet; migrate one of them first".to_owned()));
+            }
+            if self.request.has_further_options() {
+                options::set(self.table.oid, &self.table.schema, &self.request.options)?;
+            }
+            Ok(predicted)
         })?;
         attempt.or_else(|failure| self.outcome_of(failure))
+    }
+
+    /// Raises an error if the table cannot have the options of the request.
+    fn changes_options(&self) -> Result<bool> {
+        if !catalog::takes_options()? {
+            let error = Error::new(state::WRONG_STATE, "these options need version 0.5.0 of the extension");
+            return Err(error.hint("ALTER EXTENSION gundb UPDATE;").into());
+        }
+        match &self.tracked {
+            // The new choices, or the key's new default, may be what makes the options possible.
+            Some(_) if self.changes_choices() => Ok(true),
+            Some(tracked) => options::changes(tracked, &self.request.options),
+            None if self.request.options.sequence.is_some() => Ok(true),
+            None => options::resolve(&*self.described()?, &self.request.options).map(|_| true),
+        }
+    }
+
+    /// Returns a table that is fit to be tracked as it is, or would be.
+    pub fn described(&self) -> Result<Rc<Tracked>> {
+        // SAFETY: the relation is open.
+        let describe = |relation| unsafe { table::describe(relation, vec![self.stream.clone()], None) };
+        self.tracked.clone().map_or_else(|| with_relation(self.table.oid, describe).map(Rc::new), Ok)
     }
 
     fn changes_choices(&self) -> bool {

@@ -3,21 +3,9 @@
 use crate::error::{Error, Result, internal, state};
 use crate::tracking::declare::Options;
 use crate::tracking::table::Tracked;
-use gundb_core::tracked::FirstStep;
+use gundb_core::tracked::options::TableOptions;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A member of the argument `options`.
-#[derive(Serialize, Deserialize, Clone, Default)]
-#[serde(deny_unknown_fields)]
-pub struct TableOptions {
-    pub sum: Option<Vec<String>>,
-    pub exclude: Option<Vec<String>>,
-    pub clash: Option<FirstStep>,
-    pub stream: Option<String>,
-    /// The sequence from which the application takes the table's keys.
-    pub sequence: Option<String>,
-}
 
 /// The way in which a table is to be tracked. `gundb.table_waiting` keeps it for the worker.
 #[derive(Serialize, Deserialize, Default)]
@@ -30,7 +18,7 @@ pub struct Request {
 
 /// Parses the argument `options`.
 pub fn parse_options(json: &str) -> Result<BTreeMap<String, TableOptions>> {
-    serde_json::from_str(json).map_err(|why| {
+    TableOptions::parse_all(json).map_err(|why| {
         Error::new(state::INVALID_PARAMETER, "invalid options of tables")
             .because(why)
             .hint(r#"Write, for example, {"product": {"sum": ["on_hand"], "exclude": ["views"]}}."#)
@@ -41,6 +29,12 @@ pub fn parse_options(json: &str) -> Result<BTreeMap<String, TableOptions>> {
 impl Request {
     pub fn parse(json: &str) -> Result<Request> {
         serde_json::from_str(json).map_err(|why| internal(format!("gundb.table_waiting holds a damaged row: {why}")))
+    }
+
+    /// Returns true if there are options that `track_table_with` lacks.
+    pub fn has_further_options(&self) -> bool {
+        let options = &self.options;
+        options.check.is_some() || options.history.is_some() || options.clone().travelling() != TableOptions::default()
     }
 
     pub fn to_json(&self) -> Result<String> {

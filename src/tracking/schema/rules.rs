@@ -82,8 +82,13 @@ impl Rules {
         catalog::define_for_table(SCHEMA_TRACKED, &self.schema, &self.own)
     }
 
+    /// Returns the site that begins tables.
+    pub fn beginner(&self) -> Option<SiteId> {
+        self.all.beginner().map(|(site, _)| site)
+    }
+
     pub fn may_begin(&self) -> bool {
-        self.all.beginner().is_some_and(|(site, _)| site == self.site)
+        self.beginner() == Some(self.site)
     }
 
     /// Returns true if this site wants all tables of the schema tracked.

@@ -5,6 +5,7 @@ use crate::error::{Error, Result};
 use crate::pg::boundary;
 use crate::tracking::schema::request::chosen_columns;
 use crate::tracking::table::Tracked;
+use gundb_core::tracked::options::{TableOptions, listed};
 use gundb_core::tracked::schema::{is_counter, tree_columns};
 use pgrx::PgLogLevel;
 use pgrx::pg_sys::Oid;
@@ -45,23 +46,26 @@ pub fn all(
     is_tracked: bool,
     sum: &BTreeSet<String>,
     exclude: &BTreeSet<String>,
-    has_sequence: bool,
+    options: &TableOptions,
 ) -> Result<Vec<Surprise>> {
     let (columns, mut surprises) = (shared_columns(table, exclude)?, Vec::new());
     for column in &columns {
         let name = &column.name;
-        if column.is_bare_key && !has_sequence {
+        if column.is_bare_key && options.sequence.is_none() {
             let sequence = catalog::likely_sequence(table, name)?;
             let fix = sequence.map(|sequence| key_fix(table, is_tracked, name, &sequence)).transpose()?;
             surprises.push(Surprise { warning: key_warning(column), fix });
         } else if column.is_large_object {
             surprises.push(Surprise { warning: large_object_warning(column), fix: None });
-        } else if column.is_number && is_counter(name) && !sum.contains(name) {
+        } else if column.is_number && is_counter(name) && !sum.contains(name) && !listed(&options.series).contains(name)
+        {
             let warning = format!("\"{name}\" is no sum, so if two sites add to it, only the later one counts");
             surprises.push(Surprise { warning, fix: None });
         }
     }
-    if let Some([one, other]) = tree_columns(|name| columns.iter().any(|column| column.name == name)) {
+    if let Some([one, other]) = tree_columns(|name| columns.iter().any(|column| column.name == name))
+        && !options.has_home()
+    {
         let warning = format!("\"{one}\" and \"{other}\" keep a tree, which breaks unless only one site changes it");
         surprises.push(Surprise { warning, fix: None });
     }

@@ -346,12 +346,61 @@ async fn clash_stays_listed_after_a_cut_and_keeps_its_events_until_it_is_closed(
     sell(&hub).await;
     cut(&hub).await;
     hub.run("SELECT gundb.review_conflicts(), gundb.set_retention('stock', '1 s')").await;
-    is_held_up(&hub, "a clash of unique values is open").await;
+    is_held_up(&hub, "an overlap or a clash of unique values is open").await;
     assert_eq!(hub.value(is_listed).await, "t");
     assert_eq!(hub.number("SELECT count(*) FROM gundb.problem WHERE code = 'clash_changed_rows'").await, 1);
     assert_eq!(hub.number("SELECT gundb.close_conflicts('stock')").await, 1);
     assert_eq!(hub.number("SELECT count(*) FROM gundb.conflict").await, 0);
     until(&hub, "SELECT count(*) = 0 FROM tracked.stock WHERE type = 'Inserted' AND key = '1'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn overlap_stays_listed_after_a_cut_and_a_series_outlasts_dropping() {
+    let server = Cluster::start(&Postgres::fifteen(), &SETTINGS);
+    let (hub, counter) = (hub(&server).await, "ALTER TABLE stock ADD next int NOT NULL DEFAULT 1");
+    hub.run(&format!(r#"{counter}; SELECT gundb.track_schema(options => '{{"stock": {{"series": ["next"]}}}}')"#))
+        .await;
+    let north = shop(&server, "north", counter).await;
+    let is_numbered = "SELECT min(next) > 1000000 AND NOT EXISTS (SELECT FROM gundb.table_problems()) FROM stock";
+    until(&north, is_numbered).await;
+    north.run("SELECT gundb.pause_peer('hub')").await;
+    until(&hub, "SELECT count(*) = 0 FROM gundb.peer_status WHERE state = 'connected'").await;
+    for site in [&hub, &north] {
+        site.run("UPDATE stock SET name = 'sold', qty = qty + 1, next = next + 1 WHERE id = 1").await;
+    }
+    north.run("SELECT gundb.resume_peer('hub')").await;
+    let is_told = "SELECT count(*) = 1 FROM gundb.problem WHERE \"check\" = 'conflicts' AND code = 'overlaps'";
+    until(&hub, is_told).await;
+    sell(&hub).await;
+    cut(&hub).await;
+    hub.run("SELECT gundb.review_conflicts(), gundb.set_retention('stock', '1 s')").await;
+    is_held_up(&hub, "an overlap or a clash of unique values is open").await;
+    assert_eq!(hub.value(is_told).await, "t");
+    assert_eq!(hub.number("SELECT gundb.close_conflicts('stock')").await, 1);
+    until(&hub, HAS_DROPPED).await;
+    let south = shop(&server, "south", &format!("{counter}; SELECT gundb.set_retention('stock', '1 s')")).await;
+    until(&south, is_numbered).await;
+    all_show(&[&hub, &north, &south], "1:sold:12 2:a:10 3:a:10").await;
+    for (site, next) in [(&hub, 2), (&north, 1_000_002), (&south, 2_000_001)] {
+        assert_eq!(site.number("SELECT next FROM stock WHERE id = 1").await, next);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jump_of_the_clock_makes_no_cut_until_the_history_is_closed_again() {
+    let machine = std::sync::Arc::new(Machine::new());
+    let server = Cluster::on(machine.clone(), &Postgres::fifteen(), &SETTINGS);
+    let hub = hub(&server).await;
+    hub.run(CLOSE).await;
+    machine.set_clock(5_000 * 86_400);
+    sell(&hub).await;
+    // These acknowledgements allow a cut of the sales.
+    let is_due = "SELECT count(*) >= 2 FROM gundb.definition WHERE type = 'Acknowledged'
+                     AND hlc::timestamptz > (SELECT max(hlc::timestamptz) + '1 s' FROM tracked.stock WHERE type = 'Updated')";
+    until(&hub, is_due).await;
+    is_held_up(&hub, "the system clock has jumped ahead by over a year").await;
+    assert_eq!(hub.value(IS_CUT).await, "f");
+    cut(&hub).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -61,6 +61,8 @@ checks! {
     Standing = "standing",
     /// Tracked tables.
     Tables = "tables",
+    /// Overlapping transactions in tracked tables, and the declared rules of applications.
+    Conflicts = "conflicts",
     /// The last comparisons of rows with their events.
     SelfCheck = "self_check",
     /// Orders to forget.
@@ -91,7 +93,7 @@ impl Check {
         !matches!(
             self,
             Version | Lanes | Restore | Triggers | Views | Durability | Adoption | ForeignKeys | Standing | Tables
-        )
+        ) && self != Check::Conflicts
     }
 
     /// Returns true if the check is about the exchange of events, in which a standby takes no part.

@@ -119,6 +119,21 @@ codes! {
     ClashDeletedRows = "clash_deleted_rows", "Clashes of unique values have deleted rows";
     ClashChangedRows = "clash_changed_rows", "Clashes of unique values have changed rows";
     ClashChildren = "clash_children", "Rows refer to a value that clashed";
+    OptionsUnconfirmed = "options_unconfirmed", "A site does not follow the options of a table";
+    SiteUnnumbered = "site_unnumbered", "The site waits for its number";
+    NumberGivenTwice = "number_given_twice", "Two sites have had the same number";
+    KeysOutOfOrder = "keys_out_of_order", "Interleaved keys do not rise with time";
+    SequenceUndivided = "sequence_undivided", "A sequence gives the same numbers at each site";
+    RangeFilling = "range_filling", "A range of numbers is running out";
+    HomeUnknown = "home_unknown", "The home of a table is not known";
+
+    // Conflicts that an application must know of.
+    Overlaps = "overlaps", "Transactions of two sites have overlapped";
+    KeyGivenTwice = "key_given_twice", "A key was given to two rows";
+    OverlapsUncounted = "overlaps_uncounted", "Tables have not been searched for overlaps yet";
+    RuleBroken = "rule_broken", "Rows break a declared rule";
+    RuleUnchecked = "rule_unchecked", "A declared rule could not be checked";
+    TreeUnguarded = "tree_unguarded", "Several sites write a tree";
 
     // The self-check.
     EventsDamaged = "events_damaged", "Stored events are missing or changed";
@@ -165,7 +180,14 @@ impl Code {
     /// Returns true if the code only says that there is no evidence, where none is to be expected. Nobody needs to act,
     /// so the check stays OK, but it is not shown as passed.
     pub fn awaits_evidence(self) -> bool {
-        matches!(self, Code::OnStandby | Code::DiskUnmeasured | Code::PeerTimeUnknown | Code::SelfCheckPending)
+        matches!(
+            self,
+            Code::OnStandby
+                | Code::DiskUnmeasured
+                | Code::PeerTimeUnknown
+                | Code::SelfCheckPending
+                | Code::OverlapsUncounted
+        )
     }
 
     /// Returns true if the trouble is that of another site, or of the link to it.

@@ -40,7 +40,7 @@ pub use moved_values::with_moved_values;
 pub use obstacles::Readers;
 pub use receipt::ReceiptLine;
 pub use restored::{restored_ms, state_and_reason};
-pub use retirement::{SITE_RETIRED, retired};
+pub use retirement::{Retirement, SITE_RETIRED, retired};
 pub use stability::Stability;
 pub use standing::ErasureState;
 

@@ -12,13 +12,18 @@ use crate::{SiteId, as_text};
 
 /// Type of the definition that retires a site.
 pub const SITE_RETIRED: &str = "SiteRetired";
-/// Key of all these definitions, so that an index finds them.
-const KEY: &str = "retired/";
 
+/// The data of [`SITE_RETIRED`].
 #[derive(Deserialize)]
-struct Data {
+pub struct Retirement {
+    /// The site that is retired.
     #[serde(with = "as_text")]
-    site: SiteId,
+    pub site: SiteId,
+}
+
+impl Retirement {
+    /// Key of all these definitions, so that an index finds them.
+    pub const KEY: &str = "retired/";
 }
 
 /// Returns the sites that were retired here, or by a site whose definitions count.
@@ -27,9 +32,9 @@ pub fn retired<L: Log>(
     is_definer: impl Fn(&SiteId) -> Result<bool, L::Error>,
 ) -> Result<BTreeSet<SiteId>, L::Error> {
     let mut retired = BTreeSet::new();
-    for event in log.events_of_key(system_stream(), KEY, usize::MAX)? {
+    for event in log.events_of_key(system_stream(), Retirement::KEY, usize::MAX)? {
         if event.kind == SITE_RETIRED && (event.dot.site == log.site() || is_definer(&event.dot.site)?) {
-            retired.extend(serde_json::from_str(&event.data).map(|Data { site }| site));
+            retired.extend(serde_json::from_str(&event.data).map(|Retirement { site }| site));
         }
     }
     Ok(retired)
@@ -51,6 +56,6 @@ impl Members {
             }
         };
         let (kind, data) = (SITE_RETIRED.to_owned(), format!(r#"{{"site": "{site}"}}"#));
-        Ok(NewEvent { id, kind, key: Some(KEY.to_owned()), data, meta: "{}".to_owned() })
+        Ok(NewEvent { id, kind, key: Some(Retirement::KEY.to_owned()), data, meta: "{}".to_owned() })
     }
 }

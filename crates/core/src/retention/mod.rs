@@ -14,6 +14,7 @@
 //! | `witness` | the acknowledgements on which a site relies, and those that it owes |
 //! | `closing` | the closed history of a table, and the moment up to which it may be cut |
 //! | `cuts` | the cuts of a table, and those that a site follows |
+//! | `cut_time` | the time that the closing site believes |
 //! | `counted_time` | the time that a site has seen pass |
 //! | `gate` | the delays that keep one clock, setting or restore from deleting events |
 //! | `announcement` | the deletions that wait there |

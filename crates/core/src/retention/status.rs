@@ -35,7 +35,7 @@ pub enum Blocker {
     Peer(String),
     /// The site is still deleting them, or fails to.
     Deleting,
-    /// They show a clash of unique values that is still open, and the site has no keeper.
+    /// They show an overlap or a clash of unique values that is still open, and the site has no keeper.
     Clash,
     /// An order to forget a row is stopped, or needs approval.
     Order,
@@ -59,7 +59,7 @@ impl Blocker {
             Blocker::Member(site) | Blocker::MemberOfCut(site) => format!("site {}", name_of(*site)),
             Blocker::Peer(name) => format!("peer {name}"),
             Blocker::Deleting => "deleting is not finished".to_owned(),
-            Blocker::Clash => "a clash of unique values is open".to_owned(),
+            Blocker::Clash => "an overlap or a clash of unique values is open".to_owned(),
             Blocker::Order => "an order to forget waits for a decision".to_owned(),
             Blocker::AwaitedCut => "a cut has not arrived".to_owned(),
             Blocker::Cutting(reason, _) => reason.clone(),
@@ -90,7 +90,7 @@ impl Blocker {
                  directions, have no long writing transaction, and show the same closed_by in gundb.retention. If it \
                  is gone, retire it."
             }
-            Blocker::Clash => "Settle or accept the clashes that the check tables names.",
+            Blocker::Clash => "Settle or accept those that the checks tables and conflicts name.",
             Blocker::Order => "Approve that order, or restore its content.",
             Blocker::Cutting(_, remedy) => remedy,
             Blocker::Peer(_) => "Connect that peer. If you drop it, old events go that it has never got.",

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::cut::Carried;
 use super::row::number;
-use super::{ADD, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, WAS, YIELDED};
+use super::{ACT, ADD, CARRIED, CLASH, CLOSES, DELETED, INSERTED, LATE, SEEN, UPDATED, WAS, YIELDED};
 use crate::clock::Clock;
 use crate::decimal::Decimal;
 use crate::fold::{Causality, EventPosition, REVERTED};
@@ -27,6 +27,8 @@ pub struct Change {
     pub clash: Option<Box<Clash>>,
     /// Set in a carried row. It counts only once [its cut](super::Cut::apply) has given it a place.
     pub carried: Option<Box<Carried>>,
+    /// True if the event's meta has [`ACT`].
+    pub is_marked: bool,
     /// The key that an inserted row had before.
     pub(super) was: Option<String>,
     /// True if the event closes the conflicts that its author had seen.
@@ -107,7 +109,8 @@ impl Change {
             INSERTED => member(WAS).and_then(|json| text(&json).map(str::to_owned)),
             _ => carried.as_ref().and_then(|carried| carried.was.clone()),
         };
-        Change { id, mark, action, clash, carried, was, closes, others: Vec::new(), late_since, seen }
+        let is_marked = member(ACT).is_some_and(|json| *json == Json::Bool(true));
+        Change { id, mark, action, clash, carried, is_marked, was, closes, others: Vec::new(), late_since, seen }
     }
 
     /// Returns the values of an insert or update.
@@ -136,9 +139,9 @@ impl Change {
         self.late_since
     }
 
-    /// Returns true if the change can only be in conflict with a concurrent one.
+    /// Returns true if the change can only be in conflict with a concurrent one, and closes no conflict.
     pub fn is_plain(&self) -> bool {
-        self.late_since.is_none() && self.clash.is_none() && self.action != Action::Revert
+        self.late_since.is_none() && self.clash.is_none() && self.action != Action::Revert && !self.closes
     }
 
     /// Returns true if the author's row showed the other event too.

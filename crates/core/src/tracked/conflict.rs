@@ -43,6 +43,8 @@ pub enum ConflictKind {
     Twice,
     /// The event has come again after a cut had covered it, and counts a second time.
     Repeated,
+    /// One server would have made one of the two transactions wait, and then see the other.
+    Overlap,
 }
 
 impl ConflictKind {
@@ -55,6 +57,7 @@ impl ConflictKind {
             ConflictKind::Same => "same",
             ConflictKind::Twice => "twice",
             ConflictKind::Repeated => "repeated",
+            ConflictKind::Overlap => "overlap",
         }
     }
 }
@@ -73,6 +76,15 @@ impl<'c, C: Causality> History<'c, C> {
         conflicts.extend(self.deleted(&fold));
         conflicts.extend(self.clashes(&fold));
         conflicts.extend(self.doubled(&fold));
+        self.unclosed(&fold, conflicts)
+    }
+
+    /// Returns those of the conflicts that nobody has closed.
+    pub(super) fn unclosed<'a>(
+        &self,
+        fold: &Fold<'_, 'c, C>,
+        mut conflicts: Vec<RowConflict<'a>>,
+    ) -> Vec<RowConflict<'a>> {
         for closing in self.changes.iter().filter(|change| change.closes && !fold.is_reverted(change)) {
             // A repetition of a settlement may have had another number, so the event that counts must have been seen.
             let has_seen = |change: &Change| closing.has_seen_at(&change.mark, self.causality);
@@ -104,12 +116,7 @@ impl<'c, C: Causality> History<'c, C> {
     /// after changes that follow the last, the later one is not before the stamp returned.
     pub fn contested_since(&self) -> Option<crate::Hlc> {
         let last = self.changes.last().filter(|_| self.is_contested())?.mark.hlc;
-        Some(
-            self.conflicts(|_| false)
-                .iter()
-                .map(|one| one.winner.mark.hlc.max(one.other.mark.hlc))
-                .fold(last, Ord::min),
-        )
+        Some(self.conflicts(|_| false).iter().map(RowConflict::stamp).fold(last, Ord::min))
     }
 
     fn overwritten<'a>(&'a self, fold: &Fold<'a, 'c, C>) -> Vec<RowConflict<'a>> {
@@ -261,7 +268,17 @@ impl<'c, C: Causality> History<'c, C> {
 }
 
 impl<'a> RowConflict<'a> {
-    fn of_whole(kind: ConflictKind, winner: &'a Change, other: &'a Change) -> RowConflict<'a> {
+    /// Returns the stamp of the later of the two events.
+    pub fn stamp(&self) -> crate::Hlc {
+        self.winner.mark.hlc.max(self.other.mark.hlc)
+    }
+
+    /// Returns true if both events have inserted the row.
+    pub fn is_of_inserts(&self) -> bool {
+        [self.winner, self.other].iter().all(|change| matches!(change.action, Action::Insert(_)))
+    }
+
+    pub(super) fn of_whole(kind: ConflictKind, winner: &'a Change, other: &'a Change) -> RowConflict<'a> {
         let write = other.write().cloned().unwrap_or_default();
         let amounts = write.amounts.into_iter().map(|(column, amount)| (column, Json::String(format!("add {amount}"))));
         let other_value = Json::Object(Object::of(write.values.into_iter().chain(amounts).collect()));

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use super::numbering::Interleaving;
 use crate::id::SiteId;
 
 /// The greatest integer that JavaScript reads exactly.
@@ -70,6 +71,9 @@ pub enum Entry {
 pub struct Ledger {
     accounts: BTreeMap<SiteId, Account>,
     claimed: i64,
+    /// The claims and gifts that count, in their order.
+    handed: Vec<(SiteId, Block)>,
+    interleaving: Option<Interleaving>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -103,6 +107,7 @@ impl Ledger {
                 let first = block.first.max(self.claimed + 1);
                 self.accounts.entry(site).or_default().add(Block { first, ..block });
                 self.claimed = block.last;
+                self.handed.push((site, Block { first, ..block }));
             }
             Entry::Claim(_) => {}
             Entry::Request => self.accounts.entry(site).or_default().asked_at_ms = Some(at_ms),
@@ -111,6 +116,7 @@ impl Ledger {
                     let taker = self.accounts.entry(to).or_default();
                     taker.add(block);
                     (taker.asked_at_ms, taker.last_gift) = (None, Some(block.keys()));
+                    self.handed.push((to, block));
                 }
             }
             Entry::Spent(block) => drop(self.accounts.get_mut(&site).map(|account| account.remove(block))),
@@ -122,9 +128,31 @@ impl Ledger {
         self.claimed
     }
 
-    /// Returns true if another site owns keys or has asked for some.
+    /// Returns true if a site may interleave keys: it has claimed them, and has given none away.
+    pub fn may_interleave(&self, site: SiteId) -> bool {
+        self.interleaving.is_none() && self.claimed > 0 && self.handed.iter().all(|(owner, _)| *owner == site)
+    }
+
+    /// Adds a site's interleaving of keys. It counts like a claim, before all gifts.
+    pub fn interleave(&mut self, site: SiteId, keys: Interleaving) {
+        if keys.is_valid() && self.handed.first().is_some_and(|(claimant, _)| *claimant == site) {
+            self.interleaving.get_or_insert(keys);
+        }
+    }
+
+    /// Returns the keys that sites draw in turns.
+    pub fn interleaving(&self) -> Option<Interleaving> {
+        self.interleaving
+    }
+
+    /// Returns the site that has given out a key which is not interleaved, or would.
+    pub fn owner_of(&self, key: i64) -> Option<SiteId> {
+        self.handed.iter().rfind(|(_, block)| block.contains(key)).or(self.handed.first()).map(|(site, _)| *site)
+    }
+
+    /// Returns true if another site owns keys or has asked for some, or if they are interleaved.
     pub fn is_shared(&self, site: SiteId) -> bool {
-        self.accounts.keys().any(|other| *other != site)
+        self.interleaving.is_some() || self.accounts.keys().any(|other| *other != site)
     }
 
     /// Returns true if the request of another site will become this site's business as time passes.

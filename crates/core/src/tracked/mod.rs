@@ -9,6 +9,7 @@
 //! | `history` | the changes of one key |
 //! | `row` | the row that they give |
 //! | `conflict` | writes that lost |
+//! | `overlap` | transactions that one server would have ordered |
 //! | `clash` | two rows with one unique value: which gives way, and how |
 //! | `cut` | cuts of the history, and the rows that they carry |
 //! | `carry` | the carried row of a key; the changes that count under a cut |
@@ -18,6 +19,8 @@
 //! | `stage` | the columns of a table that joins |
 //! | `lineage` | sites that share a table, and those that began it apart |
 //! | `key_blocks` | the share of each site in the values of a sequence |
+//! | `numbering` | the number of each site, and the keys and ranges that follow from it |
+//! | `options` | the options of a table |
 //! | `schema` | the site that begins the tables of a schema, and the step for each table |
 
 mod carry;
@@ -29,6 +32,9 @@ mod history;
 pub mod key_blocks;
 mod layout;
 mod lineage;
+pub mod numbering;
+pub mod options;
+mod overlap;
 mod row;
 pub mod schema;
 mod slip;
@@ -45,6 +51,7 @@ pub use cut::{Carried, Cut};
 pub use history::{History, Patch};
 pub use layout::{FirstValues, Layout, Layouts};
 pub use lineage::{Lineage, Membership};
+pub use overlap::{Weight, is_time_of_writing};
 pub use row::{Cell, Row, merge_crdts, number};
 pub use slip::ignored_part;
 pub use stage::{Joiner, Stage};
@@ -70,6 +77,8 @@ pub const TABLE_TRACKED: &str = "TableTracked";
 
 /// Member of an event's data: an object with the amounts that it adds to columns.
 pub const ADD: &str = "gundb.add";
+/// Member of the meta of an update or delete, its *mark*: its transaction has inserted rows or added to sums.
+pub const ACT: &str = "gundb.act";
 /// Member of the meta of a carried row: a [`Carried`].
 pub const CARRIES: &str = "gundb.carries";
 /// Member of the meta of an event that settles a [`Clash`].

@@ -38,6 +38,7 @@ pub mod run;
 mod self_check;
 mod status;
 mod stream;
+mod table;
 mod text;
 mod time;
 mod view;
@@ -113,6 +114,9 @@ enum Command {
     /// Create, show, check and drop views, also as they were in the past
     #[command(subcommand)]
     View(view::View),
+    /// Share the tables of an application by a profile, or get advice on their options
+    #[command(subcommand)]
+    Table(table::Table),
     /// Export, import, inspect and verify bundles
     #[command(subcommand)]
     Bundle(bundle::Bundle),
@@ -228,6 +232,7 @@ fn run(context: &mut Context, command: Command) -> Result<()> {
         Command::Acknowledge(command) => command.run(context),
         Command::Retire(command) => command.run(context),
         Command::View(command) => command.run(context),
+        Command::Table(command) => command.run(context),
         Command::Bundle(command) => command.run(context),
         Command::Status(command) => command.run(context),
         Command::Health(command) => command.run(context),

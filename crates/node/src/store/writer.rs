@@ -422,7 +422,7 @@ impl Thread {
                 self.state.needs_upkeep = needs_upkeep;
                 self.shared.publish(&self.state);
             }
-            *due = Instant::now() + REOPEN_AFTER.max(begun.elapsed() * 20);
+            *due = Instant::now() + REOPEN_AFTER.max(gundb_site::Timer::rest(begun.elapsed(), 20));
         }
         due.saturating_duration_since(Instant::now())
     }

@@ -199,7 +199,7 @@ impl<T: Send + Sync + 'static> Reader<T> {
         let (mut state, took) = (self.lock(), begun.elapsed());
         state.running = None;
         state.next = Some(Instant::now() + (took * REST).clamp(PAUSE_MIN, PAUSE_MAX));
-        state.next_glance = Some(Instant::now() + (took * REST).max(GLANCE_PAUSE_MIN));
+        state.next_glance = Some(Instant::now() + gundb_site::Timer::rest(took, REST).max(GLANCE_PAUSE_MIN));
         match read {
             Ok(value) => state.last = Reading { value: Some((Arc::new(value), begun)), error: None },
             Err(error) => state.last.error = Some(error),

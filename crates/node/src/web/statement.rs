@@ -132,13 +132,15 @@ impl Statement {
                 format!("SELECT gundb.append({stream}, {kind}, {data}{rest});")
             }
             Statement::Update { table, key, column, values, actor } => {
+                // Settling is allowed away from a row's home. Releases before 0.5.0 lack the setting.
+                const AWAY: &str = "DO $$ BEGIN PERFORM set_config(name, 'on', true) FROM pg_settings WHERE name = 'gundb.away'; END $$;";
                 let context = context(actor);
                 let [old, new] =
                     values.each_ref().map(|value| value.as_deref().map_or_else(|| "NULL".to_owned(), literal));
                 let key = key.iter().map(|(column, value)| format!("{} = {}", quoted(column), literal(value)));
                 let (column, key) = (quoted(column), key.collect::<Vec<_>>().join(" AND "));
                 format!(
-                    "BEGIN;\nSET LOCAL gundb.context = {context};\nUPDATE {table} SET {column} = {new}\n \
+                    "BEGIN;\nSET LOCAL gundb.context = {context};\n{AWAY}\nUPDATE {table} SET {column} = {new}\n \
                      WHERE {key} AND {column} IS NOT DISTINCT FROM {old} RETURNING true;\nCOMMIT;"
                 )
             }

@@ -1,5 +1,6 @@
 //! The command line, over a store in a file and over a PostgreSQL site.
 
+mod advice;
 #[path = "../../../../crates/node/tests/processes/browser.rs"]
 mod browser;
 mod console;

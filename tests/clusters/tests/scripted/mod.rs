@@ -8,6 +8,8 @@
 //! | `… ~> rows` | the same, as soon as the workers have done their part |
 //! | `same SQL` | must return the same rows at both sites |
 //! | `share t, options` | paris tracks the table, and tokyo joins |
+//! | `schema JSON` | the same for all tables, with these options |
+//! | `agree` | the sites meet until both follow all options, and have their keys |
 //! | `meet`, `carry` | the sites exchange events until they rest; paris gives its events to tokyo |
 
 use gundb_clusters::{Cluster, Postgres, Session};
@@ -74,6 +76,14 @@ impl Sites {
                 self.tokyo.run(&format!("SELECT gundb.track_table('{table}')")).await;
                 meet_for_keys(&both).await;
             }
+            ("schema", options) => {
+                let call = "SELECT gundb.track_schema(current_schema, strict => true";
+                self.paris.run(&format!("{call}, options => $json${options}$json$)")).await;
+                carry(&self.paris, &self.tokyo).await;
+                self.tokyo.run(&format!("{call})")).await;
+                agree(&both).await;
+            }
+            ("agree", _) => agree(&both).await,
             ("same", sql) => {
                 let (paris, tokyo) = (result(&self.paris, sql).await, result(&self.tokyo, sql).await);
                 wrong.extend((paris != tokyo || paris.starts_with("ERROR")).then(|| format!("{paris} and {tokyo}")));
@@ -165,6 +175,20 @@ pub async fn meet_for_keys(sites: &[&Session]) {
         eventually(async || {
             meet(sites).await;
             site.rows("SELECT sequence || ' has no keys' FROM gundb.key_block WHERE keys_left = 0").await.concat().pop()
+        })
+        .await;
+    }
+}
+
+/// Lets sites meet until all follow the options of their tables, and have their numbers and keys.
+pub async fn agree(sites: &[&Session]) {
+    let missing = r#"SELECT message FROM gundb.problem WHERE "check" = 'tables'
+                        AND (code IN ('options_unconfirmed', 'site_unnumbered', 'column_rewriting', 'sequence_empty', 'locked', 'table_waiting')
+                             OR code = 'sequence_undivided' AND status = 'CRITICAL')"#;
+    for site in sites {
+        eventually(async || {
+            meet(sites).await;
+            site.rows(missing).await.concat().pop()
         })
         .await;
     }

@@ -1,13 +1,18 @@
 //! The files in `cases/`. After each case the tables must be equal, and match their events.
 //!
 //! In SQL, `LISTED` is the query for the case's conflicts, `PENDING` for its late rows, `HEALTH` for the health of
-//! tables, and `EVENTS` the stream of `t`.
+//! tables, and `EVENTS` the stream of `t`. `OVERLAPPING` lists overlaps, and `PROBLEMS` the codes of the checks
+//! `tables` and `conflicts`. `GIVE(JSON)` gives options.
 
 use crate::scripted::Script;
 use gundb_clusters::Postgres;
 
 const LISTED: &str = r#"SELECT kind, key, "column", other_value, other_site FROM gundb.conflict
                          WHERE stream LIKE current_schema || '.%' ORDER BY 1, 2, 3"#;
+const OVERLAPPING: &str =
+    r#"SELECT view, key, "column", other_site FROM gundb.conflict WHERE kind = 'overlap' ORDER BY 2, 3"#;
+const PROBLEMS: &str =
+    r#"SELECT code, status FROM gundb.problem WHERE "check" IN ('tables', 'conflicts') ORDER BY 1, 2"#;
 const PENDING: &str = "SELECT DISTINCT key, sqlstate FROM gundb.pending ORDER BY 1";
 const HEALTH: &str = r#"SELECT status FROM gundb.health WHERE "check" = 'tables'"#;
 /// Statements that leave `t` as version 0.3.4 would have after ADD COLUMN vat.
@@ -21,6 +26,9 @@ const SCRIPT: Script = Script {
     directory: "tables",
     words: &[
         ("LISTED", LISTED),
+        ("OVERLAPPING", OVERLAPPING),
+        ("PROBLEMS", PROBLEMS),
+        ("GIVE(", "SELECT result FROM gundb.track_schema(current_schema, strict := true, options := "),
         ("PENDING", PENDING),
         ("HEALTH", HEALTH),
         ("OLD_TRIGGER", OLD_TRIGGER),
@@ -78,6 +86,21 @@ async fn table_migrations_give_the_same_values_everywhere() {
 #[tokio::test]
 async fn table_bad_input_is_named_and_loses_nothing() {
     run("bad-input").await;
+}
+
+#[tokio::test]
+async fn table_overlaps_stay_listed_until_they_are_closed() {
+    run("overlaps").await;
+}
+
+#[tokio::test]
+async fn table_options_give_each_key_and_number_once() {
+    run("numbers").await;
+}
+
+#[tokio::test]
+async fn table_homes_refuse_and_rules_warn() {
+    run("homes-and-rules").await;
 }
 
 #[tokio::test]

@@ -65,6 +65,11 @@ impl Found {
         self.left_out.is_empty()
     }
 
+    /// Returns the overlapping transactions.
+    pub fn overlaps(&self) -> impl Iterator<Item = &Listed> {
+        self.conflicts.iter().filter(|listed| listed.conflict.kind == "overlap")
+    }
+
     /// Returns the writes that gave way to a row with the same unique value.
     pub fn clashes(&self) -> impl Iterator<Item = &Listed> {
         self.conflicts.iter().filter(|listed| listed.conflict.kind == "clash")
@@ -166,6 +171,10 @@ fn advice(conflict: &Conflict) -> Option<&'static str> {
         "same" => {
             "Both changed this number to the same value. If each added to it, one addition is lost: correct the \
              number, and make the column a sum."
+        }
+        "overlap" => {
+            "One server would have made one of these transactions wait for the other. The rest of both stands, so an act \
+             may count twice, or only in part. Correct that in your application, then accept the row."
         }
         "repeated" => "This change has come again after its history was closed, and counts twice. Correct the row.",
         "twice" => "Both inserted this row, and its sum has both amounts. If they mean one thing, revert one insert.",

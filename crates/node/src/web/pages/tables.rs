@@ -60,7 +60,7 @@ fn sections(
     Ok(html! {
         (readable(differences, |all| self::differences(viewer, &all, with_rows))?)
         (problems(viewer, has_differences, has_clashes, refused.as_ref(), query))
-        @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (clashes(viewer, conflicts, query)) }
+        @if with_rows.iter().any(|one| one.tracked_key.is_some()) { (overlaps(viewer, conflicts, query)) (clashes(viewer, conflicts, query)) }
         @if total > 0 { h2 #tables { "Tables and views" } }
         @if total > ENTRIES_MAX || !part.is_empty() { div.tools { (search("name", "Name", &part)) } }
         (readable(states, |mut all| {
@@ -70,6 +70,9 @@ fn sections(
             let row = |state| table_row(state, with_rows, &viewer.overview().name);
             list(others.into_iter().map(row).chain(views).chain(local.into_iter().map(row)).collect(), query)
         })?)
+        @if viewer.is_at_database() && with_rows.iter().any(|one| one.tracked_key.is_some()) {
+            p.lead { "The advice in this list comes from the catalog. For evidence from the histories: " code { "gundb table advise SCHEMA" } }
+        }
         @if !with_rows.is_empty() { h2 { "Upkeep" } }
         (readable(site.key_blocks(), |mut all| {
             all.retain(|block| is_chosen(&block.sequence));
@@ -182,6 +185,24 @@ fn differences(viewer: &Viewer, all: &[Difference], with_rows: &[Table]) -> Mark
         @for all in by_table.iter().take(DIFFERENCES_MAX) { @if let Some(first) = all.first() { (card(first, all)) } }
         @if by_table.len() > DIFFERENCES_MAX {
             p.lead { "In all, " (number(by_table.len() as u64)) " tables and views differ. The others appear as you mend these." }
+        }
+    }
+}
+
+fn overlaps(viewer: &Viewer, found: Option<&Found>, query: &str) -> Markup {
+    let all: Vec<&Listed> = found.iter().flat_map(|found| found.overlaps()).collect();
+    let paging = Paging::named("overlaps", query, all.len(), ENTRIES_MAX);
+    let columns = [Column::Text("Table"), Column::Text("Row"), Column::Text("Column"), Column::Buttons];
+    let row = |Listed { table, conflict, .. }: &&Listed| {
+        let (key, close) = (&conflict.key, Action::Close { table: table.clone(), key: conflict.key.clone() });
+        let column = conflict.column.as_deref().map_or_else(|| faint("the whole row"), name);
+        vec![name(table), html! { a href=(row_address(table, key)) { (name(key)) } }, column, viewer.button(&close)]
+    };
+    html! {
+        @if !all.is_empty() {
+            h2 #overlaps { "Overlaps" }
+            (table(&columns, paging.entries(&all).iter().map(row)))
+            (paging.links())
         }
     }
 }

@@ -47,6 +47,9 @@ fn card(check: &str, first: &health::Problem, all: &[&health::Problem]) -> Probl
         (Code::OrderStuck | Code::OrderIncomplete | Code::OrderOverdue | Code::OrderDropsValues, Some(id)) => {
             Some(("Show order".to_owned(), address("/order", &[("id", id)])))
         }
+        (Code::Overlaps | Code::KeyGivenTwice, _) => Some(("Show overlaps".to_owned(), "/tables#overlaps".to_owned())),
+        // The page Streams knows nothing of these. The card has the steps.
+        (Code::RetentionGap | Code::ViewPartial, _) => None,
         _ if section == Section::Sites => None,
         _ => Some((format!("Open {}", section.title()), section.path().to_owned())),
     };

@@ -1,0 +1,173 @@
+//! The facts about a schema from which advice is made, read from its database.
+
+use std::collections::BTreeMap;
+
+use gundb_core::tracked::options::TableOptions;
+use serde::Deserialize;
+
+use crate::advice::history::{Event, History};
+use crate::error::{Error, Kind, Result};
+use crate::site::postgres::connection::{Connection, Value, rubbish};
+
+/// Newest events that are read of each table.
+const EVENTS_MAX: usize = 1_000;
+
+pub struct Schema {
+    /// Name of this site.
+    pub site: String,
+    pub skip: Vec<String>,
+    /// Sequences that feed no numeric column, and serve no local table.
+    pub free_sequences: Vec<String>,
+    /// The tables that are not local.
+    pub tables: Vec<Table>,
+}
+
+#[derive(Deserialize)]
+pub struct Table {
+    pub name: String,
+    /// None if it is not tracked.
+    pub options: Option<TableOptions>,
+    pub columns: Vec<Column>,
+    pub key: Vec<String>,
+    /// The columns of its other unique indexes.
+    pub unique: Vec<Vec<String>>,
+    /// True if a foreign key of another table refers to it.
+    pub is_parent: bool,
+    history_table: Option<String>,
+    /// Properties by the names of columns.
+    properties: Option<BTreeMap<String, String>>,
+    #[serde(skip)]
+    pub history: History,
+    /// The warnings of the dry run.
+    #[serde(skip)]
+    pub warnings: Vec<String>,
+}
+
+#[derive(Deserialize)]
+pub struct Column {
+    pub name: String,
+    /// Name of its type in `pg_type`, seen through a domain.
+    pub kind: String,
+    /// True for an integer, or a numeric with a scale.
+    pub is_exact: bool,
+    pub has_sequence: bool,
+    /// The table to which a foreign key leads, and whether to another column than its key.
+    pub parent: Option<(String, bool)>,
+    /// True if a CHECK names it with other columns.
+    pub is_tied: bool,
+}
+
+pub struct TableName {
+    pub name: String,
+    pub label: String,
+    pub is_tracked: bool,
+}
+
+const TABLE: &str = "
+    SELECT json_build_object(
+        'name', c.relname, 'options', gundb.table_options(c.oid),
+        'history_table', (SELECT s.relid::regclass::text FROM gundb.stream_table s WHERE s.name = $2),
+        'properties', (SELECT d.data->'columns' FROM gundb.definition d
+                        WHERE d.key = $2 AND d.type = 'TableTracked' AND d.site = (SELECT gundb.site_id()) ORDER BY d.hlc DESC LIMIT 1),
+        'is_parent', EXISTS (SELECT FROM pg_constraint k WHERE k.confrelid = c.oid AND k.conrelid <> c.oid),
+        'key', coalesce(i.keys->0, '[]'), 'unique', coalesce(i.others, '[]'),
+        'columns', ARRAY(
+            SELECT json_build_object(
+                'name', a.attname, 'kind', t.typname,
+                'is_exact', t.typname IN ('int2', 'int4', 'int8') OR t.typname = 'numeric' AND a.atttypmod > 0,
+                'has_sequence', a.attname IN (SELECT s.column FROM gundb.table_sequences($1::regclass) s),
+                'parent', (SELECT json_build_array(p.relname, NOT x.indisprimary)
+                             FROM pg_constraint k JOIN pg_class p ON p.oid = k.confrelid JOIN pg_index x ON x.indexrelid = k.conindid
+                            WHERE k.conrelid = c.oid AND a.attnum = ANY (k.conkey) LIMIT 1),
+                'is_tied', EXISTS (SELECT FROM pg_constraint k WHERE k.conrelid = c.oid AND k.contype IN ('c', 'x')
+                                      AND a.attnum = ANY (k.conkey) AND cardinality(k.conkey) > 1))
+              FROM pg_attribute a JOIN pg_type d ON d.oid = a.atttypid JOIN pg_type t ON t.oid = coalesce(nullif(d.typbasetype, 0), d.oid)
+             WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' ORDER BY a.attnum))::text
+      FROM pg_class c,
+           LATERAL (SELECT json_agg(n.names) FILTER (WHERE i.indisprimary OR i.indisreplident) AS keys,
+                           json_agg(n.names) FILTER (WHERE NOT (i.indisprimary OR i.indisreplident)) AS others
+                      FROM pg_index i, LATERAL (SELECT ARRAY(SELECT a.attname FROM pg_attribute a
+                                                              WHERE a.attrelid = c.oid AND a.attnum = ANY (i.indkey) ORDER BY a.attnum)) n (names)
+                     WHERE i.indrelid = c.oid AND i.indisunique) i
+     WHERE c.oid = $1::regclass";
+
+const SCHEMA: &str = "
+    SELECT json_build_array(
+        gundb.site_name(),
+        (SELECT d.data->'skip' FROM gundb.definition d WHERE d.key = $1 AND d.type = 'SchemaTracked' AND d.data->'skip' <> 'null'
+          ORDER BY d.site = (SELECT gundb.site_id()) DESC, d.hlc DESC LIMIT 1),
+        ARRAY(SELECT c.relname FROM pg_sequence s JOIN pg_class c ON c.oid = s.seqrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+               WHERE n.nspname = $1 AND s.seqincrement > 0 AND NOT s.seqcycle
+                 AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')
+                 AND c.oid NOT IN (SELECT q.sequence FROM pg_class t, gundb.table_sequences(t.oid) q
+                                    WHERE t.relnamespace = to_regnamespace(quote_ident($1)) AND t.relkind IN ('r', 'p'))
+               ORDER BY 1))::text";
+
+/// Returns the tables of a schema.
+pub fn table_names(connection: &Connection, schema: &str) -> Result<Vec<TableName>> {
+    let statement = "
+        SELECT c.relname::text, c.oid::regclass::text,
+               EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = c.oid AND t.tgfoid = 'gundb.track'::regproc)::text
+          FROM pg_class c WHERE c.relnamespace = quote_ident($1)::regnamespace AND c.relkind IN ('r', 'p')";
+    let rows = connection.rows(statement, &[Value::Text(schema)])?;
+    rows.iter()
+        .map(|row| Ok(TableName { name: row.parsed(0)?, label: row.parsed(1)?, is_tracked: row.is(2)? }))
+        .collect()
+}
+
+impl Schema {
+    pub fn read(connection: &Connection, schema: &str) -> Result<Schema> {
+        let dry_run = "SELECT r.table::text, t.stream, r.why FROM gundb.track_schema($1, dry_run => true) r
+                         LEFT JOIN gundb.tracked_table t USING (\"table\") WHERE r.result <> 'local' ORDER BY 1";
+        let rows = connection.rows(dry_run, &[Value::Text(schema)])?;
+        if !rows.iter().any(|row| row.optional(1).is_ok_and(|stream| stream.is_some())) {
+            let hint = format!(
+                "Run \"gundb table share {schema}\" at this site alone, and use the application for some days."
+            );
+            return Err(Error::new(Kind::NotFound, format!("schema {schema} has no tracked table")).hint(hint));
+        }
+        let mut tables = Vec::new();
+        for row in rows {
+            let described = connection.row(TABLE, &[Value::Text(row.text(0)?), Value::Maybe(row.optional(1)?)])?;
+            let mut table: Table = serde_json::from_str(described.text(0)?).map_err(rubbish)?;
+            table.warnings.extend(row.optional(2)?.into_iter().flat_map(|why| why.split("; ")).map(str::to_owned));
+            table.read_history(connection)?;
+            tables.push(table);
+        }
+        let facts = connection.row(SCHEMA, &[Value::Text(schema)])?;
+        let (site, skip, free_sequences): (_, Option<_>, _) = serde_json::from_str(facts.text(0)?).map_err(rubbish)?;
+        Ok(Schema { site, skip: skip.unwrap_or_default(), free_sequences, tables })
+    }
+}
+
+impl Table {
+    /// Reads the newest events, without their long values. The rows that the table had before it was tracked have ids
+    /// of version 5, and belong to no transaction of the application.
+    fn read_history(&mut self, connection: &Connection) -> Result<()> {
+        let Some(history) = &self.history_table else { return Ok(()) };
+        let statement = format!(
+            "SELECT json_build_array(
+                        CASE WHEN substr(id::text, 15, 1) <> '5' THEN hashtextextended(site::text || xact::text, 0) END,
+                        (extract(epoch FROM hlc::timestamptz) * 1000)::int8, type, key, meta ? 'gundb.act',
+                        CASE WHEN pg_column_size(data) < 1000 THEN data
+                             ELSE (SELECT jsonb_object_agg(m.key, CASE WHEN length(value::text) < 80 THEN value ELSE to_jsonb(md5(value::text) || '.') END)
+                                     FROM jsonb_each(data) m) END)::text
+               FROM (SELECT * FROM ONLY {history} WHERE key IS NOT NULL AND jsonb_typeof(data) = 'object' ORDER BY hlc DESC LIMIT {EVENTS_MAX}) e
+              ORDER BY hlc"
+        );
+        let properties = self.properties.take().unwrap_or_default();
+        let properties = Vec::from_iter(self.columns.iter().map(|it| properties.get(&it.name).unwrap_or(&it.name)));
+        let mut events = Vec::new();
+        connection.each(&statement, &[], |row| {
+            // JSON that is nested too deeply says nothing about numbers.
+            events.extend(serde_json::from_str::<Event>(row.text(0)?).ok());
+            Ok(())
+        })?;
+        self.history = History::of(events, &properties);
+        Ok(())
+    }
+
+    pub fn is_unique(&self, column: &str) -> bool {
+        self.unique.iter().chain([&self.key]).flatten().any(|name| name == column)
+    }
+}

@@ -1,0 +1,112 @@
+//! `gundb table share` and `advise`
+
+use gundb_core::quantity;
+use gundb_core::sync::filter::Filter;
+use gundb_core::tracked::schema::is_skipped;
+use serde_json::json;
+
+use crate::advice::{self, Profile};
+use crate::command::Context;
+use crate::command::text::text_of;
+use crate::error::{Error, Kind, Result};
+use crate::site::postgres::connection::{Connection, Record, Value};
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Table {
+    /// Track the tables of a schema; run it at each site, and after each migration
+    Share(Share),
+    /// Print a profile for a schema, with the evidence that the newest events of its tables give
+    Advise {
+        /// Name of the schema
+        schema: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Share {
+    /// Name of the schema
+    schema: String,
+    /// A JSON file with skip and options; or gitea, gnuhealth, mediawiki, oscar or redmine
+    #[arg(long, value_name = "PROFILE")]
+    profile: Option<String>,
+    /// The site that takes the place of each home that the profile names
+    #[arg(long, value_name = "SITE", requires = "profile")]
+    home: Option<String>,
+    /// Change nothing, and say what will not work
+    #[arg(long)]
+    dry_run: bool,
+    /// Take the other sites' row where a key has another one here
+    #[arg(long)]
+    theirs: bool,
+}
+
+impl Table {
+    pub fn run(self, context: &mut Context) -> Result<()> {
+        let Some(url) = context.url() else {
+            let hint = "Give the URL of a PostgreSQL site with --store.";
+            return Err(Error::new(Kind::Invalid, "an edge node has no tables").hint(hint));
+        };
+        let connection = Connection::dial(url, None)?;
+        if connection.value("SELECT (pg_catalog.to_regproc('gundb.table_options') IS NULL)::text", &[])? {
+            let message = format!("database {} lacks gundb 0.5.0 or later", connection.database());
+            return Err(Error::new(Kind::NotFound, message)
+                .hint("Run CREATE EXTENSION gundb, or ALTER EXTENSION gundb UPDATE."));
+        }
+        match self {
+            Table::Share(share) => share.run(context, &connection),
+            Table::Advise { schema } => {
+                let profile = advice::advise(&advice::Schema::read(&connection, &schema)?);
+                context.out.tell(json!(profile), profile)
+            }
+        }
+    }
+}
+
+impl Share {
+    fn run(self, context: &mut Context, connection: &Connection) -> Result<()> {
+        let mut profile = self.profile.as_deref().map(read_profile).transpose()?.unwrap_or_default();
+        self.home.iter().for_each(|site| profile.move_homes(site));
+        let tables = advice::table_names(connection, &self.schema)?;
+        let lacking = profile.keep_to(&self.schema, |name| tables.iter().any(|table| table.name == name))?;
+        let patterns = profile.skip.as_deref().and_then(|skip| Filter::parse(skip).ok()).unwrap_or_default();
+        let untracked = Vec::from_iter(tables.iter().filter(|it| it.is_tracked && is_skipped(&patterns, &it.name)));
+        let statement = "SELECT \"table\"::text, result, why, fix
+                           FROM gundb.track_schema($1, $2, $3::boolean, theirs => $4::boolean, options => $5::jsonb)";
+        let [dry_run, theirs, options] =
+            [json!(self.dry_run), json!(self.theirs), json!(profile.options)].map(|it| it.to_string());
+        let [schema, dry_run, theirs, options] = [&self.schema, &dry_run, &theirs, &options].map(|it| Value::Text(it));
+        let rows = connection.transaction(|| {
+            for table in untracked.iter().filter(|_| !self.dry_run) {
+                connection.rows("SELECT gundb.untrack_table($1::regclass)::text", &[Value::Text(&table.label)])?;
+            }
+            connection.rows(statement, &[schema, Value::Texts(profile.skip.as_deref()), dry_run, theirs, options])
+        })?;
+        let cells = |row: &Record| (0..4).map(|at| Ok(json!(row.optional(at)?))).collect();
+        let rows = rows.iter().map(cells).collect::<Result<Vec<Vec<_>>>>()?;
+        context.out.table(&["table", "result", "why", "fix"], &rows)?;
+        context.out.flush()?;
+        connection.warnings().iter().for_each(|warning| context.warn(warning));
+        if !lacking.is_empty() {
+            context.warn(&format!("the schema lacks these tables of the profile: {}", lacking.join(", ")));
+        }
+        let verb = if self.dry_run { "would be" } else { "is" };
+        untracked.iter().for_each(|it| {
+            context.warn(&format!("table {} {verb} no longer tracked, since the profile skips it", it.label))
+        });
+        profile.notes.iter().for_each(|note| context.note(note));
+        match rows.iter().filter(|row| row.get(1).is_some_and(|result| result == "refused")).count() as u64 {
+            0 => Ok(()),
+            refused => Err(Error::new(Kind::Differs, format!("{} refused", quantity(refused, "table")))
+                .hint("Remove the reasons in the column why, and run the command again.")),
+        }
+    }
+}
+
+fn read_profile(name: &str) -> Result<Profile> {
+    let hint = || format!("Give a file, or one of: {}.", Vec::from_iter(Profile::names()).join(", "));
+    let text = match Profile::built_in(name) {
+        Some(text) => text.to_owned(),
+        None => text_of(name.as_ref()).map_err(|error| error.hint(hint()))?,
+    };
+    serde_json::from_str(&text).map_err(|why| Error::new(Kind::Invalid, format!("{name} is no profile: {why}")))
+}

@@ -1,0 +1,73 @@
+//! The parts of PostgreSQL's catalog that the options of tracked tables read and change.
+
+use crate::catalog::tracked_schemas::select;
+use crate::catalog::{own_table, quote_identifier, table_label};
+use crate::error::Result;
+use crate::pg::spi::{self, Mode, arg};
+use pgrx::pg_sys::Oid;
+
+/// Returns false for an extension before 0.5.0, which keeps no rules and counts no overlaps.
+pub fn takes_options() -> Result<bool> {
+    Ok(own_table("table_rule")?.is_some())
+}
+
+pub fn has_series_trigger(table: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_trigger t WHERE t.tgrelid = $1 AND t.tgname = 'gundb_series'";
+    Ok(!select(statement, &[arg::oid(table)], |_| Some(()))?.is_empty())
+}
+
+/// Creates the trigger that keeps a table's counters in this site's range.
+pub fn create_series_trigger(table: Oid) -> Result<()> {
+    let label = table_label(table)?;
+    alter(
+        table,
+        &format!(
+            "CREATE OR REPLACE TRIGGER gundb_series BEFORE INSERT OR UPDATE ON {label}
+                               FOR EACH ROW EXECUTE FUNCTION gundb.track()"
+        ),
+    )?;
+    alter(table, &format!("ALTER TABLE {label} ENABLE ALWAYS TRIGGER gundb_series"))
+}
+
+pub fn rename_history(history: Oid, name: &str) -> Result<()> {
+    let statement = format!("ALTER TABLE {} RENAME TO {}", table_label(history)?, quote_identifier(name));
+    // The table's owner may create nothing in the schema of histories.
+    spi::as_owner(|| spi::connect(|spi| spi.run_once(&statement, Mode::Write).map(drop)))
+}
+
+fn alter(table: Oid, statement: &str) -> Result<()> {
+    spi::as_table_owner(table, || spi::connect(|spi| spi.run_once(statement, Mode::Write).map(drop)))
+}
+
+/// Returns the table and the column to which a foreign key leads from a column.
+pub fn referred_column(table: Oid, column: &str) -> Result<Option<(Oid, String)>> {
+    let statement = "
+        SELECT k.confrelid, p.attname::text FROM pg_constraint k, unnest(k.conkey, k.confkey) u (own, other), pg_attribute c, pg_attribute p
+         WHERE k.conrelid = $1 AND k.contype = 'f' AND (c.attrelid, c.attnum, c.attname) = ($1, u.own, $2::name)
+           AND (p.attrelid, p.attnum) = (k.confrelid, u.other) ORDER BY k.conname LIMIT 1";
+    Ok(select(statement, &[arg::oid(table), arg::text(column)], |row| row.oid(1).zip(row.text(2)))?.pop())
+}
+
+/// Returns the table of this name in another's schema, with the only column of its key.
+pub fn keyed_neighbour(table: Oid, name: &str) -> Result<Option<(Oid, String)>> {
+    let statement = "
+        SELECT p.oid, a.attname::text FROM pg_class c JOIN pg_class p ON p.relnamespace = c.relnamespace AND p.relname = $2::name
+          JOIN pg_index i ON i.indrelid = p.oid AND (i.indisprimary OR i.indisreplident) AND i.indnkeyatts = 1
+          JOIN pg_attribute a ON a.attrelid = p.oid AND a.attnum = i.indkey[0]
+         WHERE c.oid = $1 ORDER BY i.indisprimary DESC LIMIT 1";
+    Ok(select(statement, &[arg::oid(table), arg::text(name)], |row| row.oid(1).zip(row.text(2)))?.pop())
+}
+
+/// Returns the first tracked table of a schema.
+pub fn first_tracked_in(schema: &str) -> Result<Option<Oid>> {
+    let statement = "
+        SELECT min(c.oid) FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+         WHERE t.tgfoid = to_regproc('gundb.track') AND n.nspname = $1";
+    Ok(select(statement, &[arg::text(schema)], |row| row.oid(1))?.pop())
+}
+
+pub fn has_foreign_keys_in(schema: &str) -> Result<bool> {
+    let statement = "SELECT FROM pg_constraint k JOIN pg_namespace n ON n.oid = k.connamespace
+                      WHERE n.nspname = $1 AND k.contype = 'f' LIMIT 1";
+    Ok(!select(statement, &[arg::text(schema)], |_| Some(()))?.is_empty())
+}

@@ -1,0 +1,103 @@
+//! The definitions that carry options, their confirmations, and the numbers of sites.
+
+use crate::catalog::{self, TableDefinition};
+use crate::error::Result;
+use crate::pg::spi;
+use gundb_core::SiteId;
+use gundb_core::members::{Retirement, SITE_RETIRED};
+use gundb_core::tracked::numbering::SiteNumbers;
+use gundb_core::tracked::options::TableOptions;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+pub const TABLE_OPTIONS: &str = "TableOptionsSet";
+pub const OPTIONS_CONFIRMED: &str = "TableOptionsConfirmed";
+pub const SCHEMA_OPTIONS: &str = "SchemaOptionsSet";
+const SITE_NUMBERED: &str = "SiteNumbered";
+
+/// The data of [`TABLE_OPTIONS`].
+#[derive(Serialize, Deserialize)]
+pub struct Declared {
+    pub origin: Uuid,
+    pub schema: String,
+    pub options: TableOptions,
+}
+
+/// The data of [`OPTIONS_CONFIRMED`]: digests of the options that a site follows.
+#[derive(Serialize, Deserialize, PartialEq, Eq)]
+pub struct Confirmation {
+    pub options: String,
+    /// Only of those that divide numbers into ranges.
+    pub ranges: String,
+    /// Only of `quiet`.
+    pub quiet: String,
+}
+
+impl Confirmation {
+    pub fn of(options: &TableOptions) -> Confirmation {
+        let TableOptions { sequences, series, range, quiet, .. } = options.clone();
+        Confirmation {
+            options: options.digest(),
+            ranges: TableOptions { sequences, series, range, ..Default::default() }.digest(),
+            quiet: TableOptions { quiet, ..Default::default() }.digest(),
+        }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Numbered {
+    site: Uuid,
+    number: u32,
+}
+
+/// Returns true if the author of a definition may define here, or is a former identity of this database.
+pub fn counts(definition: &TableDefinition) -> Result<bool> {
+    Ok(definition.is_trusted || identities()?.contains(&definition.site))
+}
+
+fn identities() -> Result<Vec<SiteId>> {
+    Ok(spi::with_latest_snapshot(catalog::own_runs)?.into_iter().map(|(site, _)| site).collect())
+}
+
+fn counting(key: &str, kind: &str) -> Result<Vec<TableDefinition>> {
+    let all = catalog::table_definitions(key, &[kind])?.into_iter();
+    all.filter_map(|one| counts(&one).map(|counts| counts.then_some(one)).transpose()).collect()
+}
+
+/// Returns the options that were given for each table of a schema.
+pub fn for_each_table(schema: &str) -> Result<TableOptions> {
+    let all = counting(schema, SCHEMA_OPTIONS)?.into_iter().filter_map(|one| one.data::<TableOptions>());
+    let held = all.fold(TableOptions::default(), |earlier, later| later.after(&earlier));
+    // A query never travels, whatever another site has written.
+    Ok(TableOptions { check: None, history: None, stream: None, sequence: None, ..held })
+}
+
+/// Returns the numbers of the sites in a schema.
+pub fn numbers(schema: &str) -> Result<SiteNumbers> {
+    let mut numbers = SiteNumbers::default();
+    for definition in counting(schema, SITE_NUMBERED)? {
+        if let Some(Numbered { site, number }) = definition.data() {
+            numbers.record(SiteId(site), number, definition.hlc.millis());
+        }
+    }
+    Ok(numbers)
+}
+
+/// Returns this site's number. A copy with a new identity keeps the former one until it gets a peer.
+pub fn own_number(schema: &str) -> Result<Option<u32>> {
+    let numbers = numbers(schema)?;
+    match spi::with_latest_snapshot(catalog::site_if_any)?.and_then(|site| numbers.of(site)) {
+        None if !catalog::has_peered()? => Ok(identities()?.into_iter().filter_map(|site| numbers.of(site)).max()),
+        number => Ok(number),
+    }
+}
+
+/// Returns the retired sites. Unlike the keyring, this can be read by a table's trigger.
+pub fn retired_sites() -> Result<Vec<SiteId>> {
+    let all = counting(Retirement::KEY, SITE_RETIRED)?;
+    Ok(all.iter().filter_map(TableDefinition::data).map(|Retirement { site }| site).collect())
+}
+
+pub fn declare_number(schema: &str, site: SiteId, number: u32) -> Result<()> {
+    catalog::define_for_table(SITE_NUMBERED, schema, &Numbered { site: site.0, number })
+}

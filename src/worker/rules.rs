@@ -1,0 +1,188 @@
+//! The process that checks [declared rules](crate::tracking::options::rules), and its schedule. A query cannot be cut
+//! into steps, so it does not run in the worker.
+//!
+//! Must hold: that process ends with the worker, so it keeps nobody from dropping or copying the database.
+//!
+//! Unsafe: background workers, timeouts.
+
+use crate::catalog::{self, Rule};
+use crate::error::{Result, state};
+use crate::log::run;
+use crate::pg::guc::{self, GucGuard};
+use crate::pg::{activity, boundary};
+use crate::tracking::options::rules::{self, PENDING};
+use crate::tracking::table;
+use crate::worker::chore::chore;
+use crate::worker::transaction::{TransactionError, transaction};
+use crate::worker::{event_loop, launcher};
+use crate::{replication, settings};
+use core::ffi::c_int;
+use gundb_core::forget::DAY_MS;
+use pgrx::pg_sys::{self, Datum, Oid};
+use std::time::{Duration, Instant};
+
+/// Time between a change and the check, and between two attempts while rules lack a result.
+const SOON: Duration = Duration::from_secs(1);
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// Interval at which the worker looks for rules whose daily check is due.
+const LOOK_EVERY: Duration = Duration::from_secs(600);
+/// The pause after a check is this many times as long as the check.
+const REST: u32 = 10;
+/// Its place in PostgreSQL's `TimeoutId`.
+const STATEMENT_TIMEOUT: c_int = 3;
+
+unsafe extern "C-unwind" {
+    fn enable_timeout_after(id: c_int, delay_ms: c_int);
+    fn disable_timeout(id: c_int, keep_indicator: bool);
+}
+
+/// A running check, with its beginning.
+struct Checker(*mut pg_sys::BackgroundWorkerHandle, Instant);
+
+impl Drop for Checker {
+    fn drop(&mut self) {
+        // SAFETY: a handle of this process, which is not used again.
+        unsafe {
+            pg_sys::TerminateBackgroundWorker(self.0);
+            pg_sys::pfree(self.0.cast());
+        }
+    }
+}
+
+pub struct RuleChecks {
+    look_at: Instant,
+    rested: Instant,
+    /// False if the last look has found no rules.
+    has_rules: bool,
+    /// True if rows may have changed since the last check began.
+    has_news: bool,
+    checker: Option<Checker>,
+}
+
+impl RuleChecks {
+    pub fn new(now: Instant) -> RuleChecks {
+        RuleChecks { look_at: now + LOOK_EVERY, rested: now, has_rules: false, has_news: false, checker: None }
+    }
+
+    /// Schedules a check after tracked tables have got events, or a look after they may have got rules.
+    pub fn news(&mut self, has_events: bool, may_have_rules: bool) {
+        self.has_news |= has_events;
+        if may_have_rules || has_events && self.has_rules {
+            self.look_at = self.look_at.min(Instant::now() + SOON);
+        }
+    }
+
+    /// Starts a check if it is time to. Returns the time until the next look.
+    pub fn run_due(&mut self, now: Instant) -> Result<Duration> {
+        if let Some(Checker(handle, begun)) = &self.checker {
+            // SAFETY: a handle of this process, whose latch is set when the other ends.
+            if unsafe { pg_sys::GetBackgroundWorkerPid(*handle, &mut 0) } != pg_sys::BgwHandleStatus::BGWH_STOPPED {
+                return Ok(SOON);
+            }
+            self.rested = now + (begun.elapsed() * REST).min(Duration::from_millis(DAY_MS));
+            self.checker = None;
+        }
+        if self.look_at.max(self.rested) <= now {
+            let all = chore("look for rules to check", catalog::table_rules)?;
+            self.has_rules = all.as_ref().is_none_or(|all| !all.is_empty());
+            let is_due = all.as_ref().is_none_or(|all| all.iter().any(|rule| self.has_news || is_due(rule)));
+            let has_failed =
+                all.iter().flatten().any(|rule| rule.obstacle.is_some()) && now >= self.rested + LOOK_EVERY / 2;
+            self.checker = all.filter(|_| is_due || has_failed).and_then(|_| start());
+            self.has_news &= self.has_rules && self.checker.is_none();
+            self.look_at = now + if is_due { RETRY_AFTER } else { LOOK_EVERY };
+        }
+        Ok(self.look_at.max(self.rested).saturating_duration_since(now))
+    }
+}
+
+fn is_due(rule: &Rule) -> bool {
+    let is_old = rule.checked_ms.is_none_or(|at_ms| at_ms.abs_diff(run::now_ms()) >= DAY_MS);
+    rule.obstacle.as_ref().map_or(is_old, |why| why == PENDING)
+}
+
+/// Returns None if no slot is free.
+fn start() -> Option<Checker> {
+    // SAFETY: variables of this process; PostgreSQL copies the description, and the handle outlives transactions.
+    unsafe {
+        let database = pg_sys::MyDatabaseId;
+        let mut description = launcher::for_database("gundb rules", "gundb_rules_main", database);
+        let mut handle = core::ptr::null_mut();
+        let register = |_: &mut _| pg_sys::RegisterDynamicBackgroundWorker(&mut description, &mut handle);
+        pgrx::PgMemoryContexts::TopMemoryContext.switch_to(register).then(|| Checker(handle, Instant::now()))
+    }
+}
+
+/// The main function of the process that checks rules.
+///
+/// # Safety
+/// Called by PostgreSQL in a background worker, with the database's oid.
+#[pgrx::pg_guard]
+#[unsafe(no_mangle)]
+pub unsafe extern "C-unwind" fn gundb_rules_main(arg: Datum) {
+    // SAFETY: in a background worker, before anything else.
+    unsafe {
+        boundary::entry(|| {
+            event_loop::listen_to_signals();
+            pg_sys::BackgroundWorkerInitializeConnectionByOid(Oid::from(arg.value() as u32), Oid::INVALID, 0);
+            replication::settings::pin_all_transactions();
+            guc::set_for_session(c"search_path", c"pg_catalog, pg_temp");
+            pg_sys::CurrentMemoryContext = pg_sys::TopMemoryContext;
+            check_all().or_else(|failure| if event_loop::is_stopped() { Ok(()) } else { Err(failure) })
+        })
+    }
+}
+
+fn check_all() -> Result<()> {
+    const WHAT: &str = "check declared rules";
+    if chore(WHAT, || Ok(crate::log::restore::is_open() || catalog::is_being_restored()?))? != Some(false) {
+        return Ok(());
+    }
+    let are_joining = chore(WHAT, are_tables_joining)? != Some(false);
+    for rule in chore(WHAT, catalog::table_rules)?.unwrap_or_default() {
+        activity::report_active(c"gundb: check declared rules");
+        let outcome = if are_joining { Err(PENDING.to_owned()) } else { check(&rule) };
+        if event_loop::is_stopped() {
+            break;
+        }
+        chore(WHAT, || {
+            catalog::record_rule(&rule, outcome.as_ref().copied().map_err(String::as_str))?;
+            // A table that the query names may have been renamed, or created by now.
+            let failing = outcome.as_ref().is_err_and(|why| why != PENDING).then(|| table::find(rule.table));
+            failing.transpose()?.flatten().map_or(Ok(()), |tracked| rules::derive(&tracked))
+        })?;
+    }
+    Ok(())
+}
+
+/// Returns true while a table lacks the rows that other sites have in it.
+fn are_tables_joining() -> Result<bool> {
+    let (histories, tracked) = (catalog::declared_histories()?, catalog::tracked_tables()?);
+    let is_blank = |stream: &String| histories.iter().any(|one| one.stream == *stream && !one.was_own);
+    Ok(tracked.iter().any(|(_, stream)| is_blank(stream)) || !catalog::waiting_tables()?.is_empty())
+}
+
+/// Returns the number of rows that break a rule, or the reason why it is not known.
+fn check(rule: &Rule) -> core::result::Result<i64, String> {
+    let outcome = transaction(|| {
+        if catalog::has_late_rows()? {
+            return Ok(None);
+        }
+        let _limited = GucGuard::new(c"lock_timeout", c"500ms");
+        // SAFETY: PostgreSQL has registered the timeout for this process.
+        unsafe { enable_timeout_after(STATEMENT_TIMEOUT, settings::rule_timeout_ms()) };
+        catalog::count_breaches(rule.table, &rule.query, true).map(Some)
+    });
+    // SAFETY: as above.
+    unsafe { disable_timeout(STATEMENT_TIMEOUT, false) };
+    match outcome {
+        Ok(count) => count.ok_or_else(|| PENDING.to_owned()),
+        Err(error) if error.is_cancel() => Err("it takes longer than gundb.rule_timeout".to_owned()),
+        Err(error) if error.sqlstate.as_bytes() == state::LOCK_NOT_AVAILABLE => Err(PENDING.to_owned()),
+        // Errors of other classes may quote values, which could not be forgotten.
+        Err(TransactionError { sqlstate, message }) if ["42", "25", "0A"].iter().any(|it| sqlstate.starts_with(it)) => {
+            Err(message)
+        }
+        Err(error) => Err(format!("its query fails with error {}", error.sqlstate)),
+    }
+}
