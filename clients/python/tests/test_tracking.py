@@ -260,6 +260,21 @@ def test_autogenerate_follows_options_and_never_untracks(site: Engine, config: C
     command.check(config)
 
 
+def test_autogenerate_proposes_a_series_and_rules_once(site: Engine, config: Config) -> None:
+    metadata = config.attributes["metadata"] = MetaData()
+    counter = table(metadata, "counter", "n")
+    check = {"positive": "SELECT FROM counter WHERE n < 0"}
+    for declared in (True, gundb.Tracked(series=["n"], range=1000, unique=[["n"]], quiet=False, check=check)):
+        counter.info["__tracked__"] = declared
+        revision = command.revision(config, autogenerate=True)
+        command.upgrade(config, "head")
+        command.check(config)
+    assert isinstance(revision, Script)
+    assert "series=['n'], range=1000" in Path(revision.path).read_text()
+    with pytest.raises(gundb.DeclarationError, match="list of lists"):
+        gundb.Tracked(tied=["n", "m"])
+
+
 def test_offline_mode_writes_a_script(site: Engine) -> None:
     script = io.StringIO()
     options = {"as_sql": True, "output_buffer": script, "literal_binds": True}

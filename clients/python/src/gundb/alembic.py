@@ -104,9 +104,10 @@ class TrackTable(MigrateOperation):
         stream: str | None = None,
         sequence: str | None = None,
         theirs: bool = False,
+        **options: Any,
     ) -> None:
         self.name, self.schema, self.theirs = name, schema, theirs
-        self.options = Tracked(sum=sum, exclude=exclude, stream=stream, sequence=sequence)
+        self.options = Tracked(sum=sum, exclude=exclude, stream=stream, sequence=sequence, **options)
         self.previous: Tracked | None = None
 
     def reverse(self) -> MigrateOperation:
@@ -192,7 +193,9 @@ def _propose_tracking(context: AutogenContext, upgrade: UpgradeOps, schemas: Any
         for table, options in declared_tables(metadata, context.connection).items()
         if context.run_object_filters(table, table.name, "table", False, None)
     }
-    states = table_states(context.connection, wanted) if wanted else {}
+    states = (
+        table_states(context.connection, {name: options for name, (_, options) in wanted.items()}) if wanted else {}
+    )
     for name, (table, options) in wanted.items():
         state = states.get(name)
         if state is None or not state.satisfies(options):

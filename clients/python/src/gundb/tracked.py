@@ -7,10 +7,10 @@ apart. A program whose tables are all tracked as declared needs no right to call
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
 from fnmatch import fnmatchcase
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from gundb.errors import DeclarationError, GundbError
 
@@ -46,11 +46,63 @@ class Tracked:
     """Name of the stream, if it is not the table's. It is read when tracking begins."""
     sequence: str | None = None
     """Sequence from which the program takes the keys. It becomes the key's default, so that sites divide its values."""
+    clash: Literal["renumber", "delete"] | None = None
+    """The first step by which a row gives up a unique value."""
+    keys: Literal["blocks", "interleaved"] | None = None
+    """Interleaved keys stay small, and rise with time."""
+    sites: int | None = None
+    """Number of sites that can have interleaved keys."""
+    series: Sequence[str] | None = None
+    """Integer columns in which each site has its own counter."""
+    range: int | None = None
+    """Size of each site's range in a series."""
+    quiet: bool | Sequence[str] | None = None
+    """Columns that have no overlaps, or True for the whole table."""
+    tied: Sequence[Sequence[str]] | None = None
+    """Groups of columns that merge as a unit."""
+    home: str | Mapping[str, str] | Literal[False] | None = None
+    """The only site that may change a row: its name, or ``{"by": column}`` for the site that gave out that key."""
+    home_columns: Sequence[str] | None = None
+    """The columns that only the home may update, if not all."""
+    references: Mapping[str, str] | None = None
+    """Tables to whose keys columns refer without a foreign key. Health warns of rows that break this."""
+    unique: Sequence[Sequence[str]] | None = None
+    """Groups of columns in which no two rows should agree. Health warns of rows that do."""
+    check: Mapping[str, str] | None = None
+    """Queries that should return no rows, by name."""
+    history: str | None = None
+    """Name of the history's table, with ``%`` for that of the stream. It is read when tracking begins."""
 
     def __post_init__(self) -> None:
-        for option, names in (("sum", self.sum), ("exclude", self.exclude)):
-            if names is not None:
-                object.__setattr__(self, option, list_of_names(names, option))
+        for option, value in _renamed(self, lambda name: name).items():
+            object.__setattr__(self, option, value)
+
+
+def _renamed(options: Tracked, new: Callable[[str], str | None]) -> dict[str, Any]:
+    """Returns the options that name columns, with new names. Leaves out whatever needs a column that gets None."""
+    found: dict[str, Any] = {}
+    for option in ("sum", "exclude", "series", "quiet", "home_columns"):
+        if (names := getattr(options, option)) is not None and not (option == "quiet" and isinstance(names, bool)):
+            found[option] = [column for name in list_of_names(names, option) if (column := new(name)) is not None]
+    for option in ("tied", "unique"):
+        if (groups := getattr(options, option)) is not None:
+            if any(isinstance(group, str) for group in groups):
+                raise DeclarationError(f"{option} is a list of lists of names: {option}=[['a', 'b']]")
+            found[option] = [columns for group in groups if None not in (columns := [new(name) for name in group])]
+    if options.references is not None:
+        found["references"] = {column: table for name, table in options.references.items() if (column := new(name))}
+    if isinstance(options.home, Mapping):
+        found["home"] = {by: column for by, name in options.home.items() if (column := new(name))} or None
+    return found
+
+
+def _shown(options: Tracked) -> dict[str, Any]:
+    """Returns the options that are set and that only ``gundb.table_options`` shows, in its form."""
+    return {
+        option: sorted(value) if isinstance(value, list) else value
+        for option, value in asdict(options).items()
+        if value is not None and option not in ("sum", "exclude", "stream", "sequence", "history")
+    }
 
 
 def list_of_names(names: Iterable[str], option: str) -> list[str]:
@@ -79,18 +131,16 @@ def parse(declared: object, where: str) -> Tracked | None:
 
 
 def named_columns(options: Tracked) -> set[str]:
-    return {*(options.sum or ()), *(options.exclude or ())}
+    names: set[str] = set()
+    _renamed(options, names.add)
+    return names
 
 
 def with_columns(options: Tracked, columns: Mapping[str, str | None], where: str) -> Tracked:
     """Replaces the names of attributes by those of their columns. None marks a column in a parent class's table."""
     if unknown := named_columns(options) - columns.keys():
         raise DeclarationError(f"{where} has no column {min(unknown)!r}; it has {', '.join(sorted(columns))}")
-
-    def own(names: Sequence[str] | None) -> list[str] | None:
-        return None if names is None else [column for name in names if (column := columns[name]) is not None]
-
-    return replace(options, sum=own(options.sum), exclude=own(options.exclude))
+    return replace(options, **_renamed(options, columns.get))
 
 
 @dataclass(frozen=True)
@@ -101,23 +151,31 @@ class TableState:
     options: Tracked | None
     """None if the table is not tracked."""
     has_key_default: bool
+    further: Mapping[str, Any] = field(default_factory=dict)
+    """The result of ``gundb.table_options``, if it was asked for."""
 
     def satisfies(self, wanted: Tracked) -> bool:
         if self.options is None or (wanted.sequence is not None and not self.has_key_default):
+            return False
+        if any((value or None) != (self.further.get(option) or None) for option, value in _shown(wanted).items()):
             return False
         pairs = ((wanted.sum, self.options.sum), (wanted.exclude, self.options.exclude))
         return all(names is None or set(names) == set(present or ()) for names, present in pairs)
 
 
-def states_query(tables: Iterable[str]) -> str:
+def states_query(tables: Iterable[str] | Mapping[str, Tracked]) -> str:
     """Returns a query for ``read_states``, with a row for each of these tables that exists."""
+    # Releases before 0.5.0 lack the function, so it is called only for tables that come with such options.
+    wanted = tables.values() if isinstance(tables, Mapping) else ()
+    further = "gundb.table_options(c.oid)" if any(map(_shown, wanted)) else "NULL"
     return f"""
         SELECT given.name, t."table" IS NOT NULL, CAST(t.sum AS text[]), CAST(t.exclude AS text[]),
                ARRAY(SELECT CAST(attname AS text) FROM pg_catalog.pg_attribute WHERE attrelid = c.oid),
                EXISTS (SELECT FROM pg_catalog.pg_index i
                          JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[0]
                         WHERE i.indrelid = c.oid AND (i.indisprimary OR i.indisreplident)
-                          AND (a.atthasdef OR a.attname IN (SELECT "column" FROM gundb.table_sequences(c.oid))))
+                          AND (a.atthasdef OR a.attname IN (SELECT "column" FROM gundb.table_sequences(c.oid)))),
+               CAST({further} AS text)
           FROM unnest({_array(tables)}) AS given (name)
           JOIN pg_catalog.pg_class c ON c.oid = to_regclass(given.name)
           LEFT JOIN gundb.tracked_table t ON t."table" = c.oid
@@ -127,9 +185,12 @@ def states_query(tables: Iterable[str]) -> str:
 def read_states(rows: Iterable[Sequence[Any]]) -> dict[str, TableState]:
     return {
         name: TableState(
-            frozenset(columns), Tracked(sum=summed or [], exclude=excluded or []) if tracked else None, has_key_default
+            frozenset(columns),
+            Tracked(sum=summed or [], exclude=excluded or []) if tracked else None,
+            has_key_default,
+            json.loads(further or "{}"),
         )
-        for name, tracked, summed, excluded, columns, has_key_default in rows
+        for name, tracked, summed, excluded, columns, has_key_default, further in rows
     }
 
 

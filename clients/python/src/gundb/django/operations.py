@@ -72,9 +72,10 @@ class TrackTable(Operation):
         exclude: Sequence[str] | None = None,
         stream: str | None = None,
         theirs: bool = False,
+        **options: Any,
     ) -> None:
         self.model_name, self.theirs = model_name, theirs
-        self.options = Tracked(sum=sum, exclude=exclude, stream=stream)
+        self.options = Tracked(sum=sum, exclude=exclude, stream=stream, **options)
 
     def state_forwards(self, app_label: str, state: Any) -> None:
         """Does nothing: only the database records which tables are tracked."""
