@@ -159,11 +159,11 @@ sim-retention: ## Seeds of the simulator for sites that drop old events, on all 
 sim-cuts: ## Seeds of the simulator for cuts of a tracked table's history, on all cores (SEEDS=40000)
 	@cargo run --release -p gundb-sim -- --cuts --seeds $(or $(SEEDS),40000) --jobs "$$(nproc)" --keep-going
 
-storm: ## Random lives on real servers: KIND=tables, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
-	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables fleet production years))
+storm: ## Random lives on real servers: KIND=tables, numbers, fleet, production, years, or by default all (LIVES=100 for fewer, or SEEDS=7,20-29)
+	@$(MAKE) --no-print-directory --jobs=1 --keep-going $(addprefix storm-,$(or $(KIND),tables numbers fleet production years))
 
 storm-%:
-	@echo "unknown KIND=$*; choose tables, fleet, production or years" >&2; exit 2
+	@echo "unknown KIND=$*; choose tables, numbers, fleet, production or years" >&2; exit 2
 
 .PHONY: storm-tables
 storm-tables: $(VERSIONS:%=extension-%) ## Random lives of an application with tracked tables (LIVES=1000, or SEEDS=7,20-29)
@@ -179,6 +179,10 @@ storm-production: $(VERSIONS:%=extension-%) ## Random lives of a hub with a sync
 	@$(PROGRAM)
 	@tests/storm.sh production --seeds $(or $(SEEDS),1-$(or $(LIVES),200))
 
+.PHONY: storm-numbers
+storm-numbers: $(VERSIONS:%=extension-%) ## Random lives with interleaved keys, series, homes and overlaps (LIVES=500, or SEEDS=7,20-29)
+	@tests/storm.sh numbers --seeds $(or $(SEEDS),1-$(or $(LIVES),500))
+
 .PHONY: storm-years
 storm-years: $(VERSIONS:%=extension-%) ## Random lives over faked months: retention, wrong clocks, slips, restores (LIVES=200, or SEEDS=7,20-29)
 	@$(PROGRAM)
@@ -188,6 +192,7 @@ test-storm: $(VERSIONS:%=extension-%) ## A few of those lives, which together ha
 	@$(PROGRAM)
 	@JOBS=1 tests/storm.sh --seeds 1-3,16,18,22,90,226,335 --shrink 20
 	@JOBS=2 tests/storm.sh fleet --seeds 15340,2018,2071,2094,3080 --shrink 20
+	@JOBS=2 tests/storm.sh numbers --seeds 1-4
 	@JOBS=2 tests/storm.sh production --seeds 1-4
 	@JOBS=1 tests/storm.sh years --seeds 167 --steps 3 --shrink 20
 
@@ -246,6 +251,11 @@ test-python: extension-15 ## The Python package on real sites, mypy, ruff (argum
 
 test-applications: extension-15 ## Test suites of Django and SQLAlchemy projects, plain and with all tables tracked (TESTS=… for some)
 	@tests/applications.sh $(TESTS)
+
+.PHONY: test-two-sites
+test-two-sites: extension-15 ## Gitea, MediaWiki, Redmine, GNU Health and Oscar at two sites: connected, cut, healed (TESTS=… for some)
+	@$(PROGRAM)
+	@tests/two-sites.sh $(TESTS)
 
 test-schema: extension-15 ## A real schema with its rows, shared among three sites (FILES='schema.sql data.sql')
 	@tests/applications/schema.sh $(FILES)
