@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs unchanged applications with their web servers at two sites: connected, cut and healed (tests/two_sites).
 #
-#   two-sites.sh [NAME ...]                     gitea, mediawiki, redmine, gnuhealth, each with its profile; by default all
+#   two-sites.sh [NAME ...]                     gitea, mediawiki, redmine, gnuhealth, oscar, pgbench; by default all
 #   two-sites.sh --without-profile [NAME ...]   shows what goes wrong without options, and counts the overlaps
 #   two-sites.sh --one-database [NAME ...]      tests the test: both web servers use one database, without gundb
 #
@@ -14,13 +14,21 @@ cd "$(dirname "$0")/.."
 umask 022 # the applications run as another user when we are root
 
 readonly GITEA='gitea=1.25.5'
-cache=$PWD/target/two-sites requirements=tests/two_sites/requirements.txt
+cache=$PWD/target/two-sites
+
+# install_from_pypi NAME REQUIREMENTS
+install_from_pypi() {
+    ! cmp -s "$2" "$cache/$1/requirements.txt" || return 0
+    python3 -m venv "$cache/$1"
+    "$cache/$1/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$2"
+    cp "$2" "$cache/$1/requirements.txt"
+}
 
 names=() options=()
 for argument; do
     if [[ $argument == -* ]]; then options+=("$argument"); else names+=("$argument"); fi
 done
-((${#names[@]})) || names=(gitea mediawiki redmine gnuhealth)
+((${#names[@]})) || names=(gitea mediawiki redmine gnuhealth oscar pgbench)
 
 mkdir -p "$cache"
 tests/python-environment.sh
@@ -29,10 +37,10 @@ for name in "${names[@]}"; do
         tests/setup.sh web
     elif [[ $name == gitea ]] && ! compgen -G "$cache/gitea/conda-meta/${GITEA/=/-}-*" >/dev/null; then
         micromamba create --yes --quiet --no-deps --prefix "$cache/gitea" --override-channels -c conda-forge "$GITEA"
-    elif [[ $name == gnuhealth ]] && ! cmp -s "$requirements" "$cache/requirements.txt"; then
-        python3 -m venv "$cache/venv"
-        "$cache/venv/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$requirements"
-        cp "$requirements" "$cache"
+    elif [[ $name == gnuhealth ]]; then
+        install_from_pypi gnuhealth tests/two_sites/requirements.txt
+    elif [[ $name == oscar ]]; then
+        install_from_pypi oscar tests/applications/oscar-new.txt
     fi
 done
 
@@ -41,8 +49,8 @@ source tests/cluster.sh
 [[ ! ${PG_TREE-} ]] || cluster_tree() { realpath "$PG_TREE"; }
 
 # Each site starts a copy of this server.
-cluster_start template 15 shared_preload_libraries= fsync=off jit=off max_locks_per_transaction=512 timezone=UTC
+cluster_start template 15 fsync=off jit=off max_locks_per_transaction=512 timezone=UTC
 cluster_stop template
 
 PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=tests target/venv-python/bin/python -u -m two_sites \
-    --home "$cluster_home" "${options[@]}" "${names[@]}"
+    --home "$cluster_home" --program "${GUNDB_BINARY-target/debug/gundb}" "${options[@]}" "${names[@]}"

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from load.bench import Bench
-from two_sites import gitea, gnuhealth, mediawiki, redmine
+from two_sites import gitea, gnuhealth, mediawiki, oscar, pgbench, redmine
 from two_sites.application import CACHE
 from two_sites.day import Day
 from two_sites.sites import Mode
@@ -17,12 +17,15 @@ DAYS: dict[str, type[Day[Any]]] = {
     "mediawiki": mediawiki.MediaWikiDay,
     "redmine": redmine.RedmineDay,
     "gnuhealth": gnuhealth.GnuHealthDay,
+    "oscar": oscar.OscarDay,
 }
 
 
-def passes(name: str, home: Path, mode: Mode) -> bool:
-    with Bench(home, program=Path(), is_full=False).lab() as lab:
+def passes(name: str, bench: Bench, mode: Mode) -> bool:
+    with bench.lab() as lab:
         try:
+            if name == "pgbench":
+                return pgbench.passes(lab)
             day = DAYS[name](lab, mode)
             day.run()
             return not day.failures
@@ -35,12 +38,14 @@ def passes(name: str, home: Path, mode: Mode) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser("tests/two-sites.sh", description=__doc__)
-    parser.add_argument("names", nargs="+", choices=DAYS)
+    parser.add_argument("names", nargs="+", choices=[*DAYS, "pgbench"])
     parser.add_argument("--without-profile", dest="mode", action="store_const", const=Mode.WITHOUT_PROFILE)
     parser.add_argument("--one-database", dest="mode", action="store_const", const=Mode.ONE_DATABASE)
     parser.add_argument("--home", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--program", type=Path, required=True, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
-    failed = [name for name in arguments.names if not passes(name, arguments.home, arguments.mode or Mode.PROFILE)]
+    bench = Bench(arguments.home, arguments.program.resolve(), is_full=False)
+    failed = [name for name in arguments.names if not passes(name, bench, arguments.mode or Mode.PROFILE)]
     print(f"FAILED: {', '.join(failed)}. The logs are in {CACHE}." if failed else "All passed.")
     return 1 if failed else 0
 

@@ -1,6 +1,7 @@
 """An application at one site: its directory, commands and web server."""
 
 import base64
+import http.cookiejar
 import json
 import os
 import signal
@@ -38,8 +39,9 @@ class Application(ABC):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.port = listener.getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
+        self.cookies = http.cookiejar.CookieJar()
         self.browser = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor()
+            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(self.cookies)
         )
         self.configure()
 

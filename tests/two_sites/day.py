@@ -62,6 +62,7 @@ class Day(ABC, Generic[App]):
     def run(self) -> None:
         for app in self.both:
             app.start()
+            self.sites.sync()
         self.prepare()
         with self.phase("connected, in turns"):
             self.take_turns(self.branch, self.hub)

@@ -15,6 +15,9 @@ path = {app.directory}
 retry = 30
 [cache]
 clean_timeout = -1
+[session]
+# After five idle minutes, as during a slow update, posting an invoice would need a new login.
+timeout = 86400
 [web]
 listen = 127.0.0.1:{app.port}
 """
@@ -43,7 +46,7 @@ class GnuHealth(Application):
         self.administer("--email=admin@example.org", "--activate-dependencies", "--update", "health", "account_invoice")
 
     def start(self) -> None:
-        self.serve(CACHE / "venv/bin/trytond")
+        self.serve(CACHE / "gnuhealth/bin/trytond")
         self.context: dict[str, int] = {}
         self.session = ""
         self.user, key = self.call("common.db.login", "admin", {"password": PASSWORD})
@@ -53,7 +56,7 @@ class GnuHealth(Application):
         self.administer("--all")
 
     def administer(self, *arguments: str) -> None:
-        self.run(CACHE / "venv/bin/trytond-admin", "--database=postgres", *arguments)
+        self.run(CACHE / "gnuhealth/bin/trytond-admin", "--database=postgres", *arguments)
 
     def call(self, method: str, *parameters: object) -> Any:
         answer = self.request_json(

@@ -8,14 +8,11 @@ from datetime import datetime
 from enum import Enum, auto
 from pathlib import Path
 
-from psycopg.sql import quote
-
 from load.bench import Lab, Server
 from storm.production.world import ask
 from two_sites.application import CACHE, Application
 
 OWNER = "CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app"
-PRELOAD = "shared_preload_libraries=gundb"
 # The servers run without fsync, of which the check "durability" warns.
 ALARMS = """
 SELECT concat_ws(' ', "check", status, message) FROM gundb.health WHERE status <> 'OK' AND "check" <> 'durability'"""
@@ -55,33 +52,35 @@ class Sites:
     def __init__(self, lab: Lab, application: type[Application], mode: Mode) -> None:
         dump = installed(lab, application)
         self.is_shared = mode != Mode.ONE_DATABASE
-        self.hub = self.branch = lab.site("hub", PRELOAD) if self.is_shared else lab.server("hub")
+        self.hub = self.branch = lab.site("hub") if self.is_shared else lab.server("hub")
         self.hub(OWNER)
         restore(self.hub, dump)
-        self.arguments = quote(application.schema)
-        if mode == Mode.PROFILE:
-            profile = json.loads(Path(f"profiles/{application.name}.json").read_text())
-            self.arguments += f", skip => {quote(profile['skip'])}, options => {quote(json.dumps(profile['options']))}"
-            self.arguments += ", strict => true"
+        self.lab = lab
+        self.schema = application.schema
+        self.profile = Path(f"profiles/{application.name}.json").resolve() if mode == Mode.PROFILE else None
         if self.is_shared:
-            self.branch = lab.server("branch", PRELOAD)
-            self.share()
+            self.branch = lab.server("branch")
+            self.join()
 
-    def share(self) -> None:
-        dry_run = f"gundb.track_schema({self.arguments.removesuffix(', strict => true')}, dry_run => true)"
-        for fix in ask(self.hub.connection, f"SELECT fix FROM {dry_run} WHERE result = 'refused' AND fix <> ''"):
-            self.hub(fix)
-        local = ask(
-            self.hub.connection,
-            f"""SELECT "table"::text FROM gundb.track_schema({self.arguments}) WHERE result IN ('local', 'refused')""",
-        )
+    def share(self, site: Server, *options: str) -> list[dict[str, str]]:
+        """Returns the result for each table. With a profile, only a dry run may refuse one."""
+        profile = [f"--profile={self.profile}"] if self.profile else []
+        command = ("table", "share", self.schema, "--json", *profile, *options)
+        lines = self.lab.gundb(site.url, *command, may_fail="--dry-run" in options or not profile)
+        return [row for row in map(json.loads, lines.splitlines()) if "result" in row]
+
+    def join(self) -> None:
+        for row in self.share(self.hub, "--dry-run"):
+            if row["result"] == "refused" and row["fix"]:
+                self.hub(row["fix"])
+        local = [row["table"] for row in self.share(self.hub) if row["result"] in ("local", "refused")]
         self.hub.until("NOT EXISTS (TABLE gundb.table_waiting)")
         self.branch(OWNER)
         restore(self.branch, client(self.hub, "pg_dump", "--schema-only"))
         self.branch("SELECT gundb.set_site_name('branch')")
         self.branch.dial(self.hub)
         self.branch.sync()
-        self.branch(f"SELECT count(*) FROM gundb.track_schema({self.arguments}, begins => false)")
+        self.share(self.branch)
         tables = self.hub("SELECT count(*) FROM gundb.tracked_table")
         self.branch.until(f"SELECT count(begun_at) = {tables} FROM gundb.tracked_table", 1)
         self.branch.until("SELECT bool_and(keys_left > 0) FROM gundb.key_block", 1)
