@@ -54,7 +54,8 @@ pub fn rule_queries(table: Oid, is_check: bool) -> Result<Queries> {
         .collect())
 }
 
-/// Replaces those queries. Rules that stay as they are keep their results. Returns true if anything has changed.
+/// Replaces those queries. A check keeps its results while its query stays, any other rule while its name does.
+/// Returns true if anything has changed.
 pub fn set_rule_queries(table: Oid, is_check: bool, queries: &Queries) -> Result<bool> {
     if rule_queries(table, is_check)? == *queries {
         return Ok(false);
@@ -62,9 +63,11 @@ pub fn set_rule_queries(table: Oid, is_check: bool, queries: &Queries) -> Result
     let names = texts(queries.keys().map(|name| Some(name.as_str())));
     let args = [arg::oid(table), arg::bool(is_check), names, texts(queries.values().map(|query| Some(query.as_str())))];
     let delete = "DELETE FROM gundb.table_rule r
-                   WHERE r.relation = $1::regclass AND r.is_check = $2 AND (r.name, r.query) NOT IN (SELECT * FROM unnest($3, $4))
+                   WHERE r.relation = $1::regclass AND r.is_check = $2
+                     AND NOT EXISTS (SELECT FROM unnest($3, $4) q (name, query) WHERE q.name = r.name AND (q.query = r.query OR NOT $2))
                       OR NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = r.relation)";
-    let insert = "INSERT INTO gundb.table_rule SELECT $1, name, $2, query FROM unnest($3, $4) q (name, query) ON CONFLICT DO NOTHING";
+    let insert = "INSERT INTO gundb.table_rule SELECT $1, name, $2, query FROM unnest($3, $4) q (name, query)
+                      ON CONFLICT (relation, name, is_check) DO UPDATE SET query = excluded.query";
     run(delete, &args, |_| Some(()))?;
     run(insert, &args, |_| Some(())).map(|_| true)
 }

@@ -397,7 +397,6 @@ sql_function! {
         as_table_owner(table, || drop_permission::allowed(|| catalog::drop_track_triggers(table, stream_table)))?;
         catalog::delete_late_rows(Some(table))?;
         catalog::clear_contested(Some(table))?;
-        [true, false].into_iter().try_for_each(|is_check| catalog::set_rule_queries(table, is_check, &Default::default()).map(drop))?;
         untracked::note(table, &tracked.stream)?;
         Ok(call.void())
     }

@@ -19,7 +19,7 @@ use gundb_core::fold::{REVERTED, revert_id};
 use gundb_core::json::Object;
 use gundb_core::retention::Hole;
 use gundb_core::tracked::{Action, Change, DELETED, INSERTED, Row, UPDATED, row_id};
-use gundb_core::{Json, SiteId, StreamId, quantity};
+use gundb_core::{Json, Limits, SiteId, StreamId, quantity};
 use uuid::Uuid;
 
 /// Appends events for the rows of an untracked table that the history does not know. Fails if other rows differ from
@@ -31,13 +31,14 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
     // Closed history still tells that a row was deleted, as far as this site has it.
     let has_events =
         |key: &str| with_histories(tracked, Visibility::Latest, |all| Ok(!all.first_marks(key, 1)?.is_empty()));
-    let mut examples = Vec::new();
-    let given = appending_for_each_key(tracked, |content, key, row, history| {
+    let (mut given, mut examples) = (0, Vec::new());
+    appending_for_each_key(tracked, |content, key, row, history| {
         let Some(row) = row else { return Ok(None) };
         // SAFETY: a row of the table.
         unsafe {
             if history.changes().is_empty() && (cut.is_none() || !has_events(key)?) {
                 let data = content.data(Before::Nothing, row)?.unwrap_or_default();
+                given += 1;
                 examples.extend((examples.len() < Differences::EXAMPLES_MAX).then(|| key.to_owned()));
                 // A row whose delete is closed must not get the id of its first life again.
                 let id = Some(cut.iter().fold(row_id(stream, &data), |id, cut| Uuid::new_v5(&cut.id, id.as_bytes())));
@@ -45,9 +46,11 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
             }
             let shared = |(json, column): (Option<_>, &Column)| json.filter(|_| !only_here.contains(&column.property));
             let here = content.told(row)?.into_iter().zip(&tracked.columns).map(shared).collect();
-            differences.compare(key, Some(here), history.row().map(|row| told(tracked, &row)))?;
+            let there = history.row().map(|row| told(tracked, &row));
+            let counters = there.as_ref().and_then(|there| risen_counters(tracked, &here, there));
+            differences.compare(key, Some(here), there)?;
+            Ok(counters.map(|data| RowEvent::new(UPDATED, key.to_owned(), data.to_string())))
         }
-        Ok(None)
     })?;
     if !theirs {
         differences.refuse()?;
@@ -62,6 +65,17 @@ pub fn give_rows(tracked: &Tracked, only_here: &[String], theirs: bool) -> Resul
         boundary::warn_client(warning.hint("If the table is an old copy, delete these rows."))?;
     }
     write_unspoken(tracked, only_here, "null").map(drop)
+}
+
+/// Returns this site's counters that have risen while the table was not tracked, since their numbers are used.
+fn risen_counters(tracked: &Tracked, here: &ExpectedRow, there: &ExpectedRow) -> Option<Json> {
+    let (range, number) = (tracked.range()?, |json: &Option<String>| json.as_ref()?.parse::<i64>().ok());
+    let series = tracked.columns.iter().enumerate().filter(|(_, column)| column.is_series);
+    let risen = Vec::from_iter(series.filter_map(|(at, column)| {
+        let value = number(&here[at]).filter(|value| range.contains(*value) && Some(*value) > number(&there[at]))?;
+        Some((column.property.clone(), Json::parse(&value.to_string(), Limits::default()).ok()?))
+    }));
+    (!risen.is_empty()).then(|| Json::Object(Object::of(risen)))
 }
 
 /// Reverts the events of a table that was begun apart, for each key that the table of `origin` has too. Fails if such

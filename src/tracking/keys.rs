@@ -166,10 +166,13 @@ pub fn try_lock(tracked: &Tracked) -> Result<bool> {
     })
 }
 
-/// Lifts the bounds of a table's sequences.
+/// Lifts the bounds of a table's sequences. One that is interleaved with those of other sites stays so.
 pub fn release(tracked: &Tracked) -> Result<()> {
     let site = run::site()?;
     for_each(tracked, |Keys { sequence, ledger, .. }| {
+        if sequence.stride.is_some() && tracked.declarations.is_shared()? {
+            return Ok(());
+        }
         if sequence.is_owned && sequence.stride.take().is_some() {
             sequence.count_by(1)?;
         }

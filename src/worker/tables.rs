@@ -117,7 +117,7 @@ impl KeyBlocks {
         }
         let begun = Instant::now();
         if self.due.take_if(|due| self.round.is_empty() && *due <= begun).is_some() {
-            match for_table(Oid::INVALID, || self.begin_round())? {
+            match chore("list the tracked tables", || self.begin_round())? {
                 Some(true) => self.streams.clear(),
                 _ => self.due_at(begun + CHECK_EVERY),
             }

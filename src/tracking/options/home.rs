@@ -173,6 +173,9 @@ fn heir(tracked: &Tracked, name: &str, site: Option<SiteId>) -> Result<Option<St
     let is_gone = !named.is_empty() && named.iter().all(|site| retired.contains(site));
     let rules = tracked.declarations.schema.as_deref().filter(|_| is_gone).map(Rules::read).transpose()?;
     match rules.and_then(|rules| rules.beginner()) {
+        Some(beginner) if beginner != own && retired.contains(&beginner) => {
+            Ok(Some(format!("{name}, which is retired, until one site calls gundb.track_schema with begins => true")))
+        }
         Some(beginner) => (beginner != own).then(|| catalog::name_of_site(&beginner)).transpose(),
         None => Ok(Some(name.to_owned())),
     }

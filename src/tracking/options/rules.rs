@@ -62,7 +62,7 @@ fn queries(tracked: &Tracked, options: &TableOptions) -> Result<Queries> {
         let query = format!(
             "SELECT * FROM {label} c WHERE c.{own}{is_set} AND NOT EXISTS (SELECT FROM {parent_label} p WHERE p.{key} = c.{own})"
         );
-        queries.insert(format!("{} refers to {parent}", column.name), query);
+        queries.insert(format!("{property} refers to {parent}"), query);
     }
     for group in listed(&options.unique) {
         let names = group.iter().map(|property| Some(tracked.column(property)?.name.as_str()));
@@ -71,7 +71,7 @@ fn queries(tracked: &Tracked, options: &TableOptions) -> Result<Queries> {
         let query = format!(
             "SELECT * FROM {label} WHERE ({list}) IN (SELECT {list} FROM {label} GROUP BY {list} HAVING count(*) > 1)"
         );
-        queries.insert(format!("unique {}", names.join(", ")), query);
+        queries.insert(format!("unique {}", group.join(", ")), query);
     }
     Ok(queries)
 }

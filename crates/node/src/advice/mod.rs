@@ -63,6 +63,7 @@ pub fn advise(schema: &Schema) -> Profile {
     }
     for (at, mut advice) in all {
         advice.running_numbers(|column| numbered.contains(&(at, column)));
+        advice.clashes();
         advice.rest();
         let Advice { table: Table { name, history, .. }, options, evidence, notes, .. } = advice;
         profile.evidence.extend(evidence.iter().map(|text| format!("{name}: {text}.")));
@@ -227,6 +228,10 @@ impl Advice<'_> {
             let remedy = "Without \"references\" or \"check\", nothing tells when another site has deleted those";
             self.notes.push(format!("{} may refer to other rows. {remedy}", loose.join(", ")));
         }
+    }
+
+    /// Advises to delete a row that loses a clash, if it means nothing without its references.
+    fn clashes(&mut self) {
         let is_whole = |index: &Vec<String>| {
             self.table.columns.iter().filter(|it| is_reference(it)).all(|it| index.contains(&it.name))
         };
@@ -237,6 +242,18 @@ impl Advice<'_> {
         {
             self.options.clash.get_or_insert(FirstStep::Delete);
             self.evidence.push("a clash deletes, since a row only links others".to_owned());
+        }
+        let gets_null = |column: &&Column| {
+            let fate = format!("gets NULL in \"{}\"", column.name);
+            is_reference(column) && self.table.warnings.iter().any(|warning| warning.ends_with(&fate))
+        };
+        let is_detail = !self.table.is_parent && self.table.unique.iter().all(|index| index.len() > 1);
+        if let Some(column) =
+            self.table.columns.iter().find(gets_null).filter(|_| is_detail && self.options.clash.is_none())
+        {
+            self.options.clash = Some(FirstStep::Delete);
+            self.evidence
+                .push(format!("a clash deletes, since NULL in \"{}\" may mean all, as in a permission", column.name));
         }
     }
 
@@ -259,7 +276,8 @@ impl Advice<'_> {
                     || is_person(column)
                     || has_word(column, &["updated", "modified", "modification", "write"])
             };
-            if !pair.iter().any(is_apart) && !listed(&self.options.tied).contains(&names) {
+            let are_two_ends = pair[0].parent.is_some() && pair[0].parent == pair[1].parent;
+            if !pair.iter().any(is_apart) && !are_two_ends && !listed(&self.options.tied).contains(&names) {
                 self.evidence.push(format!(
                     "\"{}\" are tied, since only some pairs of their values occur",
                     names.join("\" and \"")
@@ -319,6 +337,13 @@ impl Advice<'_> {
     /// Adds the notes on what the options leave open.
     fn rest(&mut self) {
         let table = self.table;
+        if let sums @ [_, ..] = listed(&self.options.sum) {
+            self.notes.push(format!(
+                "if {} count other rows, they drift when one site moves or recounts those while another adds some. \
+                 A \"check\" can tell",
+                sums.join(", ")
+            ));
+        }
         if let Some(sequence) = self.key_sequence() {
             self.notes.push(format!("keys from {sequence} do not rise with time, unless it is the key's default"));
         }
@@ -357,7 +382,7 @@ impl Advice<'_> {
             let names = |column: &Column| warning.contains(&format!("\"{}\"", column.name));
             table.columns.iter().any(|column| names(column) && self.is_settled(column))
                 || warning.contains("blocks")
-                || warning.starts_with("skip it") && self.options.sum.is_some()
+                || warning.starts_with("skip it") && !listed(&self.options.sum).is_empty()
                 || warning.starts_with("no sequence feeds") && self.key_sequence().is_some()
                 || warning.starts_with("in a clash") && self.options.clash.is_some()
         };

@@ -63,7 +63,7 @@ async fn advised_options_end_the_harm_at_two_sites() {
     let mut profile: Value = serde_json::from_str(&at_a.says(&["table", "advise", "public"])).unwrap();
     let options = json!({
         "*": {"keys": "interleaved", "sites": 8, "sequences": ["numbering_*"]},
-        "issue_index": {"series": ["max_index"]},
+        "issue_index": {"series": ["max_index"], "references": {"project": "project"}},
         "issues": {"tied": [["state", "reason"]]},
         "note": {"clash": "renumber", "references": {"issue_id": "issues"}},
         "numbering": {"series": ["number_next"]},
@@ -95,7 +95,7 @@ async fn advised_options_end_the_harm_at_two_sites() {
     agree(&[&a, &b]).await;
 
     for (site, times) in [(&a, 3), (&b, 1)] {
-        until(site, "SELECT count(first_count) = 1 FROM gundb.table_rule").await;
+        until(site, "SELECT count(first_count) = 2 FROM gundb.table_rule").await;
         work(site, times).await;
         site.run("INSERT INTO team_user (team_id, uid) VALUES (1, 7)").await;
     }
@@ -138,7 +138,8 @@ async fn advice_takes_no_person_for_a_sum_and_no_data_for_a_version() {
          CREATE TABLE version (name text PRIMARY KEY); INSERT INTO version VALUES ('one'), ('two');
          CREATE TABLE schema (schema text PRIMARY KEY); INSERT INTO schema VALUES ('layout');
          CREATE TABLE ticket (id serial PRIMARY KEY, _actor int, version text, colour int, linkid int);
-         CREATE TABLE choice (id serial PRIMARY KEY, list text, value text)",
+         CREATE TABLE choice (id serial PRIMARY KEY, list text, value text);
+         CREATE TABLE permit (id serial PRIMARY KEY, what text NOT NULL, forum_id int, UNIQUE (what, forum_id))",
     )
     .await;
     store.says(&["table", "share", "public"]);
@@ -151,6 +152,7 @@ async fn advice_takes_no_person_for_a_sum_and_no_data_for_a_version() {
     let options = json!({
         "*": {"keys": "interleaved", "sites": 8},
         "choice": {"unique": [["list", "value"]]},
+        "permit": {"clash": "delete"},
         "ticket": {"quiet": ["_actor"], "references": {"_actor": "_user", "version": "version"}},
     });
     assert_eq!((&profile["options"], &profile["skip"]), (&options, &json!(["schema"])), "{profile:#}");
