@@ -335,7 +335,7 @@ extensions: $(VERSIONS:%=extension-%)
 $(VERSIONS:%=extension-%): extension-%: setup
 	@tests/extension.sh install target/pg/$*/bin/pg_config test
 
-bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, clashes, edge, import, forget, retention, self-check, console, growth, epochs, fleet, rest
+bench: bench-$(or $(NAME),all) ## The main benchmarks, or one: NAME=instructions, append, replication, tpcb, queries, tables, clashes, edge, import, forget, retention, self-check, advice, console, growth, epochs, fleet, rest
 
 bench-%:
 	@echo "unknown NAME=$*; make help lists the benchmarks" >&2; exit 2
@@ -401,6 +401,11 @@ bench-retention: setup binary ## Sizes over a simulated year, joining at a cut, 
 bench-self-check: setup ## The self-check of a million rows: at once, by the worker, and idle (BENCH_ROWS=… for fewer)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
 	@benches/self_check.sh
+
+bench-advice: setup ## gundb table advise on 500 tables with a million events
+	@tests/extension.sh install target/pg/15/bin/pg_config release
+	@cargo build --profile binary -p gundb-node
+	@benches/advice.sh
 
 bench-console: setup binary ## The console's first page with 300 peers and 1,000 streams, and what 50 viewers cost
 	@tests/extension.sh install target/pg/15/bin/pg_config release
@@ -485,7 +490,7 @@ lint-sql:
 lint-dependencies:
 	tests/lint/dependencies.sh
 
-.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-schema test-upgrade test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-tables lint \
+.PHONY: help setup extensions demo demo-stop build install binary uninstall test test-core test-sql test-lifecycle test-clusters test-mixed test-docs test-demo test-python test-applications test-schema test-upgrade test-packages test-docker deb example book accept-docs test-long chaos fuzz accept bench bench-append bench-console bench-edge bench-epochs bench-forget bench-growth bench-import bench-replication bench-self-check bench-advice bench-tables lint \
     binary-arm64 release $(RELEASE_PARTS) test-release test-arm64 test-use test-console test-openapi test-postgis compare-tables sim sim-tables sim-forget storm storm-fleet test-storm \
     setup-lint lint-format lint-clippy lint-core lint-size lint-circles lint-comments lint-shell lint-workflows lint-sql lint-dependencies \
     $(VERSIONS:%=test-sql-%) $(VERSIONS:%=test-lifecycle-%) $(VERSIONS:%=extension-%)
