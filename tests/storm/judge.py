@@ -26,8 +26,8 @@ SELECT concat(name, ': ', message) FROM gundb.health_checks() name, gundb.check_
  UNION ALL
 SELECT concat('tables: ', message, ' ', what_to_do) FROM gundb.table_problems() WHERE status <> 'OK'"""
 
-# Orphans and clashes are true results of merging, so their warnings are no alarms, and excuse no difference.
-MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row")
+# Orphans, clashes and overlaps are true results of merging, so their warnings are no alarms, and excuse no difference.
+MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row|have overlapped")
 
 PENDING = "SELECT concat_ws(' ', view, key, reason) FROM gundb.pending"
 SELF_CHECK = """

@@ -152,7 +152,8 @@ class World:
             if not self.backup:
                 raise
             [numbers] = site.app.run(sql)
-        act = Act(site.name, frozenset(self.known[site.name]), *json.loads(numbers), ticket)
+        key, book, no, receipt = json.loads(numbers)
+        act = Act(site.name, frozenset(self.known[site.name]), key, book, no, receipt, ticket)
         in_turn = NAMES[: self.remainders] if self.is_interleaved else ()
         had = [self.acts[at].key for at in act.knew if self.acts[at].site in in_turn]
         if site.name in in_turn and act.key <= max(had, default=0):
