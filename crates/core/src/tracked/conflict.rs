@@ -80,11 +80,7 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     /// Returns those of the conflicts that nobody has closed.
-    pub(super) fn unclosed<'a>(
-        &self,
-        fold: &Fold<'_, 'c, C>,
-        mut conflicts: Vec<RowConflict<'a>>,
-    ) -> Vec<RowConflict<'a>> {
+    fn unclosed<'a>(&self, fold: &Fold<'_, 'c, C>, mut conflicts: Vec<RowConflict<'a>>) -> Vec<RowConflict<'a>> {
         for closing in self.changes.iter().filter(|change| change.closes && !fold.is_reverted(change)) {
             // A repetition of a settlement may have had another number, so the event that counts must have been seen.
             let has_seen = |change: &Change| closing.has_seen_at(&change.mark, self.causality);

@@ -31,6 +31,9 @@ pub enum Weight {
     Counter,
 }
 
+/// Tells whether the author of a later change knew an earlier one, or a person has closed their overlaps.
+type Knew<'k> = &'k dyn Fn(&Change, &Change) -> bool;
+
 /// Changes by the runs of their authors, each in order. Whoever knew one of a run knew the earlier ones.
 #[derive(Default)]
 struct ByRun<'a>(BTreeMap<(SiteId, Run), Vec<&'a Change>>);
@@ -41,23 +44,18 @@ impl<'a> ByRun<'a> {
     }
 
     /// Takes out the changes that the author of a later one did not know, and of which `is_taken` holds.
-    fn take_unknown(
-        &mut self,
-        later: &Change,
-        causality: &impl Causality,
-        is_taken: impl Fn(&Change) -> bool,
-    ) -> Vec<&'a Change> {
+    fn take_unknown(&mut self, later: &Change, knew: Knew<'_>, is_taken: impl Fn(&Change) -> bool) -> Vec<&'a Change> {
         let mut taken = Vec::new();
         for run in self.0.values_mut() {
-            let from = run.iter().rposition(|one| later.knew_of(one, causality)).map_or(0, |at| at + 1);
+            let from = run.iter().rposition(|one| knew(later, one)).map_or(0, |at| at + 1);
             taken.extend(run.extract_if(from.., |one| is_taken(one)));
         }
         taken
     }
 
     /// Returns a change that the author of a later one did not know.
-    fn any_unknown(&self, later: &Change, causality: &impl Causality) -> Option<&'a Change> {
-        self.0.values().filter_map(|run| run.last().copied()).find(|one| !later.knew_of(one, causality))
+    fn any_unknown(&self, later: &Change, knew: Knew<'_>) -> Option<&'a Change> {
+        self.0.values().filter_map(|run| run.last().copied()).find(|one| !knew(later, one))
     }
 }
 
@@ -66,14 +64,25 @@ impl<'c, C: Causality> History<'c, C> {
     pub fn overlaps(&self, weight: impl Fn(&str) -> Weight) -> Vec<RowConflict<'_>> {
         let fold = self.fold();
         let standing = Vec::from_iter(self.changes.iter().filter(|one| one.clash.is_none() && !fold.is_reverted(one)));
-        let mut overlaps = self.in_columns(&standing, &weight);
-        overlaps.extend(self.with_deletes(&fold, &standing, &weight));
-        overlaps.extend(self.of_inserts(&standing, &weight));
-        self.unclosed(&fold, overlaps)
+        let closings = Vec::from_iter(self.changes.iter().filter(|one| one.closes && !fold.is_reverted(one)));
+        // A closed overlap must not use up its earlier event, which a change that arrives later may overlap too.
+        let knew = |later: &Change, earlier: &Change| {
+            let saw_both =
+                |closing: &&Change| [later, earlier].iter().all(|it| closing.has_seen_at(&it.mark, self.causality));
+            later.knew_of(earlier, self.causality) || closings.iter().any(saw_both)
+        };
+        let mut overlaps = Self::in_columns(&standing, &knew, &weight);
+        overlaps.extend(Self::with_deletes(&fold, &standing, &knew, &weight));
+        overlaps.extend(self.of_inserts(&standing, &knew, &weight));
+        overlaps
     }
 
     /// Returns the marked updates that have lost a value, or whose value another marked one has written too.
-    fn in_columns<'a>(&self, standing: &[&'a Change], weight: &impl Fn(&str) -> Weight) -> Vec<RowConflict<'a>> {
+    fn in_columns<'a>(
+        standing: &[&'a Change],
+        knew: Knew<'_>,
+        weight: &impl Fn(&str) -> Weight,
+    ) -> Vec<RowConflict<'a>> {
         let (mut marked, mut found) = (BTreeMap::<&str, ByRun<'a>>::new(), Vec::new());
         for &change in standing {
             for (column, value) in change.write().iter().flat_map(|write| &write.values) {
@@ -85,15 +94,13 @@ impl<'c, C: Causality> History<'c, C> {
                 let value_of = |other: &Change| other.write().and_then(|write| write.value(column)).cloned();
                 let earlier = marked.entry(column).or_default();
                 let overlaps = |other: &Change| is_marked || value_of(other).as_ref() != Some(value);
-                found.extend(earlier.take_unknown(change, self.causality, overlaps).into_iter().map(|other| {
-                    RowConflict {
-                        kind: ConflictKind::Overlap,
-                        column: Some(column),
-                        winner: change,
-                        winner_value: value.clone(),
-                        other,
-                        other_value: value_of(other).unwrap_or(Json::Null),
-                    }
+                found.extend(earlier.take_unknown(change, knew, overlaps).into_iter().map(|other| RowConflict {
+                    kind: ConflictKind::Overlap,
+                    column: Some(column),
+                    winner: change,
+                    winner_value: value.clone(),
+                    other,
+                    other_value: value_of(other).unwrap_or(Json::Null),
                 }));
                 if is_marked && !is_time_of_writing(value, change.mark.hlc) {
                     earlier.push(change);
@@ -105,9 +112,9 @@ impl<'c, C: Causality> History<'c, C> {
 
     /// Returns the marked updates that have lost their row, and the marked deletes that another has repeated.
     fn with_deletes<'a>(
-        &self,
         fold: &Fold<'_, 'c, C>,
         standing: &[&'a Change],
+        knew: Knew<'_>,
         weight: &impl Fn(&str) -> Weight,
     ) -> Vec<RowConflict<'a>> {
         let (mut deletes, mut marked, mut found) = (ByRun::default(), ByRun::default(), Vec::new());
@@ -115,7 +122,7 @@ impl<'c, C: Causality> History<'c, C> {
             match &change.action {
                 Action::Delete => {
                     let overlaps = |other: &Change| change.is_marked || other.action != Action::Delete;
-                    found.extend(marked.take_unknown(change, self.causality, overlaps).iter().map(|it| (change, *it)));
+                    found.extend(marked.take_unknown(change, knew, overlaps).iter().map(|it| (change, *it)));
                     deletes.push(change);
                     if change.is_marked {
                         marked.push(change);
@@ -126,7 +133,7 @@ impl<'c, C: Causality> History<'c, C> {
                         && !fold.counts(change)
                         && write.columns().any(|column| weight(column) != Weight::Quiet) =>
                 {
-                    match deletes.any_unknown(change, self.causality) {
+                    match deletes.any_unknown(change, knew) {
                         Some(delete) => found.push((delete, change)),
                         None => marked.push(change),
                     }
@@ -138,7 +145,12 @@ impl<'c, C: Causality> History<'c, C> {
     }
 
     /// Returns the inserts whose values a concurrent insert has replaced.
-    fn of_inserts<'a>(&self, standing: &[&'a Change], weight: &impl Fn(&str) -> Weight) -> Vec<RowConflict<'a>> {
+    fn of_inserts<'a>(
+        &self,
+        standing: &[&'a Change],
+        knew: Knew<'_>,
+        weight: &impl Fn(&str) -> Weight,
+    ) -> Vec<RowConflict<'a>> {
         let (mut inserts, mut found) = (ByRun::default(), Vec::new());
         for &change in standing {
             let Action::Insert(write) = &change.action else { continue };
@@ -156,7 +168,7 @@ impl<'c, C: Causality> History<'c, C> {
                 };
                 other.write().is_some_and(|it| it.values.iter().any(differs)) && !standing.iter().any(deletes_only_one)
             };
-            let replaced = inserts.take_unknown(change, self.causality, is_replaced);
+            let replaced = inserts.take_unknown(change, knew, is_replaced);
             found.extend(replaced.into_iter().map(|other| RowConflict::of_whole(ConflictKind::Overlap, change, other)));
             inserts.push(change);
         }

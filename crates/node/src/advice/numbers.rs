@@ -27,7 +27,7 @@ pub enum Verdict {
     /// Its values go into this column.
     Series(Place),
     Sum,
-    /// It moves in small steps, as a count does, and as a choice from a short list does.
+    /// Moves in small steps, as a count does, and as a choice from a short list does.
     Unclear,
     /// Transactions that insert rows compute it, in a way that is not known.
     Computed,
