@@ -543,3 +543,23 @@ fn creating_a_bundle_directory_reports_its_disk() {
         assert!(String::from_utf8_lossy(&output.stderr).contains("on the disk mounted at /dev/shm"));
     }
 }
+
+#[test]
+fn imported_times_keep_their_offset_and_the_ids_of_earlier_releases() {
+    let directory = tempdir().unwrap();
+    let till = Store(directory.path());
+    till.says(&["init", "--name", "till"]);
+    till.says(&["stream", "create", "sales"]);
+    // The first row as 0.4.0 has stored it, by its content and by its receipt.
+    for id in ["acd21516-6be7-50d0-969e-e14c9e7e0b45", "66088da0-6a77-5fbb-8c9d-c905cb28047e"] {
+        till.says(&["append", "sales", "Sold", "--id", id, "--data", r#"{"at": "2027-06-01T01:30:00Z"}"#]);
+    }
+    let rows = "receipt,at\nr1,2027-05-31T20:30:00-05:00\nr2,2027-05-31 21:00-05\n";
+    let import = |ids, rows| till.given(&["append", "sales", "Sold", "--csv", "-", "--columns", "at:time", ids], rows);
+    for ids in ["--id-by-content", "--id-columns=receipt"] {
+        assert_eq!(import(ids, rows).stdout, b"1 event appended, 1 already stored\n");
+        assert_eq!(import(ids, rows).stdout, b"0 events appended, 2 already stored\n");
+    }
+    assert_eq!(till.says(&["read", "sales"]).matches("2027-05-31T21:00:00-05:00").count(), 2);
+    assert_eq!(import("--id-columns=receipt", "receipt,at\nr1,2027-05-31T20:31:00-05:00\n").status.code(), Some(5));
+}

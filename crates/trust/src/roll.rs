@@ -35,3 +35,11 @@ pub fn pushed_by_invited<K: Keyring>(keyring: &K) -> Result<BTreeSet<Vec<String>
     let sites = register.admitted().map(|admission| admission.data.site).filter(|site| !register.is_revoked(*site));
     Ok(sites.filter_map(|site| Some(register.terms_of(site)?.push.clone())).collect())
 }
+
+/// Returns the site that has last invited this one, if it did so with accept = own. It then ignores what this site
+/// defines.
+pub fn distrusting_inviter<K: Keyring>(keyring: &K) -> Result<Option<SiteId>, K::Error> {
+    let register = Register::read(keyring)?;
+    let last = register.admitted().find(|one| one.data.site == register.own && !register.is_self(one.dot.site));
+    Ok(last.filter(|admission| !admission.data.terms.accepts_any).map(|admission| admission.dot.site))
+}

@@ -65,11 +65,23 @@ pub fn decoded(
 
 /// Returns the text of a file, or of standard input if it is `-`.
 pub fn text_of(file: &Path) -> Result<String> {
+    text_within(file, DATA_BYTES_MAX)
+}
+
+/// Like [`text_of`], but fails as soon as the text has more than this many bytes in UTF-8.
+pub fn text_within(file: &Path, bytes_max: usize) -> Result<String> {
     let input: Box<dyn Read + Send> =
         if file == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(file)?) };
-    let mut text = String::new();
-    decoded(file, input, None)?.read_to_string(&mut text).map_err(|why| at_file(file, &why))?;
-    Ok(text)
+    let mut bytes = Vec::new();
+    decoded(file, input, None)?
+        .take(bytes_max as u64 + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|why| at_file(file, &why))?;
+    let invalid = |why: &str| Error::new(Kind::Invalid, format!("{}: the text is {why}", file.display()));
+    if bytes.len() > bytes_max {
+        return Err(invalid(&format!("longer than {bytes_max} bytes")));
+    }
+    String::from_utf8(bytes).map_err(|_| invalid("not UTF-8").hint("Save the file as UTF-8."))
 }
 
 /// Checks that a JSON argument has survived the shell. `for_file` names the option that reads a file instead, if there

@@ -8,7 +8,7 @@ use gundb_core::{Clock, Datum, quantity};
 use serde_json::json;
 
 use crate::command::progress::Counted;
-use crate::command::text::{check_json, text_of};
+use crate::command::text::{check_json, text_of, text_within};
 use crate::command::time::parse_time;
 use crate::command::{Context, output, parse_clock};
 use crate::error::{Error, Kind, Result};
@@ -17,6 +17,9 @@ use crate::site::inspect::{Conflict, Inspect};
 use crate::site::postgres::Database;
 use crate::store::Edge;
 use crate::view::{Definition, Row, invalid};
+
+/// Maximum bytes of a query.
+const QUERY_BYTES_MAX: usize = 16 << 10;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum View {
@@ -169,7 +172,8 @@ impl View {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self {
             View::Define { name, query, query_file, version, strict, local } => {
-                let query = query_file.map_or(Ok(query.unwrap_or_default()), |file| text_of(&file))?;
+                let query =
+                    query_file.map_or(Ok(query.unwrap_or_default()), |file| text_within(&file, QUERY_BYTES_MAX))?;
                 let definition = Definition::of_query(&query, strict).map_err(invalid)?;
                 define(context, &name, (!local).then_some(version), |_| Ok(definition))
             }
@@ -179,6 +183,7 @@ impl View {
             View::Withdraw { name } => {
                 let site = context.site()?;
                 site.withdraw_view(&name)?;
+                site.unshared_warning(&name)?.iter().for_each(|warning| context.warn(warning));
                 site.close()?;
                 context.out.tell(json!({ "view": name }), format!("view {name} withdrawn"))
             }
@@ -327,6 +332,9 @@ fn define(
         warn_of_left_out(context, site.as_ref(), name)?;
         warn_of_window(context, site.as_ref(), name)?;
         site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
+    }
+    if version.is_some() {
+        site.unshared_warning(name)?.iter().for_each(|warning| context.warn(warning));
     }
     site.close()?;
     let outcome = match (is_new, version) {

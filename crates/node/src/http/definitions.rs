@@ -77,7 +77,7 @@ pub async fn define_view(call: Call) -> Answer {
 
 pub async fn withdraw_view(call: Call) -> Answer {
     let request = wire::DropViewRequest { view: call.path("view") };
-    call.run(|counter, caller, _| counter.withdraw_view(caller, request).map(|_| "{}".to_owned())).await
+    call.run(|counter, caller, _| text(&json!({ "warnings": counter.withdraw_view(caller, request)?.warnings }))).await
 }
 
 pub async fn rebuild_view(call: Call) -> Answer {

@@ -1,6 +1,6 @@
 //! [`Site`] for an edge store.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -148,6 +148,16 @@ impl Site for Edge {
         Ok(self.event(dot)?.id)
     }
 
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+        let snapshot = self.snapshot()?;
+        let mut stored = BTreeMap::new();
+        for id in ids {
+            let first = snapshot.events_of_id(StreamId::of_name(stream), id)?.into_iter().next();
+            stored.extend(first.map(|(_, event)| (*id, event.data)));
+        }
+        Ok(stored)
+    }
+
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>> {
         let reverts = Edge::revert(self, stream, ids)?;
         Ok(reverts.into_iter().map(|Appended { id, dot, .. }| Reverted { id, dot }).collect())
@@ -163,6 +173,20 @@ impl Site for Edge {
 
     fn withdraw_view(&self, name: &str) -> Result<()> {
         Edge::withdraw_view(self, name)
+    }
+
+    fn unshared_warning(&self, name: &str) -> Result<Option<String>> {
+        let definitions = self.shown().definitions;
+        if !definitions.own_views.contains(name) {
+            return Ok(None);
+        }
+        Ok(self.read_keys(|keys| gundb_trust::distrusting_inviter(keys))?.map(|inviter| {
+            let inviter = definitions.site_name(inviter);
+            format!(
+                "site \"{inviter}\" ignores this change of view \"{name}\", because it has invited this device with \
+                 accept = own; to give all sites the same rows, define a higher version there"
+            )
+        }))
     }
 
     fn create_reducer_view(&self, _name: &str, _stream: &str, _reducer: &str, _key: &str) -> Result<bool> {

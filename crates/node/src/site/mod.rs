@@ -35,6 +35,7 @@ pub(crate) mod served;
 pub(crate) mod task;
 pub mod trust;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
@@ -110,6 +111,8 @@ pub trait Site {
     fn consumed(&self, consumer: &str, stream: &str, next: &Next) -> Result<()>;
     /// Returns the id of a stored event.
     fn id_of(&self, dot: &Dot) -> Result<Uuid>;
+    /// Returns the data of the first event of each id that is held, without upcasts.
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>>;
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>>;
 
     /// Creates a view. Returns false if it exists already.
@@ -119,6 +122,10 @@ pub trait Site {
     fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool>;
     /// Drops a shared view at all sites.
     fn withdraw_view(&self, name: &str) -> Result<()>;
+    /// Returns a warning if other sites ignore how this edge node has defined or withdrawn a shared view.
+    fn unshared_warning(&self, _name: &str) -> Result<Option<String>> {
+        Ok(None)
+    }
     /// Creates a view whose rows are computed by an SQL function. Returns false if it exists already.
     fn create_reducer_view(&self, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool>;
     /// Returns the views by name.

@@ -32,6 +32,8 @@ pub struct Definitions {
     pub known: BTreeMap<StreamId, String>,
     /// Names of shared views with a later definition that does not count here, each with the problem.
     pub ignored_views: Vec<(String, String)>,
+    /// Names of shared views that would be different without the definitions of this site.
+    pub own_views: BTreeSet<String>,
     /// The latest names of sites.
     pub sites: BTreeMap<SiteId, String>,
     /// Declared streams that this store does not have yet.
@@ -126,12 +128,15 @@ impl Definitions {
             stream.closed = is_closed;
             stream.types = defined.into_iter().map(|(name, defined)| (name, Type::of(defined))).collect();
         }
-        let views = |of_anybody: bool| {
-            let views = events.iter().filter(|(counts, event)| (*counts || of_anybody) && event.kind == VIEW_DEFINED);
+        let views = |is_heard: &dyn Fn(bool, SiteId) -> bool| {
+            let views =
+                events.iter().filter(|(counts, event)| is_heard(*counts, event.dot.site) && event.kind == VIEW_DEFINED);
             SharedViews::of(views.filter_map(|(_, event)| Some((event.key.as_deref()?, &*event.data))))
         };
-        definitions.views = views(false);
-        let ignored = definitions.views.ignored(&views(true));
+        definitions.views = views(&|counts, _| counts);
+        let own_views = views(&|counts, author| counts && author != own).ignored(&definitions.views);
+        definitions.own_views = own_views.into_iter().map(|(view, _)| view.name).collect();
+        let ignored = definitions.views.ignored(&views(&|_, _| true));
         definitions.ignored_views = ignored.into_iter().map(|(view, problem)| (view.name, problem)).collect();
         events.retain(|(counts, event)| *counts && DEFINITION_TYPES.contains(&event.kind.as_str()));
         for (name, stream) in &mut definitions.streams {

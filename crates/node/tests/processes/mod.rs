@@ -6,6 +6,7 @@ mod browser;
 mod carried;
 mod console;
 mod daemons;
+mod definitions;
 mod embedded;
 mod forgetting;
 mod health;

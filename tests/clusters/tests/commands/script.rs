@@ -261,10 +261,25 @@ fn administration(stick: &str) -> Vec<(Vec<&str>, &'static str, Must)> {
     ]
 }
 
+/// Returns commands that import times, and that select rows and events.
+#[rustfmt::skip]
+fn selections() -> Vec<(Vec<&'static str>, &'static str, Must)> {
+    let words = |line: &'static str| Vec::from_iter(line.split(' '));
+    let import = words("append sales Sold --csv - --columns at:time,shop --id-columns receipt");
+    vec![
+        (words("stream create sales"), "", Succeed),
+        (import.clone(), "receipt,shop,at\n1,a,2027-06-01T01:30Z\n", Succeed),
+        (import, "receipt,shop,at\n1,a,2027-05-31T20:30-05\n2,a,2027-05-31T21:00-05\n3,B,2027-06-02T09:00-05\n",
+            Say("2 events appended, 1 already stored\n")),
+    ]
+}
+
 /// Runs the script and returns the differences. `same` contains the output of the other kind of store.
 fn wrong(store: &Store, stick: &str, same: &mut BTreeMap<usize, String>) -> Vec<String> {
     let mut wrong = Vec::new();
-    for (at, (arguments, input, must)) in script().into_iter().chain(administration(stick)).enumerate() {
+    for (at, (arguments, input, must)) in
+        script().into_iter().chain(administration(stick)).chain(selections()).enumerate()
+    {
         let output = store.run(&arguments, input);
         let (said, complaint) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
         let (said, code) = (masked(&said), output.status.code());

@@ -103,7 +103,6 @@ impl Column {
             ColumnType::Time => {
                 let time = dates::time(text, layout.date_order);
                 let (at, is_local) = time.map_err(|why| self.invalid("time", text, &why.cause, why.hint))?;
-                let at = at.to_string();
                 if is_local && self.local_time.is_none() {
                     self.local_time = Some((text.to_owned(), at.clone()));
                 }

@@ -33,17 +33,31 @@ pub fn date(text: &str, order: Option<DateOrder>) -> Result<Days, Problem> {
     iso.parse().map_err(|why| problem(text, why, DATE_EXAMPLE))
 }
 
-/// Reads a time. Returns whether it has no offset, so that the local time zone decided.
-pub fn time(text: &str, order: Option<DateOrder>) -> Result<(Micros, bool), Problem> {
+/// Returns a time in ISO 8601 with its offset, and whether the text has none, so that the local time zone gave it.
+pub fn time(text: &str, order: Option<DateOrder>) -> Result<(String, bool), Problem> {
     let iso = iso(text, order)?;
     match iso.parse() {
-        Ok(at) => Ok((at, false)),
+        Ok(at) => Ok((with_offset(at, iso.rsplit_once(['+', '-']).unwrap_or_default().0), false)),
         Err(TimeProblem::NoOffset) => match local_time(&iso) {
-            Ok(at) => Ok((at, true)),
+            Ok(at) => Ok((with_offset(at, &iso), true)),
             Err(cause) => Err(Problem { cause, hint: TIME_EXAMPLE }),
         },
         Err(why) => Err(problem(text, why, TIME_EXAMPLE)),
     }
+}
+
+/// Formats a moment with the offset at which clocks show `wall_time`. It stays in UTC if that text is no time, or if
+/// the offset has seconds, which RFC 3339 does not allow.
+fn with_offset(at: Micros, wall_time: &str) -> String {
+    const MINUTE: i64 = 60_000_000;
+    let shown = format!("{wall_time}Z").parse().unwrap_or(at);
+    let offset = shown.get() - at.get();
+    if offset == 0 || offset % MINUTE != 0 {
+        return at.to_string();
+    }
+    let sign = if offset < 0 { '-' } else { '+' };
+    let minutes = offset.abs() / MINUTE;
+    shown.to_string().replace('Z', &format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60))
 }
 
 fn problem(text: &str, why: TimeProblem, example: &'static str) -> Problem {
@@ -151,14 +165,13 @@ mod tests {
     #[test]
     fn times_of_day_are_read_as_spreadsheets_show_them() {
         for (text, expected) in [
-            ("2026-12-31T09:30:00+01:00", "2026-12-31T08:30:00Z"),
-            ("31.12.2026 9:30 +01:00", "2026-12-31T08:30:00Z"),
+            ("2026-12-31T09:30:00+01:00", "2026-12-31T09:30:00+01:00"),
+            ("31.12.2026 9:30 +01:00", "2026-12-31T09:30:00+01:00"),
+            ("20270531T203000.50-0330", "2027-05-31T20:30:00.5-03:30"),
+            ("2027-05-31T20:30:00.123Z-0005", "2027-05-31T20:30:00.123Z"),
             ("12/31/2026, 9:30 Z", "2026-12-31T09:30:00Z"),
         ] {
-            assert_eq!(
-                time(text, None).map(|(at, is_local)| (at.to_string(), is_local)),
-                Ok((expected.to_owned(), false))
-            );
+            assert_eq!(time(text, None), Ok((expected.to_owned(), false)));
         }
         for (text, expected) in [
             ("12/31/2026, 9:30:05 PM", "2026-12-31 21:30:05"),

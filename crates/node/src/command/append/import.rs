@@ -7,7 +7,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use gundb_core::{Clock, Hlc, quantity};
 
-use crate::command::{Context, append::layout, warn, warn_if_ahead};
+use crate::command::append::{layout, utc_times};
+use crate::command::{Context, warn, warn_if_ahead};
 use crate::error::{Error, Kind, Reason, Result};
 use crate::site::Site;
 use crate::store::{Appended, New};
@@ -48,6 +49,8 @@ pub struct Import {
     pub depends_on: Option<Clock>,
     /// Events on lines before this one are read but not appended.
     pub from_line: u64,
+    /// True if the events come from a table with a column of the type time.
+    pub has_times: bool,
     /// Advice on how to give the events ids, for hints.
     pub ids_by: &'static str,
 }
@@ -198,13 +201,16 @@ impl<'a> Appending<'a> {
     }
 
     fn append(&mut self, context: &mut Context, batch: Vec<(u64, New)>) -> Result<()> {
-        let (lines, events): (Vec<u64>, Vec<New>) = batch.into_iter().unzip();
+        let (lines, mut events): (Vec<u64>, Vec<New>) = batch.into_iter().unzip();
         let have_ids = self.have_ids && events.iter().all(|event| event.id.is_some());
         let count = events.len() as u64;
         if self.are_new && !context.out.is_json() && self.site.insert(&events)? {
             self.appended += count;
             self.warn(context, &[])?;
         } else {
+            if self.import.has_times {
+                utc_times::adopt_stored(self.site, &mut events)?;
+            }
             let appended = self.site.append(events, self.import.depends_on.clone());
             let appended = appended.map_err(|why| self.refused(why, &lines))?;
             self.warn(context, &appended)?;

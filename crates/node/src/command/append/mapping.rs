@@ -65,6 +65,11 @@ impl Columns {
     }
 }
 
+/// Returns true if `--columns` names a column of the type time.
+pub fn has_times(columns: &str) -> bool {
+    columns.split(',').any(|one| parse(one).2 == Some("time"))
+}
+
 /// Name, column and type of `name=column:type`.
 fn parse(text: &str) -> (Option<&str>, &str, Option<&str>) {
     let (name, rest) = text.split_once('=').map_or((None, text), |(name, rest)| (Some(name.trim()), rest));

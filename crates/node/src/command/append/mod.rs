@@ -12,6 +12,7 @@
 //! | `cell` | tells numbers from texts |
 //! | `dates` | reads dates and times |
 //! | `totals` | recognises totals below a table |
+//! | `utc_times` | recognises rows that an earlier release has imported |
 
 mod cell;
 mod column;
@@ -23,6 +24,7 @@ mod mapping;
 mod records;
 mod table;
 mod totals;
+mod utc_times;
 
 use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
@@ -204,6 +206,7 @@ impl Append {
             batch_events: self.batch.unwrap_or(usual).max(1),
             depends_on: self.depends_on.clone(),
             from_line: self.from_line,
+            has_times: self.columns.as_deref().is_some_and(mapping::has_times),
             ids_by: match &self.csv {
                 Some(_) => "--id-columns with columns that together differ in every row, or --id-by-content",
                 None => "\"id\" with a UUID in each line",

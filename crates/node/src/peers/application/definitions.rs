@@ -3,6 +3,7 @@
 use crate::error::{Error, Kind};
 use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::refusal;
+use crate::site::Site;
 use crate::store::Edge;
 use crate::view::{self, Definition};
 use gundb_core::view::undefined_types;
@@ -133,7 +134,9 @@ pub(super) fn define_view(
     let created = edge.define_view(&request.view, request.version, definition).map_err(refusal)?;
     // A skipped definition may have no view here.
     let warnings = if edge.view(&request.view).is_ok() { warnings(edge, &request.view) } else { Ok(Vec::new()) };
-    Ok(wire::CreateViewResponse { created, warnings: warnings.map_err(refusal)? })
+    let mut warnings = warnings.map_err(refusal)?;
+    warnings.extend(edge.unshared_warning(&request.view).map_err(refusal)?);
+    Ok(wire::CreateViewResponse { created, warnings })
 }
 
 pub(super) fn withdraw_view(
@@ -144,7 +147,7 @@ pub(super) fn withdraw_view(
     caller.check_may_define()?;
     check_replace(edge, caller, &request.view)?;
     edge.withdraw_view(&request.view).map_err(refusal)?;
-    Ok(wire::DropViewResponse {})
+    Ok(wire::DropViewResponse { warnings: Vec::from_iter(edge.unshared_warning(&request.view).map_err(refusal)?) })
 }
 
 /// Fails if a view of this name, shared or built here, belongs to a stream that the caller may not define.
@@ -172,7 +175,7 @@ pub(super) fn drop_view(
 ) -> Result<wire::DropViewResponse, Refusal> {
     caller.check_define(&edge.view(&request.view).map_err(refusal)?.definition.stream)?;
     edge.drop_view(&request.view).map_err(refusal)?;
-    Ok(wire::DropViewResponse {})
+    Ok(wire::DropViewResponse::default())
 }
 
 /// Returns warnings about values that a view reads twice, types that its closed stream lacks, and events left out.

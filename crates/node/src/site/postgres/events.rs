@@ -1,5 +1,6 @@
 //! Streams, event types, events and consumers of a database.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use gundb_core::{Clock, StreamId};
@@ -250,6 +251,22 @@ pub fn consume(
     connection.each(&statement, &[name, Value::Text(&max)], |row| found(event(&row)?))?;
     // The database stores the position itself.
     Ok(Next { after: Clock::new(), more: false })
+}
+
+/// Returns the quoted name of a stream's table.
+pub fn table_of(connection: &Connection, stream: &str) -> Result<String> {
+    connection.value("SELECT gundb.stream_regclass($1)::text", &[Value::Text(stream)])
+}
+
+pub fn stored_data(connection: &Connection, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+    let statement = format!(
+        "SELECT DISTINCT ON (e.id) e.id::text, e.data::text FROM ONLY {} e
+          WHERE e.id = ANY ($1::uuid[]) ORDER BY e.id, e.hlc, e.site",
+        table_of(connection, stream)?
+    );
+    let ids: Vec<String> = ids.iter().map(Uuid::to_string).collect();
+    let rows = connection.rows(&statement, &[Value::Texts(Some(&ids))])?;
+    rows.iter().map(|row| Ok((row.parsed(0)?, row.parsed(1)?))).collect()
 }
 
 pub fn revert(connection: &Connection, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>> {

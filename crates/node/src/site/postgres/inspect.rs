@@ -36,10 +36,6 @@ impl Database {
         self.connection.value("SELECT pg_catalog.pg_is_in_recovery()::text", &[])
     }
 
-    fn table_of(&self, stream: &str) -> Result<String> {
-        self.connection.value("SELECT gundb.stream_regclass($1)::text", &[Value::Text(stream)])
-    }
-
     fn has_index_on_hlc(&self, table: &str) -> Result<bool> {
         let statement = "SELECT EXISTS (SELECT FROM pg_catalog.pg_index i
                                           JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
@@ -68,7 +64,7 @@ impl Inspect for Database {
     }
 
     fn newest(&self, stream: &str, selection: &Selection, events_max: usize) -> Result<Vec<ReadEvent>> {
-        let table = self.table_of(stream)?;
+        let table = events::table_of(&self.connection, stream)?;
         let earlier = selection.before.map_or_else(String::new, |(hlc, Dot { site, lane, seq, .. })| {
             format!("AND e.hlc <= '{hlc}' AND (e.hlc, e.site, e.lane, e.seq) < ('{hlc}', '{site}', '{lane}', {seq})")
         });
@@ -106,14 +102,14 @@ impl Inspect for Database {
         let statement = format!(
             "SELECT DISTINCT ON (e.id) {} FROM ONLY {} e WHERE e.id = ANY ($2::uuid[]) ORDER BY e.id, e.hlc, e.site",
             event_columns(chars_max),
-            self.table_of(stream)?
+            events::table_of(&self.connection, stream)?
         );
         let ids: Vec<String> = ids.iter().map(Uuid::to_string).collect();
         self.all(&statement, &[Value::Text(stream), Value::Texts(Some(&ids))], events::event)
     }
 
     fn version(&self, stream: &str, key: &str) -> Result<u64> {
-        let table = self.table_of(stream)?;
+        let table = events::table_of(&self.connection, stream)?;
         let statement = format!("SELECT pg_catalog.count(DISTINCT id)::text FROM ONLY {table} WHERE key = $1");
         self.connection.value(&statement, &[Value::Text(key)])
     }

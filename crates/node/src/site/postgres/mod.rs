@@ -33,7 +33,7 @@ mod values;
 mod views;
 
 use std::cell::{Cell, OnceCell};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use gundb_core::bundle::Bundle;
@@ -207,6 +207,10 @@ impl Site for Database {
 
     fn id_of(&self, dot: &Dot) -> Result<Uuid> {
         figures::id_of(&self.connection, dot)
+    }
+
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+        events::stored_data(&self.connection, stream, ids)
     }
 
     fn revert(&self, stream: &str, ids: &[Uuid]) -> Result<Vec<Reverted>> {

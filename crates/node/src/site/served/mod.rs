@@ -237,6 +237,14 @@ impl Site for Served {
         self.reader().id_of(dot)
     }
 
+    fn stored_data(&self, stream: &str, ids: &[Uuid]) -> Result<BTreeMap<Uuid, String>> {
+        self.reader().stored_data(stream, ids)
+    }
+
+    fn unshared_warning(&self, name: &str) -> Result<Option<String>> {
+        self.reader().unshared_warning(name)
+    }
+
     fn create_reducer_view(&self, name: &str, stream: &str, reducer: &str, key: &str) -> Result<bool> {
         self.reader().create_reducer_view(name, stream, reducer, key)
     }
