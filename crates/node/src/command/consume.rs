@@ -9,6 +9,9 @@ pub struct Consume {
     stream: String,
     /// Name of the consumer; a new one begins at the stream's first event
     consumer: String,
+    /// Show only events of this type, and orders to forget; may be repeated. The consumer also passes the others
+    #[arg(long = "type", value_name = "TYPE")]
+    types: Vec<String>,
     /// Maximum number of events; a transaction is never split
     #[arg(long, default_value_t = 1_000, value_name = "N")]
     limit: usize,
@@ -20,7 +23,7 @@ pub struct Consume {
 impl Consume {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.site()?;
-        let next = site.consume(&self.consumer, &self.stream, self.limit, &mut |event| {
+        let next = site.consume(&self.consumer, &self.stream, &self.types, self.limit, &mut |event| {
             read::tell(context, site.as_ref(), &event)
         })?;
         // Events count as processed only once they are written out.

@@ -80,8 +80,13 @@ impl Context {
 
     /// Prints an informational message on standard error.
     pub(super) fn note(&self, note: &str) {
+        self.note_as(serde_json::json!({ "note": note }), note);
+    }
+
+    /// Like [`Context::note`], with another document for programs.
+    pub(super) fn note_as(&self, document: serde_json::Value, note: &str) {
         let text = match self.out.is_json() {
-            true => serde_json::json!({ "note": note }).to_string(),
+            true => document.to_string(),
             false => format!("gundb: note: {note}"),
         };
         // Ignore errors: there is no other place to report them.

@@ -34,6 +34,7 @@ mod read;
 mod restamp;
 mod retention;
 mod revert;
+mod rows;
 pub mod run;
 mod self_check;
 mod status;

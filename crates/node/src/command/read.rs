@@ -2,10 +2,11 @@
 
 use std::collections::VecDeque;
 
-use gundb_core::{Clock, Dot, StreamId};
+use gundb_core::{Clock, Dot, Hlc, StreamId};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
+use crate::command::time::parse_stamp;
 use crate::command::{Context, parse_clock};
 use crate::error::{Error, Result};
 use crate::site::{Found, Page, ReadEvent, Site};
@@ -13,13 +14,16 @@ use crate::site::{Found, Page, ReadEvent, Site};
 /// Events per read.
 pub(super) const PAGE_EVENTS: usize = 1_000;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub struct Read {
     /// Stream to read
     stream: String,
     /// Show only events that this clock does not cover
     #[arg(long, value_parser = parse_clock, value_name = "CLOCK")]
     after: Option<Clock>,
+    /// Skip the events that were appended before this time, such as "2026-11-23 00:41", or before now
+    #[arg(long, value_parser = parse_since, value_name = "TIME", conflicts_with = "after")]
+    since: Option<Hlc>,
     /// Show only events of this key
     #[arg(long)]
     key: Option<String>,
@@ -29,6 +33,9 @@ pub struct Read {
     /// Maximum number of events
     #[arg(long, value_name = "N")]
     limit: Option<usize>,
+    /// Wait for new events, also of other processes, and show them
+    #[arg(short, long)]
+    follow: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -46,19 +53,31 @@ pub struct Tail {
 impl Read {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let site = context.read()?;
+        self.print(context, site.as_ref())
+    }
+
+    fn print(self, context: &mut Context, site: &dyn Site) -> Result<()> {
         let mut left = self.limit.unwrap_or(usize::MAX);
-        let mut page = Page { after: self.after.unwrap_or_default(), kind: self.kind, key: self.key };
+        let after = match self.since {
+            Some(stamp) => site.clock_before(&self.stream, stamp)?,
+            None => self.after.unwrap_or_default(),
+        };
+        let mut page = Page { after, kind: self.kind, key: self.key };
         while left > 0 {
             let next = site.read(&self.stream, &page, PAGE_EVENTS, &mut |event| {
                 if left == 0 {
                     return Ok(());
                 }
                 left -= 1;
-                tell(context, site.as_ref(), &event)
+                tell(context, site, &event)
             })?;
             page.after = next.after;
             if !next.more {
-                break;
+                if !self.follow || left == 0 {
+                    break;
+                }
+                context.out.flush()?;
+                site.await_news(&self.stream)?;
             }
         }
         Ok(())
@@ -81,12 +100,13 @@ impl Tail {
         if !self.follow {
             return Ok(());
         }
-        loop {
-            context.out.flush()?;
-            site.await_news(&self.stream)?;
-            read_all(site.as_ref(), &self.stream, &mut page, &mut |event| tell(context, site.as_ref(), &event))?;
-        }
+        let rest = Read { stream: self.stream, after: Some(page.after), follow: true, ..Read::default() };
+        rest.print(context, site.as_ref())
     }
+}
+
+fn parse_since(text: &str) -> Result<Hlc, String> {
+    if text == "now" { Ok(Hlc::MAX) } else { parse_stamp(text) }
 }
 
 /// Reads all events available now, and moves the page behind them.

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use gundb_core::fold::FoldValue;
-use gundb_core::{Clock, Datum, quantity};
+use gundb_core::{Clock, quantity};
 use serde_json::json;
 
 use crate::command::progress::Counted;
+use crate::command::rows::Rows;
 use crate::command::text::{check_json, text_of, text_within};
 use crate::command::time::parse_time;
 use crate::command::{Context, output, parse_clock};
@@ -98,9 +98,8 @@ pub enum View {
     Show {
         /// Name of the view
         name: String,
-        /// Show only the row of this key
-        #[arg(long)]
-        key: Option<String>,
+        #[command(flatten)]
+        rows: Rows,
     },
     /// Show a view as it was at a time
     At {
@@ -112,9 +111,8 @@ pub enum View {
         /// Clock of the events to include, instead of a time
         #[arg(long, value_parser = parse_clock, conflicts_with = "time")]
         clock: Option<Clock>,
-        /// Show only the row of this key
-        #[arg(long)]
-        key: Option<String>,
+        #[command(flatten)]
+        rows: Rows,
     },
     /// Show all states of a row
     History {
@@ -234,13 +232,13 @@ impl View {
                 let rows: Vec<_> = views.into_iter().map(row).collect();
                 context.out.table(&["view", "stream", "key", "columns", "strict"], &rows)
             }
-            View::Show { name, key } => {
+            View::Show { name, rows } => {
                 let site = context.read()?;
                 let view = find(site.as_ref(), &name)?;
                 warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
-                show(context, &view, |found| site.view_rows(&name, key.as_deref(), found))
+                rows.show(context, site.as_ref(), &view, None)
             }
-            View::At { name, time, clock, key } => {
+            View::At { name, time, clock, rows } => {
                 let site = context.read()?;
                 let view = find(site.as_ref(), &name)?;
                 let clock = match (clock, time) {
@@ -251,7 +249,7 @@ impl View {
                     (None, None) => site.clock()?,
                 };
                 warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
-                show(context, &view, |found| site.view_at(&name, &clock, key.as_deref(), found))
+                rows.show(context, site.as_ref(), &view, Some(&clock))
             }
             View::History { name, key } => {
                 let site = context.read()?;
@@ -388,26 +386,6 @@ fn warn_of_undefined_types(context: &Context, site: &dyn Site, name: &str) -> Re
         }
     }
     Ok(())
-}
-
-/// Prints rows as they arrive. For people it collects them first, to align the columns.
-fn show(
-    context: &mut Context,
-    view: &crate::view::View,
-    rows: impl FnOnce(&mut dyn FnMut(Row) -> Result<()>) -> Result<()>,
-) -> Result<()> {
-    if context.out.is_json() {
-        return rows(&mut |row| context.out.line(row.json(view)));
-    }
-    let keys = view.parsed.key.0.iter().map(|part| part.name.clone());
-    let columns: Vec<String> = keys.chain(view.parsed.columns.0.iter().map(|column| column.name.clone())).collect();
-    let mut cells: Vec<Vec<String>> = Vec::new();
-    rows(&mut |row| {
-        let values = row.values.iter().map(|value| FoldValue::sql_text(value).unwrap_or_default());
-        cells.push(row.key.iter().map(Datum::to_string).chain(values).collect());
-        Ok(())
-    })?;
-    context.out.aligned(&columns, &cells)
 }
 
 fn conflicts(context: &mut Context, name: &str, key: Option<&str>) -> Result<()> {

@@ -16,6 +16,7 @@ pub async fn consume(mut call: Call) -> Answer {
         consumer: call.path("consumer"),
         limit: call.take("limit")?.map_or(0, NonZeroU32::get),
         wait_ms: call.take("wait_ms")?.unwrap_or(0),
+        types: call.take_all("type"),
         message_bytes_max: 0,
     };
     call.check_query()?;

@@ -94,6 +94,7 @@ struct Selection {
     types: Vec<String>,
     key: Option<String>,
     after: Option<String>,
+    since: Option<String>,
     limit: Option<NonZeroU64>,
 }
 
@@ -103,6 +104,7 @@ pub async fn read(mut call: Call) -> Answer {
         types: call.take_all("type"),
         key: call.take("key")?,
         after: call.take("after")?,
+        since: call.take("since")?,
         limit: call.take("limit")?,
     };
     selected(call, selection).await
@@ -116,11 +118,12 @@ pub async fn query(call: Call) -> Answer {
 
 async fn selected(call: Call, selection: Selection) -> Answer {
     call.check_query()?;
-    let Selection { streams, types, key, after, limit } = selection;
+    let Selection { streams, types, key, after, since, limit } = selection;
     // A client that reconnects repeats its first address, and adds this header.
     let resumed = call.headers.get("last-event-id").map(|id| String::from_utf8_lossy(id.as_bytes()).into_owned());
     let (after, limit) = (resumed.or(after).unwrap_or_default(), limit.map_or(0, NonZeroU64::get));
-    let request = wire::ReadRequest { streams, after, limit, types, key, message_bytes_max: 0 };
+    let since = since.unwrap_or_default();
+    let request = wire::ReadRequest { streams, after, since, limit, types, key, message_bytes_max: 0 };
     named_streams(&request).try_for_each(|stream| call.caller.check_read(stream))?;
     if !call.watches() {
         return call.run(|counter, caller, _| documents::page(&next_page(counter, caller, request)?)).await;

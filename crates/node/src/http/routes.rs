@@ -38,6 +38,7 @@ const ROUTES: &[(MethodFilter, &str, Handler)] = &[
     (POST, "/v1/streams/{stream}/transactions", |call| Box::pin(events::append_all(call))),
     (POST, "/v1/streams/{stream}/reverts", |call| Box::pin(events::revert(call))),
     (GET, "/v1/streams/{stream}/history", |call| Box::pin(events::history(call))),
+    (GET, "/v1/views", |call| Box::pin(rows::list(call))),
     (GET, "/v1/views/{view}", |call| Box::pin(rows::read(call))),
     (POST, "/v1/views/{view}/query", |call| Box::pin(rows::query(call))),
     (GET, "/v1/views/{view}/history", |call| Box::pin(rows::history(call))),

@@ -4,7 +4,7 @@
 use std::num::NonZeroU64;
 
 use axum::response::sse;
-use gundb_core::timestamp::Micros;
+use gundb_transport::grpc::application::RowPage;
 use gundb_transport::grpc::wire::view_at_request::At;
 use gundb_transport::grpc::{Application, Refusal, wire};
 use serde::{Deserialize, Serialize};
@@ -14,6 +14,7 @@ use serde_json::{Map, Value};
 use crate::http::call::{Call, object};
 use crate::http::documents::{raw, stamp, text};
 use crate::http::response::{Answer, invalid, json, server_sent};
+use crate::peers::application::millis;
 
 /// Selection of rows.
 #[derive(Deserialize)]
@@ -22,15 +23,44 @@ struct Selection {
     /// The first columns of the key.
     #[serde(default)]
     key: Map<String, Value>,
+    /// Bounds of any columns of the key.
+    #[serde(default)]
+    from: Map<String, Value>,
+    #[serde(default)]
+    before: Map<String, Value>,
+    order: Option<String>,
+    cursor: Option<String>,
     clock: Option<String>,
     time: Option<String>,
     limit: Option<NonZeroU64>,
 }
 
+pub async fn list(call: Call) -> Answer {
+    let listed = |wire::ListedView { name, stream, key, columns, query, version, partial_before }| {
+        serde_json::json!({
+            "name": name, "stream": stream, "key": key, "columns": columns, "query": query, "version": version,
+            "partial_before": partial_before,
+        })
+    };
+    call.run(move |counter, caller, _| {
+        let views: Value = counter.views(caller, wire::ViewsRequest {})?.views.into_iter().map(listed).collect();
+        text(&serde_json::json!({ "views": views }))
+    })
+    .await
+}
+
 pub async fn read(mut call: Call) -> Answer {
-    let (clock, time, limit) = (call.take("_clock")?, call.take("_time")?, call.take("_limit")?);
-    let key = take_key(&mut call)?;
-    selected(call, Selection { key, clock, time, limit }).await
+    let selection = Selection {
+        clock: call.take("_clock")?,
+        time: call.take("_time")?,
+        limit: call.take("_limit")?,
+        order: call.take("_order")?,
+        cursor: call.take("_cursor")?,
+        from: take_columns(&mut call, "_from.")?,
+        before: take_columns(&mut call, "_before.")?,
+        key: take_columns(&mut call, "")?,
+    };
+    selected(call, selection).await
 }
 
 /// Like [`read`], with the selection in the body, since a clock can be too long for an address.
@@ -58,7 +88,7 @@ pub async fn history(mut call: Call) -> Answer {
         let row = change.row.as_deref().map(raw).transpose()?;
         Ok(Change { kind: &change.r#type, id: &change.id, dot: &change.dot, hlc: stamp(change.hlc), row })
     }
-    let key_prefix = text(&take_key(&mut call)?)?;
+    let key_prefix = text(&take_columns(&mut call, "")?)?;
     let request = wire::ViewRequest { view: call.path("view"), key_prefix, ..Default::default() };
     call.run(|counter, caller, _| {
         let changes = counter.view_history(caller, request)?;
@@ -67,12 +97,12 @@ pub async fn history(mut call: Call) -> Answer {
     .await
 }
 
-/// Takes all remaining parameters of the query as columns of the key.
-fn take_key(call: &mut Call) -> Result<Map<String, Value>, Refusal> {
+/// Takes the parameters of the query whose names are a prefix and a column of the key.
+fn take_columns(call: &mut Call, prefix: &str) -> Result<Map<String, Value>, Refusal> {
     let mut key = Map::new();
-    while let Some((name, _)) = call.query.first().cloned() {
+    while let Some((name, _)) = call.query.iter().find(|(name, _)| name.starts_with(prefix)).cloned() {
         let value = call.take::<String>(&name)?;
-        key.insert(name, value.into());
+        key.insert(name[prefix.len()..].to_owned(), value.into());
     }
     Ok(key)
 }
@@ -95,26 +125,32 @@ async fn rows(call: Call, selection: Selection) -> Answer {
         (None, Some(time)) => Some(At::TimeMs(millis(&time)?)),
         (Some(_), Some(_)) => return Err(invalid("the request has both a clock and a time")),
     };
-    let (key_prefix, limit) = (text(&selection.key)?, selection.limit.map_or(0, NonZeroU64::get));
-    let request = wire::ViewRequest { view: call.path("view"), key_prefix, limit, ..Default::default() };
+    let descending = match selection.order.as_deref() {
+        None | Some("asc") => false,
+        Some("desc") => true,
+        Some(_) => return Err(invalid("the order must be \"asc\" or \"desc\"")),
+    };
+    let request = wire::ViewRequest {
+        view: call.path("view"),
+        key_prefix: text(&selection.key)?,
+        key_from: text(&selection.from)?,
+        key_before: text(&selection.before)?,
+        descending,
+        cursor: selection.cursor.unwrap_or_default(),
+        limit: selection.limit.map_or(0, NonZeroU64::get),
+        ..Default::default()
+    };
     if !call.watches() {
-        let (rows, has_more) = call.service.calls.all_rows(&call.shown, request, at).await?;
-        return Ok(json(document(&rows, has_more)));
+        return Ok(json(document(call.service.calls.all_rows(&call.shown, request, at).await?)));
     }
     if at.is_some() {
         return Err(invalid("only the present rows of a view can be watched"));
     }
-    let encode = |rows: Vec<String>, has_more| vec![Ok(sse::Event::default().data(document(&rows, has_more)))];
+    let encode = |page| vec![Ok(sse::Event::default().data(document(page)))];
     server_sent(call.service.calls.watch_rows(call.shown, request, encode), call.service.settings.keep_alive).await
 }
 
-fn document(rows: &[String], has_more: bool) -> String {
-    format!("{{\"rows\":[{}],\"more\":{has_more}}}", rows.join(","))
-}
-
-/// Parses a time with an offset into milliseconds since 1970.
-fn millis(time: &str) -> Result<u64, Refusal> {
-    let wrong = |why: String| invalid(format!("invalid time: {why}")).hint("Write it like 2026-11-23T00:41:07Z.");
-    let micros = time.parse::<Micros>().map_err(|why| wrong(why.to_string()))?.get();
-    u64::try_from(micros.div_euclid(1_000)).map_err(|_| wrong("it is before 1970".to_owned()))
+fn document(RowPage { rows, next }: RowPage) -> String {
+    let more = next.map_or_else(|| "false".to_owned(), |next| format!("true,\"next\":\"{next}\""));
+    format!("{{\"rows\":[{}],\"more\":{more}}}", rows.join(","))
 }

@@ -26,6 +26,7 @@ use crate::site::{
 use crate::store::reader::Reader;
 use crate::store::transaction::now_ms;
 use crate::store::{Appended, Dismissal, Edge, New, Selection, apply};
+use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
 /// Interval at which the file is checked for commits of another process.
@@ -128,8 +129,15 @@ impl Site for Edge {
         self.renew()
     }
 
-    fn consume(&self, consumer: &str, stream: &str, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
-        let batch = Edge::consume(self, consumer, stream, events_max)?;
+    fn consume(
+        &self,
+        consumer: &str,
+        stream: &str,
+        types: &[String],
+        events_max: usize,
+        found: Found<'_, ReadEvent>,
+    ) -> Result<Next> {
+        let batch = self.consume_types(consumer, stream, types, events_max)?;
         batch.events.into_iter().map(ReadEvent::from).try_for_each(found)?;
         Ok(Next { after: batch.position, more: batch.more })
     }
@@ -202,12 +210,9 @@ impl Site for Edge {
         Edge::view(self, name)
     }
 
-    fn view_rows(&self, name: &str, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        Edge::view_rows(self, name, key)?.into_iter().try_for_each(found)
-    }
-
-    fn view_at(&self, name: &str, clock: &Clock, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        Edge::view_at(self, name, clock, key)?.into_iter().try_for_each(found)
+    fn view_rows(&self, name: &str, range: &RowRange, at: Option<&Clock>, found: Found<'_, Row>) -> Result<()> {
+        let view = Edge::view(self, name)?;
+        self.scan_rows(&view, range, at, &|| Ok(()))?.1.into_iter().try_for_each(found)
     }
 
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>> {
@@ -301,6 +306,10 @@ impl Site for Edge {
 
     fn clock_at(&self, millis: u64) -> Result<Clock> {
         Edge::clock_at(self, millis)
+    }
+
+    fn clock_before(&self, stream: &str, stamp: Hlc) -> Result<Clock> {
+        self.stamped_before(stamp, |name| name == stream)
     }
 
     fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>> {

@@ -49,6 +49,7 @@ use crate::error::Result;
 use crate::progress::Progress;
 use crate::site::retention::RetainedStream;
 use crate::store::{Appended, Dismissal, New};
+use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
 pub use listed_peer::{ExchangeState, ListedPeer};
@@ -105,8 +106,15 @@ pub trait Site {
     /// Waits until the stream may have new events since the last read.
     fn await_news(&self, stream: &str) -> Result<()>;
     /// Passes on the next events for a consumer, which is created if it does not exist. Its position stays until
-    /// [`Site::consumed`].
-    fn consume(&self, consumer: &str, stream: &str, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next>;
+    /// [`Site::consumed`]. If `types` names any, other events are left out, except orders to forget.
+    fn consume(
+        &self,
+        consumer: &str,
+        stream: &str,
+        types: &[String],
+        events_max: usize,
+        found: Found<'_, ReadEvent>,
+    ) -> Result<Next>;
     /// Moves a consumer's position after its last events were processed.
     fn consumed(&self, consumer: &str, stream: &str, next: &Next) -> Result<()>;
     /// Returns the id of a stored event.
@@ -131,10 +139,8 @@ pub trait Site {
     /// Returns the views by name.
     fn views(&self) -> Result<Vec<(String, Definition)>>;
     fn view(&self, name: &str) -> Result<Arc<View>>;
-    /// Passes on the rows of a view ordered by key, or only the row of one key.
-    fn view_rows(&self, name: &str, key: Option<&str>, found: Found<'_, Row>) -> Result<()>;
-    /// Passes on the rows of a view as of a clock.
-    fn view_at(&self, name: &str, clock: &Clock, key: Option<&str>, found: Found<'_, Row>) -> Result<()>;
+    /// Passes on the selected rows of a view, now or as of a clock. If more follow the limit, passes on one of them.
+    fn view_rows(&self, name: &str, range: &RowRange, at: Option<&Clock>, found: Found<'_, Row>) -> Result<()>;
     /// Returns all changes of a key's row in total order.
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>>;
     /// Returns the keys whose row differs from the fold of their events, with the problem.
@@ -178,6 +184,8 @@ pub trait Site {
     fn clock(&self) -> Result<Clock>;
     /// Returns the clock that the site had at a time, in milliseconds since 1970.
     fn clock_at(&self, millis: u64) -> Result<Clock>;
+    /// Returns the clock of a stream's events whose stamps are less than this one.
+    fn clock_before(&self, stream: &str, stamp: Hlc) -> Result<Clock>;
     /// Returns the chains of events, and None for events that are not held.
     fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>>;
     /// Returns a hash of all events held, or of those of one stream.

@@ -3,6 +3,7 @@
 //! Invariant: a consumer's position moves only after its events were processed. After a crash they are delivered again:
 //! at-least-once delivery.
 
+use gundb_core::forget::FORGOTTEN;
 use gundb_core::{Clock, Event};
 use serde_json::{Value, json};
 
@@ -26,11 +27,19 @@ impl Edge {
     /// Returns the next events for a consumer. Creates the consumer at the beginning of the stream if it does not
     /// exist. Call it again only after [`Edge::consumed`].
     pub fn consume(&self, consumer: &str, stream: &str, events_max: usize) -> Result<Batch> {
+        self.consume_types(consumer, stream, &[], events_max)
+    }
+
+    /// Like [`Edge::consume`], for the events of some types, or of all if none is named. Orders to forget are always
+    /// included. The position also passes the other events.
+    pub fn consume_types(&self, consumer: &str, stream: &str, types: &[String], events_max: usize) -> Result<Batch> {
+        let types: Vec<&str> =
+            types.iter().map(String::as_str).chain((!types.is_empty()).then_some(FORGOTTEN)).collect();
         let definitions = self.shown().definitions;
         let defined = definitions.users_stream(stream)?;
         let snapshot = self.snapshot()?;
         let position = position_of(&snapshot, consumer, stream)?.unwrap_or_default();
-        let mut page = page(&snapshot, defined, Selection::default(), &position, events_max)?;
+        let mut page = page(&snapshot, defined, Selection::default(), &types, &position, events_max)?;
         defined.upcast(&mut page.events)?;
         Ok(Batch { events: page.events, position: page.after, more: page.more })
     }

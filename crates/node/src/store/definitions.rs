@@ -12,7 +12,8 @@ use gundb_core::suggest::similar;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
 use gundb_core::tracked::{Layout, TABLE_TRACKED};
 use gundb_core::upcast::{DEFINITION_TYPES, Upcasts};
-use gundb_core::view::shared::{SharedViews, VIEW_DEFINED};
+use gundb_core::view::Definition;
+use gundb_core::view::shared::{Content, SharedViews, VIEW_DEFINED};
 use gundb_core::{Event, Json, Limits, STREAM_DECLARED, SiteId, StreamId, StreamName};
 use gundb_site::append::accepts_undefined;
 use gundb_site::definitions::{Author, EventType, EventTypes, SiteNames};
@@ -185,6 +186,12 @@ impl Definitions {
                 .hint("Use gundb stream create, gundb event define or gundb init --name."));
         }
         self.stream(name)
+    }
+
+    /// Returns the current version of a shared view, if that has this definition.
+    pub fn view_version(&self, name: &str, definition: &Definition) -> Option<i32> {
+        let shared = self.views.current(name)?;
+        matches!(&shared.content, Content::Defined(current) if current.is_same(definition)).then_some(shared.version)
     }
 
     pub fn name(&self, stream: StreamId) -> Option<&str> {

@@ -61,14 +61,18 @@ pub fn has_passed_copy(
     Ok(copies.iter().any(|(_, copy)| copy.dot != event.dot && position.covers(&copy.dot) && takes(copy)))
 }
 
-/// Reads a page from a snapshot. The events of a key are taken from the index.
+/// Reads a page from a snapshot. The events of a key are taken from the index. If `types` names any, other
+/// events are left out, and do not count towards `events_max`.
 pub fn page(
     snapshot: &ReadSnapshot,
     stream: &Stream,
     selection: Selection<'_>,
+    types: &[&str],
     after: &Clock,
     events_max: usize,
 ) -> Result<Reading> {
+    let has_type = |event: &Event| types.is_empty() || types.contains(&event.kind.as_str());
+    let takes = |event: &Event| selection.takes(event) && has_type(event);
     let mut cursors = Vec::new();
     for (number, head) in snapshot.lanes(Some(stream.id))? {
         let fetched = after.get(head.lane.site, stream.id, head.lane.lane);
@@ -93,7 +97,7 @@ pub fn page(
                     hlc: event.hlc,
                     xact: event.xact,
                     wide: true,
-                    counts: true,
+                    counts: has_type(event),
                 };
                 merge.supply(lane, events.iter().map(row), cursor.fetched >= cursor.last).map_err(Error::damaged)?;
                 cursor.events.extend(events);
@@ -115,10 +119,10 @@ pub fn page(
                     let rows = segment.rows.min(cursor.events.len());
                     for event in cursor.events.drain(..rows) {
                         reading.after.advance(&event.dot);
-                        if !selection.takes(&event) {
+                        if !takes(&event) {
                             continue;
                         }
-                        match has_passed_copy(snapshot, &event, &reading.after, |copy| selection.takes(copy))? {
+                        match has_passed_copy(snapshot, &event, &reading.after, takes)? {
                             true => copies += 1,
                             false => reading.events.push(event),
                         }

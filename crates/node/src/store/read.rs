@@ -4,7 +4,7 @@ use std::collections::{BinaryHeap, HashSet};
 
 use gundb_core::forget::{UNEXPLAINED, is_shortened};
 use gundb_core::retention::chain_before;
-use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, SiteId, StreamId};
+use gundb_core::{Clock, Dot, Event, Hlc, LaneKey, Seq, SiteId, StreamId};
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
@@ -30,7 +30,7 @@ impl Edge {
     ) -> Result<Reading> {
         let definitions = self.shown().definitions;
         let stream = definitions.stream(stream)?;
-        let mut reading = page(&self.snapshot()?, stream, selection, after, events_max)?;
+        let mut reading = page(&self.snapshot()?, stream, selection, &[], after, events_max)?;
         stream.upcast(&mut reading.events)?;
         Ok(reading)
     }
@@ -110,6 +110,19 @@ impl Edge {
         clock_before(&self.snapshot()?, before)
     }
 
+    /// Returns the clock of the events whose stamps are less than this one, in the streams with some names.
+    pub(crate) fn stamped_before(&self, stamp: Hlc, is_wanted: impl Fn(&str) -> bool) -> Result<Clock> {
+        let snapshot = self.snapshot()?;
+        let definitions = self.shown().definitions;
+        let mut clock = Clock::new();
+        for (number, head) in snapshot.lanes(None)? {
+            if definitions.name(head.lane.stream).is_some_and(&is_wanted) {
+                clock.extend(last_before(&snapshot, number, head.last.seq, stamp)?.map(|event| event.dot));
+            }
+        }
+        Ok(clock)
+    }
+
     /// Recomputes the chains of all events. Returns the mismatches; these are damage, since each chain was checked on
     /// arrival.
     pub fn verify(&self) -> Result<Vec<String>> {
@@ -169,19 +182,10 @@ fn clock_before(snapshot: &ReadSnapshot, before: Hlc) -> Result<Clock> {
         if !is_own {
             continue;
         }
-        let (mut low, mut high) = (0, head.last.seq);
-        while low < high {
-            let middle = low + (high - low).div_ceil(2);
-            match snapshot.event_up_to(number, middle)? {
-                Some(event) if event.hlc >= before => high = event.dot.seq - 1,
-                Some(event) => {
-                    low = middle;
-                    clock.advance(&event.dot);
-                    if last_own.as_ref().is_none_or(|last: &Event| last.hlc < event.hlc) {
-                        last_own = Some(event);
-                    }
-                }
-                None => low = middle,
+        if let Some(event) = last_before(snapshot, number, head.last.seq, before)? {
+            clock.advance(&event.dot);
+            if last_own.as_ref().is_none_or(|last: &Event| last.hlc < event.hlc) {
+                last_own = Some(event);
             }
         }
     }
@@ -191,4 +195,21 @@ fn clock_before(snapshot: &ReadSnapshot, before: Hlc) -> Result<Clock> {
         clock = clock.join(&snapshot.epoch_clock(&epoch)?.unwrap_or_default());
     }
     Ok(clock.meet(&snapshot.clock()?))
+}
+
+/// Returns the last event of a lane whose stamp is less than this one.
+fn last_before(snapshot: &ReadSnapshot, lane: u32, last: Seq, before: Hlc) -> Result<Option<Event>> {
+    let (mut low, mut high) = (0, last);
+    let mut found = None;
+    while low < high {
+        let middle = low + (high - low).div_ceil(2);
+        match snapshot.event_up_to(lane, middle)? {
+            Some(event) if event.hlc >= before => high = event.dot.seq - 1,
+            event => {
+                low = middle;
+                found = event;
+            }
+        }
+    }
+    Ok(found)
 }

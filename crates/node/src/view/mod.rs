@@ -11,7 +11,7 @@
 //! | `maintain` | updates when events are stored |
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
-//! | `prefix` | rows by the first parts of their key |
+//! | `range`, `scan` | selections of rows by their key, with an order and a cursor; the reading of those rows |
 //! | `conflict` | writes whose authors had not seen each other's |
 //! | `revert` | events that revert others |
 //! | `self_check` | the daily comparison of rows with their events, and with other sites |
@@ -26,9 +26,11 @@ mod conflict;
 pub(crate) mod contested;
 mod folding;
 mod maintain;
-mod prefix;
+#[doc(hidden)]
+pub mod range;
 mod reading;
 mod revert;
+mod scan;
 pub(crate) mod self_check;
 mod shared;
 mod text;

@@ -15,7 +15,8 @@ use crate::error::{Error, Kind, Result};
 use crate::site::ReadEvent;
 use crate::site::inspect::{Conflict, Inspect, Side, Table};
 use crate::store::New;
-use crate::view::{View, shown};
+use crate::view::View;
+use crate::view::range::RowRange;
 use crate::web::plan::{Described, Plan, described, event};
 use crate::web::statement::Statement;
 use crate::web::text::plain;
@@ -204,14 +205,15 @@ fn operations(view: &View, event: &EventView<'_>) -> Option<(Vec<Datum>, Vec<Vec
     }
 }
 
-/// Returns the values of a row; None if there is none, or if its key cannot be written as one text.
+/// Returns the values of a row; None if there is none.
 fn row_of(site: &dyn Inspect, view: &Table, key: &[Datum]) -> Result<Option<Vec<FoldValue>>> {
     let mut row = None;
-    let read = site.view_rows(&view.name, Some(&shown(key)), &mut |found| {
+    let range = RowRange { prefix: key.to_vec(), ..RowRange::default() };
+    let read = site.view_rows(&view.name, &range, None, &mut |found| {
         row = Some(found.values);
         Ok(())
     });
-    read.or_else(|error| if error.kind == Kind::Invalid { Ok(()) } else { Err(error) }).map(|()| row)
+    read.map(|()| row)
 }
 
 fn own_site(site: &dyn Inspect) -> Result<SiteId> {

@@ -154,6 +154,27 @@ async fn application_hears_of_left_out_events_and_names_a_row_by_an_object() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn application_lists_views_reads_pages_and_watches_from_now() {
+    let root = TempDir::new().unwrap();
+    let (site, daemon) = served(root.path());
+    site.append("readings", 5);
+    let mut app = client(daemon.port.unwrap(), "app").await;
+    assert_eq!(app.views(wire::ViewsRequest {}).await.unwrap().into_inner().views[0].columns, ["total"]);
+    let mut request =
+        ViewRequest { key_from: r#"{"key": "k1"}"#.into(), descending: true, limit: 2, ..view_named("sums") };
+    for expected in [[4, 3], [2, 1]] {
+        let page = app.view(request.clone()).await.unwrap().into_inner().message().await.unwrap().unwrap();
+        assert_eq!(page.rows, expected.map(|n| format!(r#"{{"key": "k{n}", "total": {n}}}"#)));
+        request.cursor = page.next;
+    }
+    assert_eq!(request.cursor, "");
+    let mut pages = app.watch(ReadRequest { since: "now".into(), ..Default::default() }).await.unwrap().into_inner();
+    app.append(AppendRequest { stream: "readings".into(), event: Some(event(9)), ..Default::default() }).await.unwrap();
+    assert_eq!(pages.message().await.unwrap().unwrap().events, []);
+    assert_eq!(pages.message().await.unwrap().unwrap().events[0].data, event(9).data);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn application_defines_consumes_and_reverts() {
     let root = TempDir::new().unwrap();
     let (_site, daemon) = served(root.path());
@@ -169,7 +190,7 @@ async fn application_defines_consumes_and_reverts() {
 
     let of_k = ViewRequest { key_prefix: r#"{"key": "k"}"#.into(), ..view_named("by_n") };
     let mut states = app.watch_view(of_k).await.unwrap().into_inner();
-    let empty = wire::ViewResponse { rows: Vec::new(), complete: true };
+    let empty = wire::ViewResponse { rows: Vec::new(), complete: true, next: String::new() };
     assert_eq!(states.message().await.unwrap().unwrap(), empty);
     let append = AppendRequest { stream: stream(), event: Some(event(1)), depends_on: String::new() };
     let id = app.append(append).await.unwrap().into_inner().appended.unwrap().id;

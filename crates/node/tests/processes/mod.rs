@@ -15,6 +15,7 @@ mod http_client;
 mod http_guards;
 mod reports;
 mod retention;
+mod selections;
 mod silence;
 mod site;
 mod trust;

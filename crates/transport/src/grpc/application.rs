@@ -22,7 +22,8 @@ pub trait Application: Send + Sync + 'static {
     /// Returns the next page of events after `request.after`: whole transactions in causal order.
     fn read(&self, caller: &Self::Caller, request: &ReadRequest) -> Result<EventPage, Refusal>;
 
-    /// Returns the next page of a view's rows, after the position `after`.
+    /// Returns the next page of a view's rows, after the position `after` or else the request's cursor. A page that
+    /// exceeds the request's limit is cut, and then has no cursor.
     fn view(
         &self,
         caller: &Self::Caller,
@@ -39,6 +40,11 @@ pub trait Application: Send + Sync + 'static {
 
     /// Returns the events of a key in total order.
     fn history(&self, _: &Self::Caller, _: wire::HistoryRequest) -> Result<Vec<Event>, Refusal> {
+        unsupported()
+    }
+
+    /// Returns the views that the caller may read.
+    fn views(&self, _: &Self::Caller, _: wire::ViewsRequest) -> Result<wire::ViewsResponse, Refusal> {
         unsupported()
     }
 
@@ -188,6 +194,16 @@ pub struct RowPage {
     pub rows: Vec<String>,
     /// Position after which the next page begins, if there is one.
     pub next: Option<String>,
+}
+
+impl RowPage {
+    /// Removes the rows beyond a limit, and with them the position after them.
+    pub(super) fn truncate(&mut self, rows_max: usize) {
+        if self.rows.len() > rows_max {
+            self.rows.truncate(rows_max);
+            self.next = None;
+        }
+    }
 }
 
 fn unsupported<T>() -> Result<T, Refusal> {

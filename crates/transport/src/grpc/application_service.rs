@@ -1,6 +1,6 @@
 //! The service for applications over gRPC: authentication, and results cut into messages that clients accept.
 
-use crate::grpc::application::{Application, EventPage};
+use crate::grpc::application::{Application, EventPage, RowPage};
 use crate::grpc::calls::{Calls, Messages};
 use crate::grpc::credentials::Credentials;
 use crate::grpc::refusal::{Refusal, RefusalKind};
@@ -51,11 +51,16 @@ impl<A: Application> ApplicationService<A> {
     async fn events(&self, request: Request<ReadRequest>, watches: bool) -> Answer<Stream<ReadResponse>> {
         let (shown, request) = self.admit(request).await?;
         let bytes_max = request.message_bytes_max;
-        let encode = move |page: EventPage, is_end: bool| match page.events.is_empty() && !is_end {
-            true => Vec::new(),
-            false => event_messages(page, bytes_max),
+        let has_start = !request.since.is_empty();
+        let mut owes_clock = has_start;
+        let encode = move |page: EventPage, is_end: bool| {
+            let is_sent = std::mem::take(&mut owes_clock) || is_end || !page.events.is_empty();
+            if is_sent { event_messages(page, bytes_max) } else { Vec::new() }
         };
-        Ok(streamed(self.calls.events(shown, request, watches, encode)?))
+        let mut messages = self.calls.events(shown, request, watches, encode)?;
+        // Fix the meaning of "now" before the call returns, or the caller could miss its own next event.
+        let first = if has_start { messages.next().await } else { None };
+        Ok(streamed(stream::iter(first).chain(messages).boxed()))
     }
 
     fn rows(
@@ -65,7 +70,7 @@ impl<A: Application> ApplicationService<A> {
         at: Option<wire::view_at_request::At>,
     ) -> Result<Messages<ViewResponse>, Refusal> {
         let asked = request.clone();
-        self.calls.rows(shown, request, at, move |rows| row_messages(rows, &asked))
+        self.calls.rows(shown, request, at, move |page| row_messages(page, &asked))
     }
 }
 
@@ -85,9 +90,11 @@ fn event_messages(page: EventPage, bytes_max: u64) -> Vec<Result<ReadResponse, R
     before.chain([last]).map(|response| within(bytes_max, response, name)).collect()
 }
 
-fn row_messages(rows: Vec<String>, request: &ViewRequest) -> Vec<Result<ViewResponse, Refusal>> {
-    let messages = in_messages(rows, request.message_bytes_max, String::len).into_iter();
-    let messages = messages.map(|rows| ViewResponse { rows, complete: false });
+/// Cuts a page into messages. Only the last has the cursor.
+fn row_messages(page: RowPage, request: &ViewRequest) -> Vec<Result<ViewResponse, Refusal>> {
+    let mut messages = in_messages(page.rows, request.message_bytes_max, String::len);
+    let last = messages.pop().map(|rows| ViewResponse { rows, complete: false, next: page.next.unwrap_or_default() });
+    let messages = messages.into_iter().map(|rows| ViewResponse { rows, ..Default::default() }).chain(last);
     messages.map(|message| within(request.message_bytes_max, message, |_| row_of(&request.view))).collect()
 }
 
@@ -190,6 +197,10 @@ impl<A: Application> Service for ApplicationService<A> {
         Ok(streamed(stream::iter(event_messages(page, bytes_max)).boxed()))
     }
 
+    async fn views(&self, request: Request<wire::ViewsRequest>) -> Answer<wire::ViewsResponse> {
+        self.call(request, A::views).await
+    }
+
     async fn view(&self, request: Request<ViewRequest>) -> Answer<Self::ViewStream> {
         let (shown, request) = self.admit(request).await?;
         let partial = self.calls.partial_header(&shown, &request).await?;
@@ -209,11 +220,11 @@ impl<A: Application> Service for ApplicationService<A> {
     async fn watch_view(&self, request: Request<ViewRequest>) -> Answer<Self::WatchViewStream> {
         let (shown, request) = self.admit(request).await?;
         let asked = request.clone();
-        let encode = move |rows: Vec<String>, _: bool| {
-            let mut messages = row_messages(rows, &asked);
+        let encode = move |page: RowPage| {
+            let mut messages = row_messages(page, &asked);
             match messages.last_mut() {
                 Some(Ok(last)) => last.complete = true,
-                _ => messages.push(Ok(ViewResponse { rows: Vec::new(), complete: true })),
+                _ => messages.push(Ok(ViewResponse { complete: true, ..Default::default() })),
             }
             messages
         };

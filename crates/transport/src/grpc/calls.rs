@@ -4,7 +4,7 @@
 //! read page by page, the next page only after the caller has taken the previous one, and with the caller's present
 //! grant. A stream that ends before its last page ends with an error, also if its caller has stopped reading.
 
-use crate::grpc::application::{Application, EventPage};
+use crate::grpc::application::{Application, EventPage, RowPage};
 use crate::grpc::credentials::Credentials;
 use crate::grpc::refusal::{Refusal, RefusalKind};
 use crate::grpc::server::ServerSettings;
@@ -123,13 +123,13 @@ impl<A: Application> Calls<A> {
         })
     }
 
-    /// Streams the rows of a view. `encode` turns each page into messages.
+    /// Streams the rows of a view. `encode` turns each page into messages. Only the last page may have `next`.
     pub fn rows<T: Send + 'static>(
         &self,
         shown: Credentials,
         request: ViewRequest,
         at: Option<At>,
-        mut encode: impl FnMut(Vec<String>) -> Vec<Result<T, Refusal>> + Send + 'static,
+        mut encode: impl FnMut(RowPage) -> Vec<Result<T, Refusal>> + Send + 'static,
     ) -> Result<Messages<T>, Refusal> {
         self.stream(move |calls, outlet| async move {
             let (mut after, mut left) = (None::<String>, rows_max(&request));
@@ -139,34 +139,33 @@ impl<A: Application> Calls<A> {
                     application.view(caller, &asked, at.as_ref(), after.as_deref())
                 };
                 let mut page = calls.run_as(&shown, read).await?;
-                page.rows.truncate(left);
+                page.truncate(left);
                 left -= page.rows.len();
-                outlet.send(encode(page.rows)).await?;
-                after = page.next;
-                if after.is_none() || left == 0 {
+                after = page.next.take_if(|_| left > 0);
+                outlet.send(encode(page)).await?;
+                if after.is_none() {
                     return Ok(());
                 }
             }
         })
     }
 
-    /// Returns all rows of a view up to the request's limit, and whether there are more.
+    /// Returns all rows of a view up to the request's limit.
     pub async fn all_rows(
         &self,
         shown: &Credentials,
         request: ViewRequest,
         at: Option<At>,
-    ) -> Result<(Vec<String>, bool), Refusal> {
+    ) -> Result<RowPage, Refusal> {
         let read = move |application: &A, caller: &A::Caller| {
-            let (mut rows, mut after, rows_max) = (Vec::new(), None::<String>, rows_max(&request));
+            let mut all = RowPage::default();
             loop {
-                let page = application.view(caller, &request, at.as_ref(), after.as_deref())?;
-                rows.extend(page.rows);
-                after = page.next;
-                if after.is_none() || rows.len() > rows_max {
-                    let has_more = rows.len() > rows_max;
-                    rows.truncate(rows_max);
-                    return Ok((rows, has_more));
+                let page = application.view(caller, &request, at.as_ref(), all.next.as_deref())?;
+                all.rows.extend(page.rows);
+                all.next = page.next;
+                if all.next.is_none() || all.rows.len() >= rows_max(&request) {
+                    all.truncate(rows_max(&request));
+                    return Ok(all);
                 }
             }
         };
@@ -178,18 +177,18 @@ impl<A: Application> Calls<A> {
         &self,
         shown: Credentials,
         request: ViewRequest,
-        mut encode: impl FnMut(Vec<String>, bool) -> Vec<Result<T, Refusal>> + Send + 'static,
+        mut encode: impl FnMut(RowPage) -> Vec<Result<T, Refusal>> + Send + 'static,
     ) -> Result<Messages<T>, Refusal> {
         self.stream(move |calls, outlet| async move {
             let (mut news, mut sent) = (calls.application.news(), None);
             loop {
                 news.mark_unchanged();
                 let begun = Instant::now();
-                let (rows, has_more) = calls.all_rows(&shown, request.clone(), None).await?;
+                let page = calls.all_rows(&shown, request.clone(), None).await?;
                 let rest = begun.elapsed() * REST_FACTOR;
-                let state = Some((digest(&rows), has_more));
+                let state = Some((digest(&page.rows), page.next.is_some()));
                 if std::mem::replace(&mut sent, state) != state {
-                    outlet.send(encode(rows, has_more)).await?;
+                    outlet.send(encode(page)).await?;
                 }
                 let changed = async {
                     sleep(rest).await;

@@ -271,6 +271,30 @@ fn selections() -> Vec<(Vec<&'static str>, &'static str, Must)> {
         (import.clone(), "receipt,shop,at\n1,a,2027-06-01T01:30Z\n", Succeed),
         (import, "receipt,shop,at\n1,a,2027-05-31T20:30-05\n2,a,2027-05-31T21:00-05\n3,B,2027-06-02T09:00-05\n",
             Say("2 events appended, 1 already stored\n")),
+
+        (vec!["view", "create", "days", "sales", "{}", "--key", "shop, at::date as day"], "", Succeed),
+        (words("view show days --desc"), "", Say("shop  day\na     2027-06-01\na     2027-05-31\nB     2027-06-02\n")),
+        (words("view show days --from day=2027-06-01"), "", Say("shop  day\nB     2027-06-02\na     2027-06-01\n")),
+        (words("view show days --before shop=a"), "", Say("shop  day\nB     2027-06-02\n")),
+        (words("view show days --where shop=a --before day=2027-06-01"), "", Say("shop  day\na     2027-05-31\n")),
+        (words("view show days --limit 2"), "", Say("shop  day\nB     2027-06-02\na     2027-05-31\n")),
+        (words("--json view show days --limit 2"), "", Fail(0, r#"{"next":"WyJhIiwiMjAyNy0wNS0zMSJd"}"#)),
+        (words("view show days --cursor WyJhIiwiMjAyNy0wNS0zMSJd"), "", Say("shop  day\na     2027-06-01\n")),
+        (words("view show days --desc --cursor WyJhIiwiMjAyNy0wNS0zMSJd"), "", Say("shop  day\nB     2027-06-02\n")),
+        // After ["B", null].
+        (words("view show days --cursor WyJCIixudWxsXQ"), "", Say("shop  day\na     2027-05-31\na     2027-06-01\n")),
+        (words("view show days --desc --cursor WyJCIixudWxsXQ"), "", Say("shop  day\nB     2027-06-02\n")),
+        (words("view at days --time 9000-01-01 --where shop=a --desc --limit 1"), "", Say("shop  day\na     2027-06-01\n")),
+        (words("view show days --cursor x"), "", Fail(4, "invalid cursor")),
+        (words("view show days --from day=soon"), "", Fail(4, "is not a day")),
+        (words("view show days --from 2027-06-01"), "", Fail(2, "expected COLUMN=VALUE")),
+
+        (words("append sales Lost"), "", Succeed),
+        (words("read sales --since now"), "", Say("")),
+        (words("read sales --since 2001-01-01 --type Lost --follow --limit 1"), "", Say("HLC  boat  Lost  -  {}\n")),
+        (words("read nowhere --since now"), "", Fail(3, "nowhere")),
+        (words("consume sales losses --type Lost --type Stolen --limit 1"), "", Say("HLC  boat  Lost  -  {}\n")),
+        (words("consume sales losses --type Stolen --type Lost"), "", Say("")),
     ]
 }
 
@@ -317,6 +341,10 @@ async fn commands_print_the_same_output_for_a_file_and_postgresql() {
             for wrong in wrong(&store, &stick, &mut same) {
                 told.push_str(&format!("{}: {wrong}\n", store.at));
             }
+            let events = store.says(&["--json", "read", "sales"]);
+            let third: serde_json::Value = serde_json::from_str(events.lines().nth(2).expect("events")).expect("JSON");
+            let since = store.says(&["--json", "read", "sales", "--since", third["hlc"].as_str().expect("a stamp")]);
+            assert!(since.lines().eq(events.lines().skip(2)), "{since}");
         }
     }
     assert!(told.is_empty(), "{told}");

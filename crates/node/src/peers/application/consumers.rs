@@ -14,7 +14,7 @@ const PAGE_EVENTS: usize = 100;
 pub(super) fn consume(edge: &Edge, caller: &Caller, request: &wire::ConsumeRequest) -> Result<EventPage, Refusal> {
     let name = stored_name(caller, &request.consumer, &request.stream)?;
     let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(PAGE_EVENTS);
-    let batch = edge.consume(&name, &request.stream, limit).map_err(refusal)?;
+    let batch = edge.consume_types(&name, &request.stream, &request.types, limit).map_err(refusal)?;
     let events = batch.events.into_iter().map(|event| event_of(request.stream.clone(), event));
     Ok(EventPage { events: events.collect(), clock: batch.position.to_string(), more: batch.more })
 }

@@ -2,7 +2,8 @@
 
 use crate::error::{Error, Kind, Reason};
 use crate::store::{Appended, New};
-use gundb_core::{Clock, Event};
+use gundb_core::timestamp::Micros;
+use gundb_core::{Clock, Event, Hlc};
 use gundb_replication::StoreError;
 use gundb_transport::grpc::{Refusal, RefusalKind, wire};
 use uuid::Uuid;
@@ -60,6 +61,25 @@ pub(super) fn clock(text: &str) -> Result<Clock, Refusal> {
     }
     text.parse()
         .map_err(|why: gundb_core::ClockTextError| Refusal::new(RefusalKind::Invalid, format!("invalid clock: {why}")))
+}
+
+/// Parses a time with an offset into milliseconds since 1970.
+pub(crate) fn millis(time: &str) -> Result<u64, Refusal> {
+    let wrong = |why: String| {
+        Refusal::new(RefusalKind::Invalid, format!("invalid time: {why}"))
+            .hint("Write it like 2026-11-23T00:41:07Z. In an address, a plus sign is %2B.")
+    };
+    let micros = time.parse::<Micros>().map_err(|why| wrong(why.to_string()))?.get();
+    u64::try_from(micros.div_euclid(1_000)).map_err(|_| wrong("it is before 1970".to_owned()))
+}
+
+/// Parses `now` or a time into the stamp below which a reader skips the events that are held.
+pub(super) fn since(text: &str) -> Result<Option<Hlc>, Refusal> {
+    Ok(match text {
+        "" => None,
+        "now" => Some(Hlc::MAX),
+        time => Some(Hlc::new(millis(time)?, 0).unwrap_or(Hlc::MAX)),
+    })
 }
 
 pub(crate) fn refusal(error: Error) -> Refusal {

@@ -3,7 +3,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `caller` | the rights of a caller |
-//! | `rows` | rows of views |
+//! | `rows` | views and their rows |
 //! | `consumers` | consumers |
 //! | `definitions` | streams, event types, upcasts and views |
 //! | `messages` | conversions of values and errors |
@@ -17,6 +17,8 @@ mod rows;
 pub use caller::Caller;
 #[cfg(feature = "cli")]
 pub(crate) use definitions::ViewDefinition;
+#[cfg(feature = "cli")]
+pub(crate) use messages::millis;
 pub(crate) use messages::refusal;
 
 use crate::peers::reading::{self, Wanted};
@@ -30,7 +32,7 @@ use gundb_replication::NodeStore;
 use gundb_transport::grpc::application::{Application, EventPage, RowPage};
 use gundb_transport::grpc::wire::{self, view_at_request::At};
 use gundb_transport::grpc::{Credentials, Refusal, RefusalKind};
-use messages::{appended_of, clock, event_of, id, new, store_refusal};
+use messages::{appended_of, clock, event_of, id, new, since, store_refusal};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -126,8 +128,15 @@ impl Application for Counter {
             kind && request.key.as_ref().is_none_or(|key| event.key.as_ref() == Some(key))
         };
         let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+        let after = match since(&request.since)?.filter(|_| request.after.is_empty()) {
+            Some(stamp) => {
+                let is_read = |name: &str| name == SYSTEM_STREAM || streams.matches(name) && caller.read.matches(name);
+                self.edge.stamped_before(stamp, is_read).map_err(refusal)?
+            }
+            None => clock(&request.after).map_err(|why| why.hint("To begin now or at a time, use \"since\"."))?,
+        };
         let wanted = Wanted { streams, fits, limit };
-        let read = reading::read(&self.edge, clock(&request.after)?, &caller.read, &wanted).map_err(store_refusal)?;
+        let read = reading::read(&self.edge, after, &caller.read, &wanted).map_err(store_refusal)?;
         let events = read.events.into_iter().map(|(stream, event)| event_of(stream, event));
         Ok(EventPage { events: events.collect(), clock: read.after.to_string(), more: read.more })
     }
@@ -149,7 +158,11 @@ impl Application for Counter {
         at: Option<&At>,
         _after: Option<&str>,
     ) -> Result<RowPage, Refusal> {
-        Ok(RowPage { rows: rows::rows(&self.edge, caller, request, at)?, next: None })
+        rows::rows(&self.edge, caller, request, at)
+    }
+
+    fn views(&self, caller: &Caller, _: wire::ViewsRequest) -> Result<wire::ViewsResponse, Refusal> {
+        rows::list(&self.edge, caller)
     }
 
     fn view_history(&self, caller: &Caller, request: wire::ViewRequest) -> Result<Vec<wire::Change>, Refusal> {

@@ -1,44 +1,64 @@
-//! Rows of views: all, by key, or by the first parts of the key; now, earlier, or as a history.
+//! Views and their rows: now, earlier, or as a history.
 
-use crate::error::{Error, Kind};
 use crate::peers::application::caller::Caller;
 use crate::peers::application::messages::{clock, refusal};
 use crate::store::Edge;
-use crate::view::{Change, Row, View, key_values};
-use gundb_core::Datum;
-use gundb_core::json::{Json, Limits};
-use gundb_core::view::KeyPart;
+use crate::view::range::{RowRange, invalid_key};
+use crate::view::{Change, Row, View};
 use gundb_transport::grpc::Refusal;
+use gundb_transport::grpc::application::RowPage;
 use gundb_transport::grpc::wire::{self, view_at_request::At};
 use std::sync::Arc;
 
-/// Returns the selected rows as JSON objects, ordered by key.
+/// Returns the views of the streams that the caller may read.
+pub(super) fn list(edge: &Edge, caller: &Caller) -> Result<wire::ViewsResponse, Refusal> {
+    let shown = edge.shown();
+    let mut views = Vec::new();
+    for view in shown.views.0.values().filter(|view| caller.read.matches(&view.definition.stream)) {
+        let mut names = view.column_names().map(str::to_owned);
+        let partial_before = edge.partial_before(&view.definition.stream).map_err(refusal)?;
+        views.push(wire::ListedView {
+            name: view.name.clone(),
+            stream: view.definition.stream.clone(),
+            key: names.by_ref().take(view.parsed.key.0.len()).collect(),
+            columns: names.collect(),
+            query: view.definition.query(),
+            version: shown.definitions.view_version(&view.name, &view.definition),
+            partial_before: partial_before.map(|before| before.time_text()),
+        });
+    }
+    Ok(wire::ViewsResponse { views })
+}
+
+/// Returns all selected rows up to the request's limit.
 pub(super) fn rows(
     edge: &Edge,
     caller: &Caller,
     request: &wire::ViewRequest,
     at: Option<&At>,
-) -> Result<Vec<String>, Refusal> {
-    let (view, prefix) = selection(edge, caller, request)?;
+) -> Result<RowPage, Refusal> {
+    let (view, range) = selection(edge, caller, request)?;
     let at = match at {
         None => None,
         Some(At::Clock(text)) => Some(clock(text)?),
         Some(At::TimeMs(millis)) => Some(edge.clock_at(*millis).map_err(refusal)?),
     };
-    let key = (prefix.len() == view.parsed.key.0.len()).then(|| prefix.clone());
-    let rows = match at {
-        None => edge.rows_with_prefix(&view, prefix.clone()),
-        Some(clock) => edge.past_rows(&view, &clock, key),
+    let (_, found) = edge.scan_rows(&view, &range, at.as_ref(), &|| Ok(())).map_err(refusal)?;
+    let mut rows = Vec::new();
+    let add = |row: Row| {
+        rows.push(row.json(&view));
+        Ok(())
     };
-    Ok(rows.map_err(refusal)?.iter().filter(|row| row.key.starts_with(&prefix)).map(|row| row.json(&view)).collect())
+    let next = range.page(|take| found.into_iter().try_for_each(take), add).map_err(refusal)?;
+    Ok(RowPage { rows, next })
 }
 
 /// Returns all changes of one row.
 pub(super) fn history(edge: &Edge, caller: &Caller, request: &wire::ViewRequest) -> Result<Vec<wire::Change>, Refusal> {
-    let (view, key) = selection(edge, caller, request)?;
-    if key.len() < view.parsed.key.0.len() {
+    let (view, range) = selection(edge, caller, request)?;
+    let Some(key) = range.whole_key(&view) else {
         return Err(refusal(invalid_key(&view, "the history of a row needs all columns of its key")));
-    }
+    };
     let change = |Change { dot, hlc, kind, id, values }| wire::Change {
         r#type: kind,
         id: id.to_string(),
@@ -50,55 +70,14 @@ pub(super) fn history(edge: &Edge, caller: &Caller, request: &wire::ViewRequest)
     Ok(edge.row_history(&view, &key).map_err(refusal)?.into_iter().map(change).collect())
 }
 
-/// Returns the view of a request, and the values with which the keys of its rows must begin.
-fn selection(edge: &Edge, caller: &Caller, request: &wire::ViewRequest) -> Result<(Arc<View>, Vec<Datum>), Refusal> {
+/// Returns the view of a request, and the rows that it selects.
+fn selection(edge: &Edge, caller: &Caller, request: &wire::ViewRequest) -> Result<(Arc<View>, RowRange), Refusal> {
     let view = edge.view(&request.view).map_err(refusal)?;
     if !caller.read.matches(&view.definition.stream) {
         return Err(caller.denied(&format!("read the streams of view \"{}\"", request.view)));
     }
-    let prefix = match (request.key.as_str(), request.key_prefix.as_str()) {
-        ("", "") => Ok(Vec::new()),
-        (key, "") => whole_key(&view, key),
-        ("", prefix) => key_prefix(&view, prefix),
-        _ => Err(invalid_key(&view, "the request has both a key and a key_prefix")),
-    };
-    Ok((view, prefix.map_err(refusal)?))
-}
-
-/// Parses the key of a row: a JSON object of exactly the key's columns, or else its values as text.
-fn whole_key(view: &View, text: &str) -> Result<Vec<Datum>, Error> {
-    let parts = &view.parsed.key.0;
-    match Json::parse(text, Limits::default()) {
-        Ok(Json::Object(object))
-            if object.entries().len() == parts.len() && parts.iter().all(|part| object.get(&part.name).is_some()) =>
-        {
-            key_prefix(view, text)
-        }
-        _ => key_values(view, text),
-    }
-}
-
-/// Parses a JSON object with the first columns of a key.
-fn key_prefix(view: &View, text: &str) -> Result<Vec<Datum>, Error> {
-    let json = Json::parse(text, Limits::default()).map_err(|why| invalid_key(view, why))?;
-    let Json::Object(object) = json else { return Err(invalid_key(view, "it is not a JSON object")) };
-    let parts = &view.parsed.key.0;
-    if let Some((name, _)) = object.entries().iter().find(|(name, _)| parts.iter().all(|part| part.name != *name)) {
-        return Err(invalid_key(view, format!("it has no column \"{name}\"")));
-    }
-    let datum = |part: &KeyPart| {
-        let invalid = |why: String| invalid_key(view, format!("{}: {why}", part.name));
-        let value = object.get(&part.name).ok_or_else(|| invalid("a later column is given without it".to_owned()))?;
-        let datum = part.datum_type.cast(value).map_err(|why| invalid(why.to_string()))?;
-        datum.ok_or_else(|| invalid("a key cannot be null".to_owned()))
-    };
-    parts.iter().take(object.entries().len()).map(datum).collect()
-}
-
-fn invalid_key(view: &View, why: impl std::fmt::Display) -> Error {
-    let names: Vec<&str> = view.parsed.key.0.iter().map(|part| part.name.as_str()).collect();
-    Error::new(Kind::Invalid, format!("invalid key of the view: {why}"))
-        .hint(format!("The columns of its key are, in this order: {}.", names.join(", ")))
+    let range = RowRange::parse(&view, request).map_err(refusal)?;
+    Ok((view, range))
 }
 
 /// Returns the time before which a view lacks events. The reading of the rows reports an invalid request.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use gundb_core::{Clock, StreamId};
+use gundb_core::{Clock, Dot, Hlc, StreamId};
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
@@ -216,6 +216,22 @@ pub fn read(
     Ok(Next { more: next.is_some(), after: next.unwrap_or_else(|| page.after.clone()) })
 }
 
+pub fn clock_before(connection: &Connection, stream: &str, stamp: Hlc) -> Result<Clock> {
+    let id = StreamId::of_name(stream);
+    let held = super::figures::clock(connection)?.restrict_to_streams(|stream| stream == id);
+    // Stamps grow along a lane. The later events are searched, since the caller is about to read them anyway.
+    let statement = format!(
+        "SELECT gundb.dot(e.site, gundb.stream_id($1), e.lane, pg_catalog.min(e.seq))::text
+           FROM ONLY {} e WHERE e.hlc >= '{stamp}' GROUP BY e.site, e.lane",
+        table_of(connection, stream)?
+    );
+    let rows = connection.rows(&statement, &[Value::Text(stream)])?;
+    let firsts = rows.iter().map(|row| row.parsed::<Dot>(0)).collect::<Result<Clock>>()?;
+    let before =
+        |last: Dot| Dot { seq: firsts.get(last.site, id, last.lane).checked_sub(1).unwrap_or(last.seq), ..last };
+    Ok(held.iter().map(before).collect())
+}
+
 /// Subscribes to notifications about a stream.
 pub fn listen(connection: &Connection, stream: &str) -> Result<()> {
     connection.listen(&quoted(&format!("gundb_{stream}")))
@@ -225,6 +241,7 @@ pub fn consume(
     connection: &Connection,
     consumer: &str,
     stream: &str,
+    types: &[String],
     events_max: usize,
     found: Found<'_, ReadEvent>,
 ) -> Result<Next> {
@@ -232,13 +249,20 @@ pub fn consume(
     // back.
     connection.begin()?;
     let name = Value::Text(consumer);
-    let known = connection.rows("SELECT c.stream FROM gundb.consumer c WHERE c.name = $1", &[name])?;
+    let types = Value::Texts((!types.is_empty()).then_some(types));
+    let statement = "SELECT c.stream, ($2 IS NULL OR (c.types @> $2 AND c.types <@ $2) IS TRUE)::text
+                       FROM gundb.consumer c WHERE c.name = $1";
+    let known = connection.rows(statement, &[name, types])?;
     match known.first() {
         None => {
-            connection.row("SELECT gundb.create_consumer($1, $2)", &[name, Value::Text(stream)])?;
+            connection.row("SELECT gundb.create_consumer($1, $2, $3)", &[name, Value::Text(stream), types])?;
         }
         Some(row) => match row.optional(0)? {
-            Some(of) if of == stream => {}
+            Some(of) if of == stream && row.is(1)? => {}
+            Some(of) if of == stream => {
+                return Err(Error::new(Kind::Conflict, format!("consumer \"{consumer}\" reads other types"))
+                    .hint("It keeps the types with which it was created. Omit --type, or use another consumer."));
+            }
             of => {
                 let of = of.map_or_else(|| "all streams".to_owned(), |of| format!("stream \"{of}\""));
                 return Err(Error::new(Kind::Conflict, format!("consumer \"{consumer}\" reads {of}"))

@@ -11,6 +11,7 @@
 //! | `events` | streams, event types, events, consumers |
 //! | [`consumers`] | parked events, and what waits for consumers |
 //! | `views` | views and their rows |
+//! | `range` | selections of rows as SQL |
 //! | `values` | column values, parsed from PostgreSQL's JSON |
 //! | `bundles` | export and import of bundles |
 //! | `figures` | statistics, pending events, damage |
@@ -29,6 +30,7 @@ mod figures;
 pub mod init;
 mod inspect;
 pub mod peers;
+mod range;
 mod values;
 mod views;
 
@@ -50,6 +52,7 @@ use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
 };
 use crate::store::{Appended, Dismissal, New, Restamped};
+use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 use connection::{Connection, Limits, Record, Value};
 
@@ -195,9 +198,16 @@ impl Site for Database {
         events::listen(&self.connection, stream)
     }
 
-    fn consume(&self, consumer: &str, stream: &str, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
+    fn consume(
+        &self,
+        consumer: &str,
+        stream: &str,
+        types: &[String],
+        events_max: usize,
+        found: Found<'_, ReadEvent>,
+    ) -> Result<Next> {
         self.site_names()?;
-        events::consume(&self.connection, consumer, stream, events_max, found)
+        events::consume(&self.connection, consumer, stream, types, events_max, found)
     }
 
     fn consumed(&self, _consumer: &str, _stream: &str, _next: &Next) -> Result<()> {
@@ -241,12 +251,8 @@ impl Site for Database {
         views::Known::find(&self.connection, name).map(|known| Arc::new(known.view))
     }
 
-    fn view_rows(&self, name: &str, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        views::Known::find(&self.connection, name)?.rows(&self.connection, key, found)
-    }
-
-    fn view_at(&self, name: &str, clock: &Clock, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        views::Known::find(&self.connection, name)?.rows_at(&self.connection, clock, key, found)
+    fn view_rows(&self, name: &str, range: &RowRange, at: Option<&Clock>, found: Found<'_, Row>) -> Result<()> {
+        views::Known::find(&self.connection, name)?.rows(&self.connection, range, at, found)
     }
 
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>> {
@@ -321,6 +327,10 @@ impl Site for Database {
 
     fn clock_at(&self, millis: u64) -> Result<Clock> {
         figures::clock_at(&self.connection, millis)
+    }
+
+    fn clock_before(&self, stream: &str, stamp: Hlc) -> Result<Clock> {
+        events::clock_before(&self.connection, stream, stamp)
     }
 
     fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>> {

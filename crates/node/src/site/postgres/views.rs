@@ -1,12 +1,14 @@
 //! Views of a database and their rows.
 
 use gundb_core::view::Columns;
-use gundb_core::{Clock, Datum, DatumType, Dot};
+use gundb_core::{Clock, Datum, Dot};
 
 use crate::error::{Error, Kind, Result};
 use crate::site::Found;
 use crate::site::postgres::connection::{Connection, Record, Value, quoted};
+use crate::site::postgres::range::clauses;
 use crate::site::postgres::values;
+use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View, key_values, shown};
 
 /// A view with its table.
@@ -157,20 +159,6 @@ impl Known {
         Ok(Some(Known { view, relation: row.text(0)?.to_owned(), table: row.text(1)?.to_owned() }))
     }
 
-    /// Returns a query for the view's rows as JSON columns. `from` is its FROM clause.
-    fn statement(&self, from: &str) -> String {
-        let keys = self.view.parsed.key.0.iter().map(|part| &part.name);
-        let columns = self.view.parsed.columns.0.iter().map(|column| &column.name);
-        let columns: Vec<String> =
-            keys.chain(columns).map(|name| format!("pg_catalog.to_jsonb(r.{})::text", quoted(name))).collect();
-        let order = self.view.parsed.key.0.iter().map(|part| match part.datum_type {
-            DatumType::Text => format!("r.{} COLLATE \"C\"", quoted(&part.name)),
-            DatumType::Jsonb => format!("r.{}::text COLLATE \"C\"", quoted(&part.name)),
-            _ => format!("r.{}", quoted(&part.name)),
-        });
-        format!("SELECT {} FROM {from} ORDER BY {}", columns.join(", "), order.collect::<Vec<_>>().join(", "))
-    }
-
     fn row(&self, row: &Record) -> Result<Row> {
         let parts = &self.view.parsed.key.0;
         let key = parts
@@ -185,33 +173,30 @@ impl Known {
         Ok(Row { key, values })
     }
 
-    /// Passes on the rows ordered by key, or only the row of one key.
-    pub fn rows(&self, connection: &Connection, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        let wanted = key.map(|key| key_values(&self.view, key)).transpose()?.unwrap_or_default();
-        let texts: Vec<String> = wanted.iter().map(Datum::to_string).collect();
-        let is = |(at, (part, _)): (usize, (&gundb_core::view::KeyPart, &String))| {
-            format!("r.{} OPERATOR(pg_catalog.=) ${}::{}", quoted(&part.name), at + 1, part.datum_type.name())
-        };
-        let conditions: Vec<String> = self.view.parsed.key.0.iter().zip(&texts).enumerate().map(is).collect();
-        let only = if conditions.is_empty() { String::new() } else { format!(" WHERE {}", conditions.join(" AND ")) };
-        let values: Vec<Value<'_>> = texts.iter().map(|text| Value::Text(text)).collect();
-        let statement = self.statement(&format!("ONLY {} r{only}", self.table));
-        connection.each(&statement, &values, |row| found(self.row(&row)?))
-    }
-
-    /// Passes on the rows as of a clock.
-    pub fn rows_at(
+    /// Passes on the selected rows, now or as of a clock.
+    pub fn rows(
         &self,
         connection: &Connection,
-        clock: &Clock,
-        key: Option<&str>,
+        range: &RowRange,
+        at: Option<&Clock>,
         found: Found<'_, Row>,
     ) -> Result<()> {
-        let key = key.map(|key| key_values(&self.view, key)).transpose()?.map(|key| shown(&key));
-        let clock = clock.to_string();
-        let from = format!("gundb.view_at(NULL::{}, clock => $1::gundb.clock, key => $2) r", self.table);
-        let values = [Value::Text(&clock), Value::Maybe(key.as_deref())];
-        let given = connection.each(&self.statement(&from), &values, |row| found(self.row(&row)?));
+        let mut parameters = Vec::new();
+        let from = match at {
+            None => format!("ONLY {}", self.table),
+            Some(clock) => {
+                // The key only saves work, and not every key can be written as one text.
+                let key = range.whole_key(&self.view).map(|key| shown(&key));
+                let key = key.filter(|text| key_values(&self.view, text).is_ok_and(|key| key == range.prefix));
+                parameters.extend([Some(clock.to_string()), key]);
+                format!("gundb.view_at(NULL::{}, clock => $1::gundb.clock, key => $2)", self.table)
+            }
+        };
+        let columns = self.view.column_names().map(|name| format!("pg_catalog.to_jsonb(r.{})::text", quoted(name)));
+        let columns = columns.collect::<Vec<_>>().join(", ");
+        let statement = format!("SELECT {columns} FROM {from} r {}", clauses(&self.view, range, &mut parameters));
+        let values: Vec<Value<'_>> = parameters.iter().map(|text| Value::Maybe(text.as_deref())).collect();
+        let given = connection.each(&statement, &values, |row| found(self.row(&row)?));
         // The clock covers an event that is not held, which is no conflict here.
         given.map_err(|error| match error.sqlstate.as_deref() {
             Some("GD007") => Error { kind: Kind::NotFound, ..error },

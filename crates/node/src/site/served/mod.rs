@@ -31,6 +31,7 @@ use crate::site::{
     EventType, Figures, Found, KnownSite, Next, Page, PeerStatus, Pending, ReadEvent, Reverted, Site, StreamRow, Walked,
 };
 use crate::store::{Appended, Dismissal, Edge, New, Options};
+use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View};
 
 pub struct Served {
@@ -118,9 +119,16 @@ impl Site for Served {
         Ok(appended(reverts)?.into_iter().map(|Appended { id, dot, .. }| Reverted { id, dot }).collect())
     }
 
-    fn consume(&self, consumer: &str, stream: &str, events_max: usize, found: Found<'_, ReadEvent>) -> Result<Next> {
+    fn consume(
+        &self,
+        consumer: &str,
+        stream: &str,
+        types: &[String],
+        events_max: usize,
+        found: Found<'_, ReadEvent>,
+    ) -> Result<Next> {
         self.has_delivered.set(false);
-        self.reader().consume(consumer, stream, events_max, &mut |event| {
+        self.reader().consume(consumer, stream, types, events_max, &mut |event| {
             self.has_delivered.set(true);
             found(event)
         })
@@ -257,12 +265,8 @@ impl Site for Served {
         self.reader().view(name)
     }
 
-    fn view_rows(&self, name: &str, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        self.reader().view_rows(name, key, found)
-    }
-
-    fn view_at(&self, name: &str, clock: &Clock, key: Option<&str>, found: Found<'_, Row>) -> Result<()> {
-        self.reader().view_at(name, clock, key, found)
+    fn view_rows(&self, name: &str, range: &RowRange, at: Option<&Clock>, found: Found<'_, Row>) -> Result<()> {
+        self.reader().view_rows(name, range, at, found)
     }
 
     fn view_history(&self, name: &str, key: &str) -> Result<Vec<Change>> {
@@ -303,6 +307,10 @@ impl Site for Served {
 
     fn clock_at(&self, millis: u64) -> Result<Clock> {
         self.reader().clock_at(millis)
+    }
+
+    fn clock_before(&self, stream: &str, stamp: Hlc) -> Result<Clock> {
+        self.reader().clock_before(stream, stamp)
     }
 
     fn chains(&self, dots: &[Dot]) -> Result<Vec<Option<Chain>>> {
