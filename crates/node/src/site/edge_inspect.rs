@@ -3,16 +3,18 @@
 use std::time::Instant;
 
 use gundb_core::forget::Log;
-use gundb_core::{Clock, Event, StreamId};
+use gundb_core::view::shared::Content;
+use gundb_core::{Clock, Datum, Event, StreamId};
 use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::inspect::{
-    Cells, Conflict, Inspect, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX, too_long,
+    Cells, Conflict, Inspect, SEARCH_MAX, Selection, Step, StreamSize, Table, VALUE_CHARS_MAX, ViewState, too_long,
 };
 use crate::site::{ReadEvent, Site};
 use crate::store::Edge;
 use crate::store::reader::Reader;
+use crate::view::range::{RowOrder, RowRange, not_null};
 use crate::view::{Change, Row, View, shown};
 
 /// Maximum events that are read by the index of keys. A more frequent key is searched from the stream's end.
@@ -23,7 +25,9 @@ fn cut(text: &str, chars_max: usize) -> String {
 }
 
 fn cells(row: &Row, view: &View) -> Cells {
-    row.texts(view).map(|(name, text)| (name.to_owned(), text.map(|text| cut(&text, VALUE_CHARS_MAX)))).collect()
+    let key = view.column_names().zip(row.key.iter().map(|value| not_null(value).map(Datum::to_string)));
+    let texts = key.chain(row.texts(view));
+    texts.map(|(name, text)| (name.to_owned(), text.map(|text| cut(&text, VALUE_CHARS_MAX)))).collect()
 }
 
 fn for_readers(edge: &Edge, stream: &str, mut events: Vec<Event>, chars_max: usize) -> Result<Vec<ReadEvent>> {
@@ -95,17 +99,25 @@ impl Inspect for Edge {
         Ok(views.map(|(name, definition)| Table { name, stream: definition.stream, tracked_key: None }).collect())
     }
 
-    fn rows(&self, table: &Table, skipped: usize, rows_max: usize) -> Result<(usize, Vec<(String, Cells)>)> {
-        let (view, in_time) = (Edge::view(self, &table.name)?, in_time());
-        let (mut total, mut rows) = (0, Vec::new());
-        self.each_view_row(&view, &mut |row| {
-            if total >= skipped && rows.len() < rows_max {
-                rows.push((shown(&row.key), cells(&row, &view)));
-            }
-            total += 1;
-            in_time()
-        })?;
-        Ok((total, rows))
+    fn rows(
+        &self,
+        table: &Table,
+        order: RowOrder,
+        skipped: usize,
+        rows_max: usize,
+    ) -> Result<(usize, Vec<(String, Cells)>)> {
+        let view = Edge::view(self, &table.name)?;
+        let range = RowRange { order, limit: Some(skipped.saturating_add(rows_max)), ..RowRange::default() };
+        let (total, rows) = self.scan_rows(&view, &range, None, &in_time())?;
+        Ok((total, rows.iter().skip(skipped).take(rows_max).map(|row| (shown(&row.key), cells(row, &view))).collect()))
+    }
+
+    fn view_state(&self, name: &str) -> Result<ViewState> {
+        let definitions = self.shown().definitions;
+        let is_current = definitions.view_version(name, &Edge::view(self, name)?.definition).is_some();
+        let shared = definitions.views.current(name).filter(|shared| shared.content != Content::Withdrawn);
+        let pending = Some(Edge::view_left_out(self, name)?.len() as u64);
+        Ok(ViewState { shared: shared.map(|shared| (shared.version, is_current)), pending, skipped: None })
     }
 
     fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {

@@ -13,6 +13,7 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 use crate::site::admin::Admin;
 use crate::site::{ReadEvent, Site};
+use crate::view::range::RowOrder;
 
 /// Maximum characters of a value, or of an event's data, in a list.
 pub const VALUE_CHARS_MAX: usize = 1_000;
@@ -37,8 +38,16 @@ pub trait Inspect: Site + Admin {
 
     /// Returns the views and tracked tables by name.
     fn tables(&self) -> Result<Vec<Table>>;
-    /// Returns the number of rows, and some of them with their keys.
-    fn rows(&self, table: &Table, skipped: usize, rows_max: usize) -> Result<(usize, Vec<(String, Cells)>)>;
+    /// Returns the number of rows, and some of them with their keys. Only a view follows `order`, and has the columns
+    /// of its key as the first cells.
+    fn rows(
+        &self,
+        table: &Table,
+        order: RowOrder,
+        skipped: usize,
+        rows_max: usize,
+    ) -> Result<(usize, Vec<(String, Cells)>)>;
+    fn view_state(&self, name: &str) -> Result<ViewState>;
     /// Returns the states of a row, oldest first.
     fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>>;
     /// Returns the conflicts of one row, or of all rows, which reads the whole stream.
@@ -100,6 +109,17 @@ pub struct Table {
     pub stream: String,
     /// The columns of a tracked table's primary key. None for a view.
     pub tracked_key: Option<Vec<String>>,
+}
+
+/// The version of a view, and the events that it lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ViewState {
+    /// The current version of the shared view with its name, and whether the view has that version's definition.
+    pub shared: Option<(i32, bool)>,
+    /// Number of events that the view cannot use; None if it is unknown.
+    pub pending: Option<u64>,
+    /// Number of events without a key; None if it is unknown.
+    pub skipped: Option<u64>,
 }
 
 /// A state of a row.

@@ -4,6 +4,17 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
+const SOLD: &str = "SELECT key, type, sum((data->>'n')::int) AS n FROM sales GROUP BY 1, 2";
+/// Commands that make a view with two key columns, a NULL, and an event that is left out.
+pub const SORTED_VIEW: [&[&str]; 6] = [
+    &["stream", "create", "sales"],
+    &["view", "define", "sold", SOLD, "--version", "2"],
+    &["append", "sales", "Sold", "--key", "a"],
+    &["append", "sales", "Sold", "--key", "B", "--data", r#"{"n": 10}"#],
+    &["append", "sales", "Sold", "--key", "c", "--data", r#"{"n": 9}"#],
+    &["append", "sales", "Sold", "--key", "c", "--data", r#"{"n": "many"}"#],
+];
+
 /// A client of the pages at this host and port.
 pub struct Browser {
     pub address: String,
@@ -46,6 +57,21 @@ impl Browser {
             ids.extend(self.listed_events(&button(&page, "Older")[1..], cookie));
         }
         ids
+    }
+
+    /// Checks the page of the view `sold` at a site that has run [`SORTED_VIEW`].
+    pub fn check_sorted_view(&self, cookie: &str) {
+        let mut page = self.page("/rows?table=sold", cookie);
+        for expected in ["GROUP BY 1, 2</pre>", "Version 2, shared", "leaves out 1 event", "<bdi>type</bdi></a>"] {
+            assert!(page.contains(expected), "{expected} is missing: {page}");
+        }
+        assert!(self.page(&button(&page, "See why"), cookie).contains("many"));
+        for (column, expected) in [("key", "caB"), ("n", "cBa"), ("n", "aBc"), ("key", "Bac")] {
+            page = self.page(&button(&page, &format!("<bdi>{column}</bdi>")), cookie);
+            assert_eq!(page.split("&amp;key=").skip(1).map(|rest| &rest[..1]).collect::<String>(), expected);
+        }
+        self.page(&button(&page, "<bdi>B</bdi>"), cookie);
+        assert_eq!(self.send("GET", "/rows?table=sold&sort=none", &[("Cookie", cookie)], "").status, 400);
     }
 
     pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], form: &str) -> Response {

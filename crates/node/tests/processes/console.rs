@@ -1,6 +1,6 @@
 //! The console as browsers use it: `gundb web` and `gundb run --web` as processes, and requests by HTTP.
 
-use super::browser::{Browser, button};
+use super::browser::{Browser, SORTED_VIEW, button};
 use super::site::{Site, free_port, token, token_of, until};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
@@ -363,4 +363,10 @@ fn bad_addresses_get_their_reasons() {
     }
     let dropped = console.browser.run("/action?do=pause&peer=gone", &cookie);
     assert!(dropped.status == 400 && dropped.body.contains("gone"), "{}", dropped.body);
+}
+
+#[test]
+fn page_of_a_view_shows_its_definition_and_sorts_its_rows() {
+    let console = Console::start("boat", |site| SORTED_VIEW.iter().for_each(|command| drop(site.says(command))));
+    console.browser.check_sorted_view(&console.log_in());
 }

@@ -1,7 +1,7 @@
 //! The console over a PostgreSQL site. `make test-console` uses all its buttons in a browser.
 
 use super::Store;
-use super::browser::{Browser, button};
+use super::browser::{Browser, SORTED_VIEW, button};
 use super::postgres::Going;
 use gundb_clusters::machine::Machine;
 use gundb_clusters::proxy::until;
@@ -23,6 +23,19 @@ pub fn log_in_at(store: &Store) -> (Going, Browser, String) {
     let browser = Browser { address: address.to_owned() };
     let cookie = browser.cookie(&browser.send("GET", &format!("/{path}"), &[], ""));
     (web, browser, cookie)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn page_of_a_view_shows_its_definition_and_sorts_text_by_bytes() {
+    let cluster = Cluster::start(&Postgres::fifteen(), &[]);
+    let create = "CREATE DATABASE shop TEMPLATE template0 ENCODING 'UTF8' LOCALE_PROVIDER icu ICU_LOCALE 'en'";
+    cluster.connect("postgres").await.run(create).await;
+    let store = Store { at: url(cluster.home(), "postgres", "shop") };
+    store.says(&["init", "--name", "boat"]);
+    SORTED_VIEW.iter().for_each(|command| drop(store.says(command)));
+    let (_web, browser, cookie) = log_in_at(&store);
+    browser.check_sorted_view(&cookie);
+    assert_eq!(store.says(&["view", "show", "sold", "--before", "key=a"]), "key  type  n\nB    Sold  10\n");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,10 +5,15 @@ use uuid::Uuid;
 
 use crate::error::Result;
 use crate::site::ReadEvent;
-use crate::site::inspect::{Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX};
+use crate::site::inspect::{
+    Cells, Conflict, Inspect, Selection, Side, Step, StreamSize, Table, VALUE_CHARS_MAX, ViewState,
+};
 use crate::site::postgres::connection::{Record, Value, quoted, rubbish};
+use crate::site::postgres::range::order_by;
 use crate::site::postgres::views::Known;
-use crate::site::postgres::{Database, events};
+use crate::site::postgres::{Database, events, values};
+use crate::view::range::{RowOrder, not_null};
+use crate::view::shown;
 
 /// Returns the columns of a stream's table `e` that [`events::event`] reads. $1 is the stream's name.
 fn event_columns(chars_max: usize) -> String {
@@ -34,6 +39,20 @@ impl Database {
     /// Returns true if the server is a standby.
     pub fn is_standby(&self) -> Result<bool> {
         self.connection.value("SELECT pg_catalog.pg_is_in_recovery()::text", &[])
+    }
+
+    /// Reads a page of a table `r`: the object that [`cells`] reads, and then further columns.
+    fn page(
+        &self,
+        table: &str,
+        columns: &[String],
+        order_by: &str,
+        skipped: usize,
+        rows_max: usize,
+    ) -> Result<Vec<Record>> {
+        let columns = [&[cells_of("pg_catalog.row_to_json(r.*)")], columns].concat().join(", ");
+        let page = format!("SELECT * FROM {table} r {order_by} OFFSET {skipped} LIMIT {rows_max}");
+        self.connection.rows(&format!("SELECT {columns} FROM ({page}) r {order_by}"), &[])
     }
 
     fn has_index_on_hlc(&self, table: &str) -> Result<bool> {
@@ -132,35 +151,52 @@ impl Inspect for Database {
         })
     }
 
-    fn rows(&self, table: &Table, skipped: usize, rows_max: usize) -> Result<(usize, Vec<(String, Cells)>)> {
-        let names = match &table.tracked_key {
-            Some(names) => names.clone(),
-            None => Known::find(&self.connection, &table.name)?
-                .view
-                .parsed
-                .key
-                .0
-                .into_iter()
-                .map(|part| part.name)
-                .collect(),
-        };
-        let order = names.iter().map(|name| format!("r.{}", quoted(name))).collect::<Vec<_>>().join(", ");
-        // As `gundb.view_history` takes it.
-        let key = match table.tracked_key.is_some() && names.len() > 1 {
-            true => format!("pg_catalog.jsonb_build_array({order})::text"),
-            false => format!("pg_catalog.concat_ws(', ', {order})"),
-        };
-        let (name, cells_of_row) = (&table.name, cells_of("pg_catalog.row_to_json(r.*)"));
-        let statement = format!(
-            "SELECT {key}, {cells_of_row}
-               FROM (SELECT * FROM {name} r ORDER BY {order} OFFSET {skipped} LIMIT {rows_max}) r ORDER BY {order}"
-        );
-        let rows = self.all(&statement, &[], |row| {
-            let mut cells = cells(row, 1)?.unwrap_or_default();
-            cells.retain(|(name, _)| !names.contains(name));
-            Ok((row.parsed(0)?, cells))
-        })?;
+    fn rows(
+        &self,
+        table: &Table,
+        order: RowOrder,
+        skipped: usize,
+        rows_max: usize,
+    ) -> Result<(usize, Vec<(String, Cells)>)> {
+        let name = &table.name;
+        let mut rows = Vec::new();
+        if let Some(names) = &table.tracked_key {
+            let columns = names.iter().map(|name| format!("r.{}", quoted(name))).collect::<Vec<_>>().join(", ");
+            // As `gundb.view_history` takes it.
+            let function = if names.len() > 1 { "jsonb_build_array" } else { "concat" };
+            let key = format!("pg_catalog.{function}({columns})::text");
+            for row in self.page(name, &[key], &format!("ORDER BY {columns}"), skipped, rows_max)? {
+                let others = cells(&row, 0)?.into_iter().flatten().filter(|(name, _)| !names.contains(name));
+                rows.push((row.parsed(1)?, others.collect()));
+            }
+        } else {
+            let view = Known::find(&self.connection, name)?.view;
+            let parts = &view.parsed.key.0;
+            let columns =
+                Vec::from_iter(parts.iter().map(|part| format!("pg_catalog.to_jsonb(r.{})::text", quoted(&part.name))));
+            for row in self.page(name, &columns, &order_by(&view, order), skipped, rows_max)? {
+                let mut cells = cells(&row, 0)?.unwrap_or_default();
+                cells.retain(|(name, _)| parts.iter().all(|part| part.name != *name));
+                let mut key = Vec::new();
+                for (at, part) in parts.iter().enumerate() {
+                    let value = values::datum(part.datum_type, &values::json(row.optional(at + 1)?)?)?;
+                    cells.insert(at, (part.name.clone(), not_null(&value).map(ToString::to_string)));
+                    key.push(value);
+                }
+                rows.push((shown(&key), cells));
+            }
+        }
         Ok((self.connection.value(&format!("SELECT pg_catalog.count(*)::text FROM {name}"), &[])?, rows))
+    }
+
+    fn view_state(&self, name: &str) -> Result<ViewState> {
+        let statement = "SELECT s.version::text, (s.state = 'current')::text, v.pending::text, v.skipped::text
+                           FROM gundb.view v
+                           LEFT JOIN gundb.shared_views() s ON s.view = v.view AND s.state NOT IN ('ignored', 'withdrawn')
+                          WHERE v.view = $1::regclass";
+        let row = self.connection.row(statement, &[Value::Text(name)])?;
+        let shared = if row.optional(0)?.is_some() { Some((row.parsed(0)?, row.is(1)?)) } else { None };
+        Ok(ViewState { shared, pending: row.number(2)?, skipped: row.number(3)? })
     }
 
     fn history(&self, table: &Table, key: &str) -> Result<Vec<Step>> {

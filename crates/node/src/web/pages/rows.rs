@@ -1,21 +1,25 @@
 //! The page of a view or a tracked table: its rows, each of which leads to its history.
 
+use gundb_core::fold::Fold;
+use gundb_core::view::ColumnType;
 use maud::{Markup, html};
 
-use crate::error::Result;
-use crate::site::inspect::{Cells, Inspect};
-use crate::web::form::required;
+use crate::error::{Error, Kind, Result};
+use crate::site::inspect::{Cells, Inspect, ViewState};
+use crate::view::View;
+use crate::view::range::RowOrder;
+use crate::web::form::{address, filled, required};
 use crate::web::pages::{row_address, stream_link};
 use crate::web::paging::Paging;
-use crate::web::parts::table::{Column, table};
-use crate::web::parts::{Tone, crumbs, empty, error_text, notice};
+use crate::web::parts::table::{Column, SortLink, sortable_table};
+use crate::web::parts::{Tone, crumbs, empty, error_text, link_button, notice, readable, snippet};
 use crate::web::section::Section;
 use crate::web::text::{count, moment, name, value};
 use crate::web::viewer::Viewer;
 
 /// Maximum rows on one page.
 const ROWS_MAX: usize = 25;
-/// Maximum columns in the list. The page of a row has all.
+/// Maximum columns in the list besides the key. The page of a row has all.
 const COLUMNS_MAX: usize = 6;
 /// Maximum columns in a list that has at least as many long ones, and the characters from which a column is long.
 const LONG_COLUMNS_MAX: usize = 3;
@@ -23,7 +27,10 @@ const LONG_FROM: usize = 24;
 
 pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let shown = site.table(&required(query, "table")?)?;
-    let read = |total| site.rows(&shown, Paging::of(query, total, ROWS_MAX).skipped(), ROWS_MAX);
+    let view = shown.tracked_key.is_none().then(|| site.view(&shown.name)).transpose()?;
+    let view = view.as_deref();
+    let order = view.map(|view| order_of(view, query)).transpose()?.unwrap_or_default();
+    let read = |total| site.rows(&shown, order, Paging::of(query, total, ROWS_MAX).skipped(), ROWS_MAX);
     let found = match read(u32::MAX as usize) {
         // The page lies beyond the end.
         Ok((total, rows)) if total > 0 && rows.is_empty() => read(total),
@@ -43,7 +50,7 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
         found => {
             let (total, rows) = found?;
             html! {
-                (listed(&shown.name, &rows))
+                (listed(&shown.name, view, order, rows))
                 @if total > ROWS_MAX { (Paging::of(query, total, ROWS_MAX).links()) } @else { p.paging { span { (count(total as u64, "row")) } } }
             }
         }
@@ -60,6 +67,7 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
             @let body = html! { p { "This site does not keep its events from before " (moment(before_ms)) "." } };
             (notice(Tone::Unknown, &html! { "This view is partial" }, &body, &html! {}))
         }
+        @if let Some(view) = view { (readable(site.view_state(&shown.name), |state| about(view, &state))?) }
         form.search.tools action="/row" {
             input type="hidden" name="table" value=(shown.name);
             input name="key" aria-label="Key" placeholder="Key";
@@ -69,22 +77,88 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     })
 }
 
-/// Shows the first columns of rows, and counts the others.
-fn listed(table_name: &str, rows: &[(String, Cells)]) -> Markup {
+/// Shows the events that a view lacks, its version and its definition.
+fn about(view: &View, state: &ViewState) -> Markup {
+    let [pending, skipped] = [state.pending, state.skipped].map(Option::unwrap_or_default);
+    let query = view.definition.query();
+    html! {
+        @if pending + skipped > 0 {
+            @let body = html! {
+                @if pending > 0 { p { "It cannot use " (count(pending, "event")) "." } }
+                @if skipped > 0 { p { "It has skipped " (count(skipped, "event")) " without a key." } }
+            };
+            @let reasons = html! { @if pending > 0 { (link_button("See why", &address("/pending", &[("view", &view.name)]))) } };
+            (notice(Tone::Warning, &html! { "This view leaves out " (count(pending + skipped, "event")) }, &body, &reasons))
+        }
+        details.more.definition open[query.is_some()] {
+            summary {
+                @match state.shared {
+                    Some((version, true)) => { "Version " (version) ", shared with other sites" }
+                    Some((version, false)) => { "Differs from the shared version " (version) }
+                    None => "Defined at this site only",
+                }
+            }
+            @if view.is_reduced() { p { "A function computes its rows." } }
+            @else { (snippet(&query.as_ref().unwrap_or(&view.definition.columns).replace("\r\n", "\n").replace('\t', "    "))) }
+        }
+    }
+}
+
+/// Returns the position of a column by which rows can be sorted: one with single values.
+fn sortable(view: &View, name: &str) -> Option<usize> {
+    let column = view.parsed.columns.0.iter().find(|column| column.name == name);
+    let is_single = column.is_none_or(|column| {
+        matches!(column.column_type, ColumnType::Datum(_))
+            && !matches!(column.fold, Fold::Mv | Fold::Set | Fold::RwSet | Fold::Map)
+    });
+    view.column_names().position(|other| other == name).filter(|_| is_single)
+}
+
+fn order_of(view: &View, query: &str) -> Result<RowOrder> {
+    let position = |name: String| {
+        sortable(view, &name).ok_or_else(|| Error::new(Kind::Usage, format!("the rows cannot be sorted by \"{name}\"")))
+    };
+    let is_descending = filled(query, "order").is_some_and(|order| order == "desc");
+    Ok(RowOrder { column: filled(query, "sort").map(position).transpose()?, is_descending })
+}
+
+/// Returns the link that sorts by a column, or that reverses the order if the rows are sorted by it.
+fn sort_link(view: &View, order: RowOrder, column: &str) -> Option<SortLink> {
+    let is_sorted = sortable(view, column)? == order.column.unwrap_or(0);
+    let next = if is_sorted && !order.is_descending { "desc" } else { "asc" };
+    Some(SortLink {
+        address: address("/rows", &[("table", &view.name), ("sort", column), ("order", next)]),
+        direction: is_sorted.then_some(if order.is_descending { "descending" } else { "ascending" }),
+    })
+}
+
+/// Shows the key and the first other columns of rows, and counts the rest. The first cell leads to the row.
+fn listed(table_name: &str, view: Option<&View>, order: RowOrder, mut rows: Vec<(String, Cells)>) -> Markup {
+    if view.is_none() {
+        rows.iter_mut().for_each(|(key, cells)| cells.insert(0, ("Key".to_owned(), Some(key.clone()))));
+    }
+    let keys = view.map_or(1, |view| view.parsed.key.0.len());
     let names = rows.first().map(|(_, cells)| cells.as_slice()).unwrap_or_default();
     let values = |at: usize| rows.iter().filter_map(move |(_, cells)| cells.get(at)?.1.as_deref());
-    let is_number = |at: usize| values(at).all(|text| serde_json::from_str::<serde_json::Number>(text).is_ok());
+    let is_number =
+        |at: usize| at > 0 && values(at).all(|text| serde_json::from_str::<serde_json::Number>(text).is_ok());
     let is_long = |at: &usize| values(*at).any(|text| text.chars().nth(LONG_FROM).is_some());
-    let is_crowded = (0..COLUMNS_MAX).filter(is_long).count() >= LONG_COLUMNS_MAX;
-    let shown = names.len().min(if is_crowded { LONG_COLUMNS_MAX } else { COLUMNS_MAX });
+    let is_crowded = (keys..keys + COLUMNS_MAX).filter(is_long).count() >= LONG_COLUMNS_MAX;
+    let shown = names.len().min(keys + if is_crowded { LONG_COLUMNS_MAX } else { COLUMNS_MAX });
+    let links = Vec::from_iter(names.iter().take(shown).map(|(name, _)| sort_link(view?, order, name)));
     let columns = names.iter().take(shown).enumerate();
     let columns = columns.map(|(at, (name, _))| if is_number(at) { Column::Figure(name) } else { Column::Text(name) });
-    let columns = Vec::from_iter([Column::Text("Key")].into_iter().chain(columns).chain([Column::Note("More")]));
+    let columns = Vec::from_iter(columns.chain([Column::Note("More")]));
     let cells = rows.iter().map(|(key, cells)| {
-        let key = html! { a href=(row_address(table_name, key)) { (name(key)) @if key.is_empty() { i { "empty" } } } };
+        let mut texts = cells.iter().take(shown).map(|(_, text)| text.as_deref());
+        let first = match texts.next().flatten() {
+            None => html! { i { "null" } },
+            Some("") => html! { i { "empty" } },
+            Some(text) => name(text),
+        };
+        let first = html! { a href=(row_address(table_name, key)) { (first) } };
         let more = html! { @if names.len() > shown { "+" (count((names.len() - shown) as u64, "field")) } };
-        let values = cells.iter().take(shown).map(|(_, text)| value(text.as_deref()));
-        Vec::from_iter([key].into_iter().chain(values).chain([more]))
+        Vec::from_iter([first].into_iter().chain(texts.map(value)).chain([more]))
     });
-    html! { div.rows.aligned[is_crowded] { (table(&columns, cells)) } }
+    html! { div.rows.aligned[is_crowded] { (sortable_table(&columns, &links, cells)) } }
 }

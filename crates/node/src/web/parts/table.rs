@@ -31,6 +31,13 @@ pub struct Row {
     pub is_past: bool,
 }
 
+/// The link in a heading that sorts by its column.
+pub struct SortLink {
+    pub address: String,
+    /// `ascending` or `descending`, if the rows are sorted by this column now.
+    pub direction: Option<&'static str>,
+}
+
 impl From<Vec<Markup>> for Row {
     fn from(cells: Vec<Markup>) -> Row {
         Row { cells, is_past: false }
@@ -72,13 +79,30 @@ impl Column<'_> {
 
 /// Shows a table. Columns without any content are left out.
 pub fn table(columns: &[Column], rows: impl IntoIterator<Item = impl Into<Row>>) -> Markup {
+    sortable_table(columns, &[], rows)
+}
+
+/// Like [`table`], with links in the headings of the first columns.
+pub fn sortable_table(
+    columns: &[Column],
+    links: &[Option<SortLink>],
+    rows: impl IntoIterator<Item = impl Into<Row>>,
+) -> Markup {
     let rows: Vec<Row> = rows.into_iter().map(Into::into).collect();
     let has_content = |at: usize| rows.iter().any(|row| row.cells.get(at).is_some_and(|cell| !cell.0.is_empty()));
     let columns: Vec<(usize, &Column)> = columns.iter().enumerate().filter(|(at, _)| has_content(*at)).collect();
     html! {
         div.card.table {
             table {
-                thead { tr { @for (_, column) in &columns { th class=[column.class()] { (name(column.heading())) } } } }
+                thead { tr {
+                    @for (at, column) in &columns {
+                        @let link = links.get(*at).and_then(Option::as_ref);
+                        @let heading = name(column.heading());
+                        th class=[column.class()] aria-sort=[link.and_then(|link| link.direction)] {
+                            @if let Some(link) = link { a href=(link.address) { (heading) } } @else { (heading) }
+                        }
+                    }
+                } }
                 tbody {
                     @for row in &rows {
                         tr class=[row.is_past.then_some("past")] {
