@@ -370,3 +370,14 @@ fn page_of_a_view_shows_its_definition_and_sorts_its_rows() {
     let console = Console::start("boat", |site| SORTED_VIEW.iter().for_each(|command| drop(site.says(command))));
     console.browser.check_sorted_view(&console.log_in());
 }
+
+#[test]
+fn page_of_a_view_warns_of_ignored_events() {
+    let console = Console::start("boat", |site| {
+        site.says(&["stream", "create", "sales"]);
+        site.says(&["view", "create", "sold", "sales", r#"{"n": {"fold": "sum", "value": {"Sold": "n"}}}"#]);
+        site.says(&["append", "sales", "sold", "--key", "a", "--data", r#"{"n": 1}"#]);
+    });
+    let page = console.browser.page("/rows?table=sold", &console.log_in());
+    assert!(page.contains("Events are ignored") && page.contains("at this site only"), "{page}");
+}

@@ -1,6 +1,7 @@
 //! The page of a view or a tracked table: its rows, each of which leads to its history.
 
 use gundb_core::fold::Fold;
+use gundb_core::health::Code;
 use gundb_core::view::ColumnType;
 use maud::{Markup, html};
 
@@ -25,7 +26,7 @@ const COLUMNS_MAX: usize = 6;
 const LONG_COLUMNS_MAX: usize = 3;
 const LONG_FROM: usize = 24;
 
-pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
+pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
     let shown = site.table(&required(query, "table")?)?;
     let view = shown.tracked_key.is_none().then(|| site.view(&shown.name)).transpose()?;
     let view = view.as_deref();
@@ -56,6 +57,8 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
         }
     };
     let partial_before_ms = if shown.tracked_key.is_some() { None } else { site.partial_before_ms(&shown.stream)? };
+    // Health has one such problem for the whole site. Its message names the views.
+    let ignored = viewer.summary.problems.iter().find(|problem| problem.code == Some(Code::EventsIgnored));
     Ok(html! {
         (crumbs(&[("/tables", html! { "Tables" })]))
         h1 { (name(&shown.name)) }
@@ -67,7 +70,10 @@ pub fn page(_: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> {
             @let body = html! { p { "This site does not keep its events from before " (moment(before_ms)) "." } };
             (notice(Tone::Unknown, &html! { "This view is partial" }, &body, &html! {}))
         }
-        @if let Some(view) = view { (readable(site.view_state(&shown.name), |state| about(view, &state))?) }
+        @if let Some(view) = view {
+            @if let Some(problem) = ignored { (viewer.problem(problem, Some(problem.section))) }
+            (readable(site.view_state(&shown.name), |state| about(view, &state))?)
+        }
         form.search.tools action="/row" {
             input type="hidden" name="table" value=(shown.name);
             input name="key" aria-label="Key" placeholder="Key";
