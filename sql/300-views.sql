@@ -182,3 +182,8 @@ CREATE FUNCTION gundb.view_microseconds(view regclass) RETURNS double precision
 COMMENT ON FUNCTION gundb.view_microseconds(regclass) IS
     'Returns how many microseconds it takes to update a view for an event of its stream: the average since the server '
     'started, or NULL if there is none.';
+
+CREATE FUNCTION gundb.view_key_columns(view regclass) RETURNS text[]
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_view_key_columns';
+COMMENT ON FUNCTION gundb.view_key_columns(regclass) IS
+    'Returns the column key_columns of gundb.view. NULL while another session locks the definitions of views.';

@@ -10,7 +10,8 @@ CREATE VIEW gundb.view AS
            CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem,
            coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin,
            CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query,
-           gundb.partial_before(d.stream) AS partial_before
+           gundb.partial_before(d.stream) AS partial_before,
+           gundb.view_key_columns(d.relation) AS key_columns
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
 
@@ -37,3 +38,4 @@ COMMENT ON COLUMN gundb.view.query IS
     'SELECT that defines the view (gundb.define_view), which columns then holds as a JSON string; NULL for other views.';
 COMMENT ON COLUMN gundb.view.partial_before IS
     'The view lacks events from before this time, which this site does not keep or never got; NULL if it has all.';
+COMMENT ON COLUMN gundb.view.key_columns IS 'Names of the columns that tell the rows apart.';

@@ -1,5 +1,5 @@
 -- ====================================================================================================================
--- gundb: events of other sites that a view or a tracked table ignores, probably by a slip of their author
+-- gundb: events that a view or a tracked table ignores, probably by a slip of their author
 -- ====================================================================================================================
 
 CREATE TABLE gundb.ignored_event (
@@ -9,9 +9,10 @@ CREATE TABLE gundb.ignored_event (
     arrived  timestamptz NOT NULL DEFAULT pg_catalog.now()
 );
 ALTER TABLE gundb.ignored_event REPLICA IDENTITY FULL;
+CREATE INDEX ignored_event_relation ON gundb.ignored_event (relation);
 COMMENT ON TABLE gundb.ignored_event IS
-    'Probable slips in events of other sites, such as a misspelt type, because of which a view or a tracked table '
-    'ignores them: the first event of each kind. gundb.health warns until you delete the row.';
+    'Events that a view or a tracked table has ignored, as for a misspelt type or a missing key. After 100 rows of a '
+    'relation, an id of zeros stands for all further events. gundb.health warns of those that still count.';
 
 CREATE FUNCTION gundb.ignored_events() RETURNS SETOF gundb.ignored_event
     LANGUAGE c STABLE PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'gundb_own_rows';

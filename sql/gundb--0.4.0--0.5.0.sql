@@ -15,6 +15,8 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- replace 140-version.sql
 
+-- include 300-views.sql view_key_columns
+
 -- include 329-partial-views.sql
 
 -- replace 330-view-list.sql
@@ -65,6 +67,18 @@ COMMENT ON TABLE gundb.contact IS
 -- include 930-health.sql server_problems
 
 -- include 945-problems.sql
+
+CREATE INDEX ignored_event_relation ON gundb.ignored_event (relation);
+COMMENT ON TABLE gundb.ignored_event IS
+    'Events that a view or a tracked table has ignored, as for a misspelt type or a missing key. After 100 rows of a '
+    'relation, an id of zeros stands for all further events. gundb.health warns of those that still count.';
+
+-- 0.4.0 has only counted the events that a query skips.
+INSERT INTO gundb.ignored_event (relation, message, id)
+SELECT d.relation, format('view %s has skipped events without a key, which gundb.rebuild_view finds', d.relation),
+       '00000000-0000-0000-0000-000000000000'
+  FROM gundb.view_definition d
+ WHERE json_typeof(d.columns) = 'string' AND (SELECT sum(s.events) FROM gundb.view_skipped s WHERE s.view = d.number) > 0;
 
 -- replace 980-names.sql report_peer_status
 

@@ -10,8 +10,8 @@ use crate::pg::attempt::if_possible;
 use crate::pg::call::ret;
 use crate::pg::guc::GucGuard;
 use crate::pg::{spi, subtransaction, wal};
-use crate::{catalog, forget, replication, retention, self_check, sql_function, tracking, trust};
-use gundb_core::health::{Check, Code, Finding, Problem, Tool};
+use crate::{catalog, forget, replication, retention, self_check, sql_function, tracking, trust, view};
+use gundb_core::health::{Check, Code, Facts, Finding, Problem, Tool};
 use std::collections::BTreeSet;
 
 sql_function! {
@@ -71,13 +71,10 @@ fn run_check(check: Check) -> Result<Finding> {
         | Check::Adoption
         | Check::ForeignKeys
         | Check::Standing => Ok(Finding::of(check, catalog::server_problems(check)?, "")),
-        Check::Clock
-        | Check::Disk
-        | Check::Pending
-        | Check::Copies
-        | Check::Clocks
-        | Check::Rebuild
-        | Check::Consumers => Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql)),
+        Check::Clock | Check::Disk | Check::Copies | Check::Clocks | Check::Rebuild | Check::Consumers => {
+            Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql))
+        }
+        Check::Pending => pending(),
         Check::Skew => {
             let gone = if_possible(|| spi::as_owner(trust::status::gone_sites))?;
             Ok(catalog::health_facts(check, &gone)?.judge(Tool::Sql))
@@ -93,6 +90,16 @@ fn run_check(check: Check) -> Result<Finding> {
         Check::Keys => trust::status::check(),
         Check::Retention => retention::status::check(),
     }
+}
+
+fn pending() -> Result<Finding> {
+    let mut facts = catalog::health_facts(Check::Pending, &BTreeSet::new())?;
+    if let Facts::Pending { entries, problem, ignored, .. } = &mut facts {
+        // A lock that hides the ignored events must not hide a fork.
+        let has_more_to_say = *entries > 0 || problem.is_some();
+        *ignored = if has_more_to_say { if_possible(view::ignored::summary)? } else { view::ignored::summary()? };
+    }
+    Ok(facts.judge(Tool::Sql))
 }
 
 /// Returns the problem of a check that has failed. A cancel or a shutdown is passed on.

@@ -23,6 +23,7 @@ static ROW_WAIT: GucSetting<i32> = GucSetting::<i32>::new(2_000);
 static KEEP_ALIVE: GucSetting<i32> = GucSetting::<i32>::new(60);
 static STREAM_SCHEMA: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(Some(c"public"));
 
+static STREAM_OWNER: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static ADDRESS: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 static CONTEXT: GucSetting<Option<CString>> = GucSetting::<Option<CString>>::new(None);
 
@@ -212,8 +213,16 @@ pub fn register() {
     GucRegistry::define_string_guc(
         c"gundb.stream_schema",
         c"Sets the schema in which tables are created for streams that come from peers.",
-        c"The tables belong to the extension's owner, and nobody else has privileges on them.",
+        c"The tables belong to gundb.stream_owner.",
         &STREAM_SCHEMA,
+        GucContext::Suset,
+        GucFlags::default(),
+    );
+    GucRegistry::define_string_guc(
+        c"gundb.stream_owner",
+        c"Sets the role that owns the tables of streams that come from peers, and so their shared views.",
+        c"If it is not set, they belong to the extension's owner.",
+        &STREAM_OWNER,
         GucContext::Suset,
         GucFlags::default(),
     );

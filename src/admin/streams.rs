@@ -14,6 +14,8 @@ use crate::pg::yielding::again_after_deadlock;
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
+use crate::view::left_out::warn_of_unlisted;
+use crate::view::table::ViewTable;
 use crate::{monitoring, settings, sql_function};
 use gundb_core::limits::TYPE_BYTES_MAX;
 use gundb_core::schema::Schema;
@@ -180,7 +182,7 @@ fn own_table(name: &str) -> Result<Oid> {
     }
     let table = catalog::table_of(name)?;
     if !catalog::may_own(table)? {
-        return Err(Error::new(state::PRIVILEGE, format!("must be owner of the table of stream \"{name}\"")).into());
+        return Err(catalog::not_owner(&format!("the table of stream \"{name}\""), table)?);
     }
     Ok(table)
 }
@@ -241,7 +243,9 @@ sql_function! {
             .hint("Versions increase by one. Omit version to use the next one.")
             .into());
         }
+        let before = catalog::type_schemas(name)?;
         catalog::define_event(name, kind, next, schema.as_deref())?;
+        ViewTable::of_stream(name)?.iter().try_for_each(|view| warn_of_unlisted(view, &before))?;
         // Makes every backend reload the stream's definitions after this transaction commits.
         // SAFETY: the table exists; it was looked up in this transaction.
         unsafe { pg_sys::CacheInvalidateRelcacheByRelid(table) };
@@ -309,6 +313,7 @@ fn delete_events() -> Result<()> {
     }
     for view in catalog::views()? {
         catalog::clear_view_states(view.number)?;
+        catalog::clear_ignored(view.relation)?;
         crate::view::empty(view.relation)?;
     }
     catalog::clear_contested(None)?;

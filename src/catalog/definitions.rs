@@ -8,6 +8,7 @@ use crate::pg::spi::{self, Mode, Row, arg, as_owner};
 use gundb_core::retry::RETRY_PAUSE_MAX;
 use gundb_core::schema::Schema;
 use gundb_core::sync::filter::{SYSTEM_STREAM, system_stream};
+use gundb_core::view::TypeSchemas;
 use gundb_core::{SiteId, StreamId};
 use gundb_site::definitions::{Author, EventType, EventTypes, SITE_NAMED, SiteNames};
 use pgrx::pg_sys::Oid;
@@ -176,9 +177,10 @@ pub fn types_if_closed(stream: &str) -> Result<Option<Vec<String>>> {
     newest(stream).map(|(closed, types)| closed.then(|| types.into_keys().collect()))
 }
 
-/// Returns the defined types of a stream.
-pub fn defined_types(stream: &str) -> Result<Vec<String>> {
-    newest(stream).map(|(_, types)| types.into_keys().collect())
+/// Returns the schemas of the types that a stream defines.
+pub fn type_schemas(stream: &str) -> Result<TypeSchemas> {
+    let (closed, types) = newest(stream)?;
+    Ok(TypeSchemas::new(closed, types.iter().map(|(kind, defined)| (kind.as_str(), defined.schema.as_deref()))))
 }
 
 /// Returns whether a stream is closed, and the newest schema of each defined type; None accepts any data.

@@ -37,12 +37,7 @@ pub fn health_facts(check: Check, gone: &BTreeSet<SiteId>) -> Result<Facts> {
             "SELECT json_build_object('entries', count(*) FILTER (WHERE n.kind <> 'unknown'),
                                       'forks', count(*) FILTER (WHERE n.kind = 'fork'),
                                       'malformed', count(*) FILTER (WHERE n.kind = 'malformed'),
-                                      'problem', min(n.reason) FILTER (WHERE n.kind = 'unknown'),
-                                      -- Only if nothing else waits, so that a lock on their table hides no fork.
-                                      'ignored', CASE WHEN count(*) = 0 THEN (
-                        SELECT string_agg(i.message, '; ')
-                          FROM (SELECT DISTINCT i.message FROM gundb.ignored_events() i JOIN pg_class c ON c.oid = i.relation
-                                 ORDER BY 1 LIMIT 5) i) END)
+                                      'problem', min(n.reason) FILTER (WHERE n.kind = 'unknown'))
                FROM gundb.pending_rows() n"
         }
         Check::Copies | Check::Clocks => "SELECT to_json(f) FROM gundb.clock_figures() f",

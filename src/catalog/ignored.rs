@@ -1,24 +1,58 @@
-//! `gundb.ignored_event`: events of other sites that a view or a tracked table ignores.
+//! `gundb.ignored_event`: the [notes](gundb_core::view::ignored) of events that a view or a tracked table ignores.
+//!
+//! Must hold: appenders neither wait for each other here, nor fail at SERIALIZABLE.
 
-use crate::catalog::own_table;
+use super::private::change;
+use crate::catalog::{lookup, own_table};
 use crate::error::Result;
+use crate::pg::datum::{text_of, uuid_bytes};
+use crate::pg::scan::{self, Visibility};
 use crate::pg::spi::{self, Mode, arg, as_owner};
+use gundb_core::view::ignored::{Ignored, Notes, new_notes};
 use pgrx::pg_sys::{self, Oid};
 use uuid::Uuid;
 
-/// Maximum rows for one relation.
-const ROWS_MAX: i64 = 100;
+const TABLE: &str = "ignored_event";
 
-/// Records an event that a relation ignores, unless one with this message is recorded. Two transactions may both do so,
-/// since neither must wait for the other.
-pub fn note_ignored(relation: Oid, message: &str, id: &Uuid) -> Result<()> {
-    if own_table("ignored_event")?.is_none() {
+/// Returns the relations that have notes. The caller needs `pg_monitor`.
+pub fn ignoring_relations() -> Result<Vec<Oid>> {
+    let statement = "SELECT DISTINCT relation::oid FROM gundb.ignored_events()";
+    spi::connect(|spi| Ok(spi.run(statement, &[], Mode::Read, 0)?.iter().filter_map(|row| row.oid(1)).collect()))
+}
+
+/// Returns the notes of a relation, without taking predicate locks.
+pub fn ignored_notes(relation: Oid) -> Result<Notes> {
+    let mut notes = Notes::new();
+    // SAFETY: the first columns are a regclass, a text and a uuid.
+    unsafe {
+        let is_it = scan::key(0, pg_sys::BTEqualStrategyNumber as u16, pg_sys::F_OIDEQ, relation.into());
+        lookup::each_at(Visibility::Latest, (TABLE, "ignored_event_relation"), vec![is_it], |_, [_, message, id]| {
+            notes.extend(
+                message.zip(id).map(|(message, id)| (text_of(message).to_owned(), Uuid::from_bytes(uuid_bytes(id)))),
+            );
+            Ok(())
+        })?;
+    }
+    Ok(notes)
+}
+
+/// Notes events that a relation ignores.
+pub fn note_ignored(relation: Oid, found: &[Ignored], is_reverted: impl FnMut(&Uuid) -> Result<bool>) -> Result<()> {
+    if found.is_empty() || own_table(TABLE)?.is_none() {
         return Ok(());
     }
-    let statement = "INSERT INTO gundb.ignored_event (relation, message, id) SELECT $1, $2, $3
-                       FROM gundb.ignored_event WHERE relation = $1
-                     HAVING count(*) < $4 AND count(*) FILTER (WHERE message = $2) = 0";
-    let relation = arg::of(pg_sys::REGCLASSOID, Some(relation.into()));
-    let args = [relation, arg::text(message), arg::uuid(id.as_bytes()), arg::int8(ROWS_MAX)];
-    as_owner(|| spi::connect(|spi| spi.run(statement, &args, Mode::Latest, 0).map(drop)))
+    let statement = "INSERT INTO gundb.ignored_event (relation, message, id) VALUES ($1, $2, $3)";
+    for (message, id) in new_notes(&ignored_notes(relation)?, found, is_reverted)? {
+        change(statement, &[arg::oid(relation), arg::text(&message), arg::uuid(id.as_bytes())])?;
+    }
+    Ok(())
+}
+
+/// Deletes the notes of a relation.
+pub fn clear_ignored(relation: Oid) -> Result<()> {
+    if own_table(TABLE)?.is_none() || ignored_notes(relation)?.is_empty() {
+        return Ok(());
+    }
+    let statement = "DELETE FROM gundb.ignored_event WHERE relation = $1";
+    as_owner(|| spi::connect(|spi| spi.run(statement, &[arg::oid(relation)], Mode::Latest, 0).map(drop)))
 }

@@ -1,7 +1,7 @@
 //! Index lookups in gundb's own tables without a statement, for those that every exchange of events makes. Starting a
 //! statement takes several times as long as such a lookup.
 //!
-//! Rows are read through the active snapshot, whatever the current role may read.
+//! Rows are read whatever the current role may read.
 //!
 //! Unsafe: PostgreSQL's access methods.
 
@@ -9,6 +9,7 @@ use crate::catalog::own_table;
 use crate::error::{Result, internal};
 use crate::pg::boundary::try_pg;
 use crate::pg::datum::fixed;
+use crate::pg::scan::Visibility;
 use crate::pg::{rewrite, scan};
 use gundb_core::SiteId;
 use pgrx::pg_sys::{self, Datum, Oid, ScanKeyData};
@@ -49,8 +50,8 @@ pub fn is_between(column: usize, least: i64, greatest: i64) -> Vec<ScanKeyData> 
     ]
 }
 
-/// Passes the first `N` columns of the rows that meet the conditions to `found`. Scans the table if it lacks the index.
-/// Columns that the table lacks, before the extension is updated, are NULL.
+/// Passes the first `N` columns of the active snapshot's rows that meet the conditions to `found`. Scans the table if
+/// it lacks the index. Columns that the table lacks, before the extension is updated, are NULL.
 ///
 /// # Safety
 /// The conditions fit the types of the columns, and are in the order of the index's columns.
@@ -68,6 +69,20 @@ pub unsafe fn each<const N: usize>(
 /// # Safety
 /// The conditions fit, as for [`each`].
 pub unsafe fn each_with_tid<const N: usize>(
+    names: (&str, &str),
+    conditions: Vec<ScanKeyData>,
+    found: impl FnMut(pg_sys::ItemPointerData, [Option<Datum>; N]) -> Result<()>,
+) -> Result<()> {
+    // SAFETY: the caller's promise.
+    unsafe { each_at(Visibility::Snapshot, names, conditions, found) }
+}
+
+/// Like [`each_with_tid`], with a choice of the rows that are visible.
+///
+/// # Safety
+/// The conditions fit, as for [`each`].
+pub unsafe fn each_at<const N: usize>(
+    at: Visibility,
     (table, index): (&str, &str),
     mut conditions: Vec<ScanKeyData>,
     mut found: impl FnMut(pg_sys::ItemPointerData, [Option<Datum>; N]) -> Result<()>,
@@ -78,8 +93,14 @@ pub unsafe fn each_with_tid<const N: usize>(
         let relation = try_pg(|| table_open(table, LOCK))?;
         // The table's lock comes first, since REINDEX CONCURRENTLY gives the name to another index.
         let index = own_table(index)?;
-        let (snapshot, count, keys) = (pg_sys::GetActiveSnapshot(), conditions.len() as i32, conditions.as_mut_ptr());
-        rewrite::check(table, snapshot)?;
+        let (count, keys) = (conditions.len() as i32, conditions.as_mut_ptr());
+        let snapshot = match at {
+            Visibility::Latest => &raw mut pg_sys::SnapshotSelfData,
+            Visibility::Snapshot => pg_sys::GetActiveSnapshot(),
+        };
+        if matches!(at, Visibility::Snapshot) {
+            rewrite::check(table, snapshot)?;
+        }
         let scan =
             try_pg(|| systable_beginscan(relation, index.unwrap_or_default(), index.is_some(), snapshot, count, keys))?;
         while !try_pg(|| systable_getnext(scan))?.is_null() {

@@ -9,7 +9,7 @@ use pgrx::pg_sys::Oid;
 pub fn may_read(table: Oid) -> Result<()> {
     let label = || catalog::table_label(table);
     if !catalog::has_privilege(table, "SELECT")? {
-        return Err(Error::new(state::PRIVILEGE, format!("permission denied for table {}", label()?)).into());
+        return Err(catalog::denied_reading(&format!("table {}", label()?), table)?);
     }
     if catalog::has_row_security(table)? {
         return Err(Error::new(

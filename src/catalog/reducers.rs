@@ -47,7 +47,7 @@ pub fn reducer_name(function: Oid) -> Result<String> {
                 .into());
         }
         if !is(6) {
-            return Err(Error::new(state::PRIVILEGE, format!("permission denied for function {label}")).into());
+            return Err(super::denied(&format!("function {label}"), &format!("EXECUTE ON FUNCTION {label}"))?);
         }
         row.text(7).ok_or_else(|| internal("a function has no name"))
     })

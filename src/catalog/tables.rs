@@ -71,7 +71,7 @@ pub fn qualified_name_of(as_table: Option<&str>, otherwise: &str) -> Result<Qual
             return Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into());
         }
         if row.bool(2) != Some(true) {
-            return Err(Error::new(state::PRIVILEGE, format!("permission denied for schema {schema}")).into());
+            return Err(super::denied_schema(&schema)?);
         }
         Ok(QualifiedName { schema, table })
     })
@@ -313,5 +313,21 @@ pub fn detach_table(table: Oid) -> Result<()> {
             spi.run_once(&statement, Mode::Write)?;
         }
         Ok(())
+    })
+}
+
+/// Gives the table of a stream that has arrived to the role `gundb.stream_owner`, if that is set.
+pub fn give_to_stream_owner(place: &QualifiedName) -> Result<()> {
+    // ALTER DATABASE does not reach the running worker, so the value that it sets is read from the catalog.
+    let statement = "SELECT nullif(coalesce(
+        (SELECT o.option_value
+           FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase, pg_options_to_table(s.setconfig) o
+          WHERE d.datname = current_database() AND s.setrole = 0 AND o.option_name = $1),
+        (SELECT setting FROM pg_settings WHERE name = $1 AND source <> 'database')), '')";
+    super::private::ask(|spi| {
+        let rows = spi.run(statement, &[arg::text("gundb.stream_owner")], Mode::Read, 1)?;
+        let Some(role) = rows.first().and_then(|row| row.text(1)) else { return Ok(()) };
+        spi.run_once(&format!("ALTER TABLE {} OWNER TO {}", place.quoted(), quote_identifier(&role)), Mode::Write)
+            .map(drop)
     })
 }

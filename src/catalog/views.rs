@@ -267,6 +267,7 @@ pub fn delete_view(record: &ViewRecord) -> Result<()> {
     set_view_upcasts(record.relation, &[])?;
     super::shared_views::unshare(record.relation)?;
     super::clear_contested(Some(record.relation))?;
+    super::clear_ignored(record.relation)?;
     as_owner(|| {
         spi::connect(|spi| {
             let args = [arg::oid(record.relation)];

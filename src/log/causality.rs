@@ -36,7 +36,7 @@ fn find(dot: &Dot) -> Result<Head> {
     let missing = || no_event(dot);
     let table = streams.iter().find(|stream| stream.stream == dot.stream).ok_or_else(missing)?;
     if !catalog::has_privilege(table.table, "SELECT")? {
-        return Err(Error::new(state::PRIVILEGE, format!("permission denied for stream \"{}\"", table.name)).into());
+        return Err(catalog::denied_reading(&format!("stream \"{}\"", table.name), table.table)?);
     }
     let found = with_scan(table, |scan| unsafe { scan.event(&dot.site, dot.lane, dot.seq) })?;
     Ok(found.ok_or_else(missing)?)

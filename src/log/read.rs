@@ -53,9 +53,7 @@ pub fn streams(name: Option<&str>) -> Result<Vec<StreamTable>> {
         Some(name) => {
             let table = catalog::table_of(name)?;
             if !catalog::has_privilege(table, "SELECT")? {
-                return Err(Error::new(state::PRIVILEGE, format!("permission denied for stream \"{name}\""))
-                    .hint(format!("Reading a stream requires SELECT on its table {}.", stream::label(table)?))
-                    .into());
+                return Err(catalog::denied_reading(&format!("stream \"{name}\""), table)?);
             }
             Ok(vec![StreamTable { name: name.to_owned(), stream: gundb_core::StreamId::of_name(name), table }])
         }

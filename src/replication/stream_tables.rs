@@ -1,5 +1,6 @@
-//! Automatic creation of tables for streams of peers: in `gundb.stream_schema`, owned by the extension's owner, without
-//! grants. Histories of tracked tables go to their own schema, since the table itself needs the name.
+//! Automatic creation of tables for streams of peers: in `gundb.stream_schema`, owned by `gundb.stream_owner`.
+//! Histories of tracked tables go to their own schema, since the table itself needs the name, and stay with the
+//! extension's owner until the table is tracked.
 //!
 //! Must hold: a table is created only for a stream that a trusted definer has declared, and that is either accepted
 //! from some peer or has imported events. A stream that was dropped here does not come back. A new table needs a lock
@@ -76,10 +77,11 @@ fn create_table(name: &str) -> Result<bool> {
                 catalog::ensure_tracked_schema()?;
             }
             // Another transaction may have created the table meanwhile.
-            match catalog::stream_table(name)? {
-                Some(_) => Ok(()),
-                None => catalog::create_stream_table(name, &place, kind).map(drop),
+            if catalog::stream_table(name)?.is_some() {
+                return Ok(());
             }
+            catalog::create_stream_table(name, &place, kind)?;
+            if is_history { Ok(()) } else { catalog::give_to_stream_owner(&place) }
         })?;
         match made {
             Ok(()) => {

@@ -1,7 +1,7 @@
 //! The writes to a tracked table that lost, and the event by which a person accepts that.
 
 use crate::catalog::{self, KeyNote, RowEvent, may_read};
-use crate::error::{Error, Result, state};
+use crate::error::Result;
 use crate::pg::attempt::if_possible;
 use crate::pg::call::{Call, ret};
 use crate::pg::scan::Visibility;
@@ -39,7 +39,7 @@ sql_function! {
         let tracked = readable_table(call)?;
         if !catalog::has_privilege(tracked.table, "UPDATE")? {
             let label = catalog::quoted_table(tracked.table)?;
-            return Err(Error::new(state::PRIVILEGE, format!("permission denied for table {label}")).into());
+            return Err(catalog::denied(&format!("table {label}"), &format!("UPDATE ON {label}"))?);
         }
         refuse_unfinished(tracked.table)?;
         catalog::lock(tracked.table, pg_sys::RowExclusiveLock)?;

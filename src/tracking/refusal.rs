@@ -116,7 +116,7 @@ pub fn refuse_stranger(table: Oid) -> Result<()> {
     if catalog::may_own(table)? {
         return Ok(());
     }
-    Err(Error::new(state::PRIVILEGE, format!("must be owner of table {}", catalog::quoted_table(table)?)).into())
+    Err(catalog::not_owner(&format!("table {}", catalog::quoted_table(table)?), table)?)
 }
 
 /// Raises an error if a column cannot be summed.

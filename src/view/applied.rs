@@ -12,6 +12,7 @@ use crate::view::batch::{are_full, left_out_records, read, shown};
 use crate::view::duplicate_ids::Probe;
 use crate::view::fold::{Counted, Origin, Source};
 use crate::view::key_locks;
+use crate::view::left_out;
 use crate::view::maintain::in_turn;
 use crate::view::merge;
 use crate::view::states::{Busy, States};
@@ -121,6 +122,7 @@ unsafe fn put_off(
             })?;
         }
     }
+    left_out::report_ignored(view, false)?;
     let counted = Counted::Brought { but: &BTreeSet::new() };
     let source = Source { relation, stream, view, counted };
     let reverted = unsafe { merge::settle_reverts(source, &mut batch, true)? };

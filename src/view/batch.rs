@@ -50,9 +50,7 @@ pub fn read(view: &ViewTable, event: &Stored) -> ReadEvent {
         CARRIED if view.record.reducer.is_some() => Reading::NotTaken,
         _ => view.upcasts.read_at(&view.view, &seen, &event.mark),
     };
-    if event.kind != CARRIED && !view.upcasts.has_type(event.kind) {
-        view.misspellings.borrow_mut().check(&view.view, &seen, &reading);
-    }
+    view.misspellings.borrow_mut().check(&view.view, &view.upcasts, &seen, &reading);
     ReadEvent { id: event.id, mark: event.mark, reading }
 }
 

@@ -5,8 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::log::closed;
 use crate::pg::call::{Call, ret};
 use crate::pg::spi::{self, as_table_owner};
-use crate::pg::{advisory, boundary, jsonb};
-use crate::sql_function;
+use crate::pg::{advisory, boundary, datum, jsonb};
 use crate::state::drop_permission;
 use crate::view::applied::apply_deferred;
 use crate::view::fold::Origin;
@@ -14,6 +13,7 @@ use crate::view::maintain::is_at_work;
 use crate::view::online_build::{OnlineBuild, views_changed, with_current_upcasts, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::{build, cost, left_out, lock, reducer};
+use crate::{monitoring, sql_function};
 use gundb_core::Printer;
 use gundb_core::fold::REDUCED_BYTES_MAX;
 use gundb_core::sync::filter::SYSTEM_STREAM;
@@ -108,6 +108,7 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
     online.fill()?;
     tell_if_empty(&online)?;
     online.lock_out(&[])?;
+    left_out::report_ignored(&online.view, true)?;
     catalog::insert_view(&record)?;
     catalog::set_maintained(table, true)?;
     views_changed(table)?;
@@ -139,10 +140,10 @@ fn tell_if_scanning(view: &ViewTable) -> Result<()> {
 fn tell_if_empty(online: &OnlineBuild) -> Result<()> {
     let OnlineBuild { view, clock, rows, .. } = online;
     let events: u64 = clock.iter().map(|head| head.seq).sum();
+    let lacks_some = left_out::warn_of_built(view, clock)?;
     if events == 0 {
         return Ok(());
     }
-    let lacks_some = left_out::warn_of_built(view, clock)?;
     if *rows == 0 {
         if lacks_some {
             return Ok(());
@@ -201,6 +202,18 @@ sql_function! {
     fn gundb_drop_view(call) {
         drop_view(&own_view_alone(call)?)?;
         Ok(call.void())
+    }
+}
+
+sql_function! {
+    /// `view_key_columns(view)`
+    fn gundb_view_key_columns(call) {
+        let relation = Oid::from(call.required(call.arg(0), "view")?.value() as u32);
+        if monitoring::why_unreadable(&["view_definition", "view_begin", "view_upcast"])?.is_some() {
+            return Ok(call.null());
+        }
+        let Some(Ok(view)) = catalog::view_of_table(relation)?.map(ViewTable::read) else { return Ok(call.null()) };
+        Ok(datum::text_array(&Vec::from_iter(view.view.key.0.iter().map(|part| part.name.clone()))))
     }
 }
 
@@ -330,7 +343,7 @@ pub fn refuse_unless_owner(view: Oid) -> Result<()> {
     if catalog::may_own(view)? {
         return Ok(());
     }
-    Err(not_owner(format!("view {}", catalog::table_label(view)?), view).into())
+    Err(catalog::not_owner(&format!("view {}", catalog::table_label(view)?), view)?)
 }
 
 /// Returns the table of a stream, which the caller must own: a view makes all appends to it slower.
@@ -340,13 +353,7 @@ pub fn own_stream(name: &str) -> Result<Oid> {
     }
     let table = catalog::table_of(name)?;
     if !catalog::may_own(table)? {
-        return Err(not_owner(format!("the table of stream \"{name}\""), table).into());
+        return Err(catalog::not_owner(&format!("the table of stream \"{name}\""), table)?);
     }
     Ok(table)
-}
-
-fn not_owner(what: String, table: Oid) -> Error {
-    let owner = format!("SELECT relowner::regrole FROM pg_class WHERE oid = {};", table.to_u32());
-    Error::new(state::PRIVILEGE, format!("must be owner of {what}"))
-        .hint(format!("Run it as the owner, or as a member of the owner's role. To find the owner: {owner}"))
 }

@@ -3,11 +3,11 @@
 use crate::catalog;
 use crate::error::{Error, Result, state};
 use crate::pg::boundary::warn_client;
+use crate::view::ignored;
 use crate::view::table::ViewTable;
-use gundb_core::view::not_updated;
+use gundb_core::view::{TypeSchemas, not_updated};
 use gundb_core::{Clock, Dot};
 use std::collections::BTreeMap;
-use uuid::Uuid;
 
 /// Warns appenders that a view does not show some of their events. `left_out` has the reasons.
 pub fn warn_of_appended(view: &ViewTable, left_out: &BTreeMap<Dot, String>) -> Result<()> {
@@ -22,44 +22,44 @@ pub fn warn_of_appended(view: &ViewTable, left_out: &BTreeMap<Dot, String>) -> R
     )
 }
 
-/// Warns the client of probable misspellings in the events that were just read for a view.
-pub fn warn_of_misspellings(view: &ViewTable) -> Result<()> {
-    let warnings = misspellings(view)?;
-    // The warning quotes the view's definition.
+/// Reports the events that were just read for a view, and that it ignores or skips: to `gundb.health`, and to the
+/// client if it has appended them or builds the view.
+pub fn report_ignored(view: &ViewTable, has_client: bool) -> Result<()> {
+    let found = ignored::note(view)?;
+    if !has_client {
+        // Nobody has had these warnings yet.
+        view.misspellings.take();
+        return Ok(());
+    }
+    let otherwise =
+        "revert the event. If both are right, define the event's type with gundb.define_event, or filter it out";
+    warn_readers(view, ignored::new_warnings(view, found)?, otherwise)
+}
+
+/// Warns of the paths of a view that the schemas of its types do not list, unless that was so `before`.
+pub fn warn_of_unlisted(view: &ViewTable, before: &TypeSchemas) -> Result<()> {
+    let label = catalog::table_label(view.relation)?;
+    let unlisted = |schemas: &TypeSchemas| schemas.unlisted_paths(&view.view, &view.upcasts, &label);
+    let new = &unlisted(&catalog::type_schemas(&view.record.stream)?) - &unlisted(before);
+    warn_readers(view, Vec::from_iter(new), "the schema with gundb.define_event")
+}
+
+/// Gives warnings that quote a view's definition, if the client may read the view. `otherwise` ends their hint.
+fn warn_readers(view: &ViewTable, warnings: Vec<String>, otherwise: &str) -> Result<()> {
     if warnings.is_empty() || !catalog::has_privilege(view.relation, "SELECT")? {
         return Ok(());
     }
     let function = if view.view.query.is_some() { "define_view" } else { "alter_view" };
-    let hint = format!(
-        "Correct the view with gundb.{function}, or revert the event. If both are right, define the event's type with \
-         gundb.define_event."
-    );
-    warnings.into_iter().try_for_each(|(warning, _)| warn_client(Error::new(b"01000", warning).hint(&hint)))
-}
-
-/// Like [`warn_of_misspellings`] for events of other sites, which have no client here: `gundb.health` shows them.
-pub fn note_misspellings(view: &ViewTable) -> Result<()> {
-    let warnings = misspellings(view)?;
-    // Whoever has deleted a row is to get it again with the next such event.
-    view.misspellings.take();
-    warnings.iter().try_for_each(|(warning, id)| catalog::note_ignored(view.relation, warning, id))
-}
-
-/// Returns the warnings about the events that were just read, each with the first such event.
-fn misspellings(view: &ViewTable) -> Result<Vec<(String, Uuid)>> {
-    let found = view.misspellings.borrow_mut().take();
-    if found.is_empty() {
-        return Ok(Vec::new());
-    }
-    let (label, defined) = (catalog::table_label(view.relation)?, catalog::defined_types(&view.record.stream)?);
-    let undefined = found.into_iter().filter(|(found, _)| !defined.contains(&found.kind));
-    Ok(undefined.map(|(found, id)| (found.warning(&label), id)).collect())
+    let hint = format!("Correct the view with gundb.{function}, or {otherwise}.");
+    warnings.into_iter().try_for_each(|warning| warn(warning, &hint))
 }
 
 /// Warns whoever creates or rebuilds a view if it lacks some of the stream's events, which `clock` covers. Returns
 /// whether it does.
 pub fn warn_of_built(view: &ViewTable, clock: &Clock) -> Result<bool> {
-    warn_of_misspellings(view)?;
+    warn_of_unlisted(view, &TypeSchemas::default())?;
+    catalog::clear_ignored(view.relation)?;
+    report_ignored(view, true)?;
     let Some((count, first)) = catalog::first_left_out(view.number)? else { return Ok(false) };
     let events: u64 = clock.iter().map(|head| head.seq).sum();
     let label = catalog::table_label(view.relation)?;

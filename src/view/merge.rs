@@ -88,11 +88,7 @@ pub unsafe fn merge(
     origin: Origin,
     tried: &BTreeMap<Dot, Tried>,
 ) -> Result<usize> {
-    if origin == Origin::Own {
-        left_out::warn_of_misspellings(view)?
-    } else {
-        left_out::note_misspellings(view)?
-    }
+    left_out::report_ignored(view, origin == Origin::Own)?;
     let nothing = BTreeSet::new();
     let source = Source { relation, stream, view, counted: Counted::Brought { but: &nothing } };
     let may_be_late = origin != Origin::Own || transaction::with(|t| t.gave_ids);
@@ -178,7 +174,7 @@ pub unsafe fn merge(
         left_out::warn_of_appended(view, &told.into_inner())?;
     }
     // Earlier events that were folded again are no news.
-    view.misspellings.borrow_mut().take();
+    view.misspellings.borrow_mut().clear();
     Ok(count(&left_out) + left)
 }
 

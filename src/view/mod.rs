@@ -24,6 +24,7 @@
 //! | `duplicate_ids` | ids that have several dots |
 //! | `deferred` | deferred updates: events whose key was busy |
 //! | `left_out` | warnings about events that a view leaves out |
+//! | `ignored` | notes of ignored events, for health |
 //! | `states` | the stored state of each key: locked, read, written |
 //! | `primary_key_table` | tables with one row per key, accessed without plans |
 //! | `fast_path` | fast path for events of one key |
@@ -67,9 +68,10 @@ pub mod fold;
 mod guard;
 mod heap_writer;
 pub mod history;
+pub mod ignored;
 mod key_index;
 mod key_locks;
-mod left_out;
+pub mod left_out;
 pub mod lock;
 mod maintain;
 mod merge;

@@ -15,6 +15,7 @@ INSERT INTO moves (type, key, data) VALUES ('Hold', 'apples', '{"qty": 1}');
 SELECT gundb.create_view('counts', 'moves', '{"n": {"fold": "count"}, "last": {"fold": "lww", "value": "qty"}}', types => '{Received, Countd}');
 -- Events of other sites are shown by health, again after each delete.
 \i include/apply.sql
+DELETE FROM gundb.ignored_event;
 CREATE VIEW pending AS SELECT status, message FROM gundb.health WHERE "check" = 'pending';
 CREATE TABLE theirs AS SELECT delivery('[{"site": 2, "ms": 1, "type": "Sodl", "key": "a"}, {"site": 2, "ms": 2, "type": "Sodl", "key": "a"},
                                          {"site": 2, "ms": 3, "type": "Sodl", "key": "a"}]');

@@ -247,3 +247,25 @@ fn a_shared_view_waits_for_its_name_and_health_says_so() {
     b.drop_view("v").unwrap();
     assert!(!warns() && b.view("v").unwrap().definition == shared);
 }
+
+#[test]
+fn health_warns_of_skipped_events_until_all_are_reverted() {
+    let directory = tempdir().unwrap();
+    let edge = create(directory.path(), "a");
+    edge.create_stream("s", false).unwrap();
+    edge.define_event("s", "A", Some(r#"{"properties": {"lots": {}, "n": {}}}"#)).unwrap();
+    let columns = r#"{"n": {"fold": "sum", "value": {"A": "n"}}}"#.to_owned();
+    let before = edge.append_one(event("s", "A", "k", r#"{"n": 1}"#)).unwrap();
+    edge.create_view("v", Definition { stream: "s".into(), key: "lot".into(), columns, ..Definition::default() })
+        .unwrap();
+    assert_eq!(edge.unlisted_paths(&edge.view("v").unwrap()).unwrap().len(), 1);
+    let warns = || edge.check_health().unwrap().iter().any(|finding| finding.message.contains("lacks the view's key"));
+    assert!(warns());
+    let after = edge.append(vec![event("s", "A", "k", r#"{"n": 2}"#), event("s", "B", "k", "{}")], None).unwrap();
+    assert_eq!(edge.views_not_updated(&after).unwrap().len(), 1);
+    for id in [before.id, after[0].id] {
+        assert!(warns());
+        edge.revert("s", &[id]).unwrap();
+    }
+    assert!(!warns());
+}

@@ -7,26 +7,27 @@ use crate::tracking::declarations::own_sites;
 use crate::tracking::histories::{Histories, change};
 use gundb_core::forget::NO_SALT;
 use gundb_core::tracked::{Action, ignored_part};
+use gundb_core::view::ignored::Ignored;
 use gundb_core::{Lane, SiteId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks the events after these seqs, of the sites that do not track the table.
 pub fn note(histories: &Histories, lanes: &[(SiteId, Lane, u64)]) -> Result<()> {
-    let (tracked, mut found) = (histories.tracked, BTreeMap::new());
+    let (tracked, mut found) = (histories.tracked, BTreeMap::<_, BTreeSet<_>>::new());
     for &(site, lane, after) in lanes {
         if tracked.declarations.lineage.origin_of(&site).is_some() || own_sites()?.contains(&site) {
             continue;
         }
         histories.walk(EventScan::Lane { index: histories.stream.primary_key, site, lane, after }, |event| {
             if let Some(part) = slip(histories, event)? {
-                found.entry(part).or_insert(event.id);
+                found.entry(part).or_default().insert(event.id);
             }
             Ok(())
         })?;
     }
-    for (part, id) in found {
+    for (part, ids) in found {
         let message = format!("table {} ignores {part}", catalog::quoted_table(tracked.table)?);
-        catalog::note_ignored(tracked.table, &message, &id)?;
+        catalog::note_ignored(tracked.table, &[Ignored { message, ids, is_new: true }], |_| Ok(false))?;
     }
     Ok(())
 }

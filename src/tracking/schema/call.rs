@@ -220,7 +220,7 @@ fn refuse_schema(schema: &str) -> Result<()> {
     }
     match catalog::may_manage_schema(schema)? {
         Some(true) => Ok(()),
-        Some(false) => Err(Error::new(state::PRIVILEGE, format!("permission denied for schema {schema}")).into()),
+        Some(false) => Err(catalog::denied_schema(schema)?),
         None => Err(Error::new(b"3F000", format!("schema \"{schema}\" does not exist")).into()),
     }
 }

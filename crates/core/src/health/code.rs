@@ -76,7 +76,7 @@ codes! {
     EventsPending = "events_pending", "Events are pending";
     EventsForked = "events_forked", "Events were refused as a fork";
     EventsMalformed = "events_malformed", "Events were refused as invalid";
-    EventsIgnored = "events_ignored", "Events of other sites are ignored";
+    EventsIgnored = "events_ignored", "Events are ignored";
     ConsumerOverdue = "consumer_overdue", "A consumer has left events unread";
     EventsParked = "events_parked", "A consumer has parked events that need a person";
 

@@ -101,7 +101,8 @@ impl Facts {
             Facts::Pending { entries, forks, malformed, ref problem, ref ignored } => {
                 let lock =
                     problem.as_ref().map(|lock| Problem::locked(format!("Cannot be checked completely now: {lock}.")));
-                let problems = [pending(entries, forks, malformed, tool), ignored.as_deref().map(ignored_events), lock];
+                let ignored = ignored.as_deref().map(|reasons| ignored_events(reasons, tool));
+                let problems = [pending(entries, forks, malformed, tool), ignored, lock];
                 Finding::of(Check::Pending, problems.into_iter().flatten(), "Nothing is pending.")
             }
             Facts::Copies { copies } => {
@@ -201,11 +202,16 @@ fn pending(entries: u64, forks: u64, malformed: u64, tool: Tool) -> Option<Probl
     })
 }
 
-fn ignored_events(reasons: &str) -> Problem {
-    Problem::warning(Code::EventsIgnored, format!("Events of other sites are ignored: {reasons}."))
-        .advise("gundb.ignored_event has the first event of each kind.")
-        .advise("Correct the program that wrote it, or the view, and append again what is missing.")
-        .command("Then run", "DELETE FROM gundb.ignored_event;")
+fn ignored_events(reasons: &str, tool: Tool) -> Problem {
+    let problem = Problem::warning(Code::EventsIgnored, format!("Events are ignored: {reasons}.")).advise(
+        "Correct the view, or revert the events and append them again. If there were many, then rebuild the view.",
+    );
+    match tool {
+        Tool::Sql => problem
+            .advise("gundb.ignored_event has their ids.")
+            .command("To accept that they are ignored, run", "DELETE FROM gundb.ignored_event;"),
+        Tool::Shell => problem,
+    }
 }
 
 fn running_copy(tool: Tool) -> Problem {

@@ -1,31 +1,38 @@
 //! Event types and properties that a view passes over, and that nearly match a name in its definition; and
-//! events of a type that it names, and that give it nothing.
+//! events that are meant for the view, and that lack its key or give it nothing.
 //!
 //! Invariant: this only gives warnings, and never changes a row. Names are compared strictly, since each false warning
 //! is repeated by every program that appends: `Recieved` and `unit_price` are near `Received` and `unitPrice`, but
 //! `Deactivated` and `line2` are not near `Activated` and `line1`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
 use super::columns::{Column, Selector, Source};
 use super::definition::View;
+use super::ignored::{FURTHER_EVENTS, Ignored};
 use super::path::{EventView, Path, Root, Step};
 use super::reading::{Reading, RowEffect};
+use super::type_schemas::TypeSchemas;
+use super::undefined_types::OWN_PREFIX;
 use crate::fold::Effect;
+use crate::tracked::CARRIED;
+use crate::upcast::Upcasts;
 
 /// Minimum letters of the longer name for a wrong letter to count as a slip.
 const LETTERS_MIN: usize = 3;
 /// Maximum misspellings that are reported for one view.
 const REPORTED_MAX: usize = 100;
+/// Maximum ids that are collected for one misspelling.
+const IDS_MAX: usize = 100_000;
 
 /// A probable mistake in events of one type, or in the view's definition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Misspelling {
-    /// Type of the events.
-    pub kind: String,
-    slip: Slip,
+struct Misspelling {
+    kind: String,
+    slip: Option<Slip>,
+    skip: Option<Skip>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,76 +40,148 @@ enum Slip {
     /// The type is near this one of the definition.
     Type(String),
     /// A property of the event is near one of the definition.
-    Property { found: String, expected: String },
+    Property { parent: Vec<Step>, found: String, expected: String },
     /// The definition names the type, and the event has nothing at any path for it. This is the first.
     NoValue(String),
-    /// The definition names the type, and the event lacks the view's key.
-    NoKey,
+}
+
+/// Reason to believe that an event without the view's key was meant for the view.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Skip {
+    /// The view's query selects the event, or its definition names the type.
+    Selected,
+    /// The event has a value that a column reads.
+    HasValue,
 }
 
 impl Misspelling {
-    /// Returns the warning for a view with this quoted name.
-    pub fn warning(&self, view: &str) -> String {
+    /// Returns the warning for a view with this quoted name. None if the schemas show that there is no mistake.
+    fn warning(&self, view: &View, label: &str, schemas: &TypeSchemas) -> Option<String> {
         let kind = &self.kind;
-        match &self.slip {
-            Slip::Type(expected) => {
-                format!("view {view} reads events of type \"{expected}\", but an event has the type \"{kind}\"")
+        let slip = self.slip.as_ref().filter(|slip| match slip {
+            Slip::Property { parent, found, expected } if schemas.defines(kind) => {
+                let steps = |name: &String| [parent.clone(), vec![Step::Name(name.clone())]].concat();
+                schemas.confirms_slip(kind, &steps(expected), &steps(found))
             }
-            Slip::Property { found, expected } => {
+            _ => !schemas.defines(kind),
+        });
+        let never_has_key =
+            || paths_of_key(view).any(|path| path.root == Root::Data && schemas.lacks(kind, &path.steps));
+        Some(match slip {
+            Some(Slip::Type(expected)) => {
+                format!("view {label} reads events of type \"{expected}\", but an event has the type \"{kind}\"")
+            }
+            Some(Slip::Property { found, expected, .. }) => {
                 format!(
-                    "view {view} reads the property \"{expected}\", but an event of type \"{kind}\" has \"{found}\""
+                    "view {label} reads the property \"{expected}\", but an event of type \"{kind}\" has \"{found}\""
                 )
             }
-            Slip::NoValue(path) => {
-                format!("view {view} reads {path}, but an event of type \"{kind}\" has nothing there")
+            Some(Slip::NoValue(path)) => {
+                format!("view {label} reads {path}, but an event of type \"{kind}\" has nothing there")
             }
-            Slip::NoKey => format!("view {view} skips an event of type \"{kind}\", since it lacks the view's key"),
-        }
+            None if self.skip? == Skip::HasValue && never_has_key() => return None,
+            None => format!("view {label} skips an event of type \"{kind}\", since it lacks the view's key"),
+        })
     }
 }
 
-/// The misspellings found in the events of one view. Each is reported once.
+/// The misspellings found in the events of one view.
 #[derive(Debug, Default)]
 pub struct Misspellings {
-    known: BTreeSet<Misspelling>,
-    unreported: Vec<(Misspelling, Uuid)>,
+    /// The warning of each misspelling that was taken before, if it has one.
+    known: BTreeMap<Misspelling, Option<String>>,
+    found: Vec<(Misspelling, BTreeSet<Uuid>)>,
 }
 
 impl Misspellings {
     /// Checks an event that the view has read. An event that gives a value to every column costs nothing more.
-    pub fn check(&mut self, view: &View, event: &EventView<'_>, reading: &Reading) {
-        let slip = match (reading, reading.rows().first()) {
-            (_, Some(RowEffect { effect: Effect::Fold(columns), .. })) if columns.iter().any(Vec::is_empty) => {
-                let idle = view.columns.0.iter().zip(columns).filter(|(_, operations)| operations.is_empty());
-                let mut paths = idle.flat_map(|(column, _)| paths_of(column, event.kind)).chain(paths_of_query(view));
-                let misspelt =
-                    misspelt_type(view, event).or_else(|| paths.find_map(|path| misspelt_property(view, event, path)));
-                misspelt.or_else(|| missing_value(view, event))
-            }
-            (Reading::NotTaken, _) => misspelt_type(view, event).or_else(|| {
-                // The property may be one of a condition, or the array.
-                let is_named = view.event_types().any(|named| named == event.kind);
-                paths_of_query(view).filter(|_| is_named).find_map(|path| misspelt_property(view, event, path))
-            }),
-            (Reading::NoKey | Reading::Event { .. }, None) => {
-                let misspelt = paths_of_key(view).find_map(|path| misspelt_property(view, event, path));
-                misspelt.or_else(|| view.event_types().any(|named| named == event.kind).then_some(Slip::NoKey))
-            }
-            _ => None,
-        };
+    pub fn check(&mut self, view: &View, upcasts: &Upcasts, event: &EventView<'_>, reading: &Reading) {
+        // An upcast changes the names of properties.
+        let slip = if upcasts.has_type(event.kind) { None } else { slip(view, event, reading) };
+        let skip = skip(view, event, reading);
+        if slip.is_none() && skip.is_none() {
+            return;
+        }
         // A forgotten event lacks its key and properties on purpose.
-        let slip = slip.filter(|_| !event.is_shortened());
-        let found = slip.map(|slip| Misspelling { kind: event.kind.to_owned(), slip });
-        if let Some(found) = found.filter(|found| self.known.len() < REPORTED_MAX && !self.known.contains(found)) {
-            self.known.insert(found.clone());
-            self.unreported.push((found, event.id));
+        if event.is_shortened() || event.kind == CARRIED || Some(event.hlc) < upcasts.since {
+            return;
+        }
+        let found = Misspelling { kind: event.kind.to_owned(), slip, skip };
+        if let Some((_, ids)) = self.found.iter_mut().find(|(other, _)| *other == found) {
+            ids.insert(if ids.len() < IDS_MAX { event.id } else { FURTHER_EVENTS });
+        } else if self.found.len() < REPORTED_MAX && !matches!(self.known.get(&found), Some(None)) {
+            self.found.push((found, BTreeSet::from([event.id])));
         }
     }
 
-    /// Returns the misspellings that were found since the last call, each with the id of its first event.
-    pub fn take(&mut self) -> Vec<(Misspelling, Uuid)> {
-        std::mem::take(&mut self.unreported)
+    /// Returns true if there is nothing to take.
+    pub fn is_empty(&self) -> bool {
+        self.found.is_empty()
     }
+
+    /// Discards the events that were found and not taken.
+    pub fn clear(&mut self) {
+        self.found.clear();
+    }
+
+    /// Returns the events that were found since the last call, for a view with this quoted name. `schemas` is only
+    /// called for a new kind of misspelling.
+    pub fn take<E>(
+        &mut self,
+        view: &View,
+        label: &str,
+        schemas: impl FnOnce() -> Result<TypeSchemas, E>,
+    ) -> Result<Vec<Ignored>, E> {
+        let are_known = self.found.iter().all(|(found, _)| self.known.contains_key(found));
+        let schemas = if are_known { TypeSchemas::default() } else { schemas()? };
+        let mut all = Vec::new();
+        for (found, ids) in std::mem::take(&mut self.found) {
+            let known = self.known.get(&found).cloned();
+            let is_new = known.is_none() && self.known.len() < REPORTED_MAX;
+            let warning = known.unwrap_or_else(|| found.warning(view, label, &schemas));
+            if is_new {
+                self.known.insert(found, warning.clone());
+            }
+            all.extend(warning.map(|message| Ignored { message, ids, is_new }));
+        }
+        Ok(all)
+    }
+}
+
+fn slip(view: &View, event: &EventView<'_>, reading: &Reading) -> Option<Slip> {
+    match (reading, reading.rows().first()) {
+        (_, Some(RowEffect { effect: Effect::Fold(columns), .. })) if columns.iter().any(Vec::is_empty) => {
+            let idle = view.columns.0.iter().zip(columns).filter(|(_, operations)| operations.is_empty());
+            let mut paths = idle.flat_map(|(column, _)| paths_of(column, event.kind)).chain(paths_of_query(view));
+            let misspelt =
+                misspelt_type(view, event).or_else(|| paths.find_map(|path| misspelt_property(view, event, path)));
+            misspelt.or_else(|| missing_value(view, event))
+        }
+        (Reading::NotTaken, _) => misspelt_type(view, event).or_else(|| {
+            // The property may be one of a condition, or the array.
+            let is_named = view.event_types().any(|named| named == event.kind);
+            paths_of_query(view).filter(|_| is_named).find_map(|path| misspelt_property(view, event, path))
+        }),
+        (Reading::NoKey | Reading::Event { .. }, None) => {
+            paths_of_key(view).find_map(|path| misspelt_property(view, event, path))
+        }
+        _ => None,
+    }
+}
+
+fn skip(view: &View, event: &EventView<'_>, reading: &Reading) -> Option<Skip> {
+    if !matches!(reading, Reading::NoKey | Reading::Event { skipped: 1.., .. }) || event.kind.starts_with(OWN_PREFIX) {
+        return None;
+    }
+    if view.query.is_some() || view.event_types().any(|named| named == event.kind) {
+        return Some(Skip::Selected);
+    }
+    let values = view.columns.0.iter().filter_map(|column| column.value.as_ref()?.of(event.kind));
+    let mut properties = values.filter_map(|source| match source {
+        Source::Path(path) if path.root == Root::Data && !path.steps.is_empty() => Some(path),
+        _ => None,
+    });
+    properties.any(|path| path.find(event).is_some()).then_some(Skip::HasValue)
 }
 
 fn misspelt_type(view: &View, event: &EventView<'_>) -> Option<Slip> {
@@ -135,7 +214,7 @@ fn misspelt_property(view: &View, event: &EventView<'_>, path: &Path) -> Option<
         paths.any(|other| matches!(other.steps.strip_prefix(parent), Some([Step::Name(read), ..]) if read == name))
     };
     let found = document.find_name(parent, &|name| is_near(expected, name) && !is_read(name))?;
-    Some(Slip::Property { found, expected: expected.clone() })
+    Some(Slip::Property { parent: parent.to_vec(), found, expected: expected.clone() })
 }
 
 fn paths_of_query(view: &View) -> impl Iterator<Item = &Path> {
@@ -195,9 +274,10 @@ mod tests {
             let meta = if data == Json::Null { format!(r#"{{"{HASH}": ""}}"#) } else { "{}".to_owned() };
             let meta = Json::parse(&meta, Limits::default()).unwrap();
             let event = EventView { key: Some("a"), kind, id, site, hlc, data: &data, meta: &meta };
-            found.check(&view, &event, &view.read(&event));
+            found.check(&view, &Upcasts::default(), &event, &view.read(&event));
         }
-        found.take().iter().map(|(found, _)| found.warning("v")).collect()
+        let found = found.take(&view, "v", || Ok::<_, ()>(TypeSchemas::default())).unwrap();
+        found.into_iter().map(|found| found.message).collect()
     }
 
     #[test]

@@ -21,7 +21,9 @@
 //! | `folder` | the state, row and history of a key |
 //! | `alteration` | dropping, changing and adding columns |
 //! | `left_out` | the warning about events that are missing from a view |
-//! | `misspelling` | warnings about types and properties that nearly match the definition |
+//! | `misspelling` | events that lack the key, or whose types and properties nearly match the definition |
+//! | `ignored` | notes of such events, for health |
+//! | `type_schemas` | warnings about paths that no schema lists |
 //! | `undefined_types` | notices about types that a closed stream does not accept |
 
 mod alteration;
@@ -31,6 +33,7 @@ mod definition;
 mod example;
 mod filter;
 mod folder;
+pub mod ignored;
 mod key;
 mod language;
 mod left_out;
@@ -41,6 +44,7 @@ mod query;
 mod reading;
 pub mod shared;
 mod source;
+mod type_schemas;
 mod undefined_types;
 
 pub use alteration::{Alteration, AlterationError};
@@ -56,9 +60,10 @@ pub use key::{Key, KeyPart, decode_key, encode_key};
 pub use language::{LanguageError, LanguageProblem};
 pub use left_out::not_updated;
 pub use life::BeginError;
-pub use misspelling::{Misspelling, Misspellings};
+pub use misspelling::Misspellings;
 pub use path::{Document, EventView, Path, Root, Step};
 pub use query::{Query, QueryError};
 pub use reading::{ReadError, Reading, RowEffect};
 pub use source::{Definition, DefinitionError, stored_query};
+pub use type_schemas::TypeSchemas;
 pub use undefined_types::undefined_types;

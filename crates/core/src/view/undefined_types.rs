@@ -6,7 +6,7 @@ use crate::suggest::similar;
 use crate::view::{Selector, View};
 
 /// Prefix of the types of gundb's own events, which every stream accepts.
-const OWN_PREFIX: &str = "gundb.";
+pub(super) const OWN_PREFIX: &str = "gundb.";
 
 /// Maximum types that a hint lists.
 const LISTED_MAX: usize = 10;

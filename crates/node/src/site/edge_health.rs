@@ -165,7 +165,13 @@ fn pending(edge: &Edge) -> Result<Facts> {
     let pending = Site::pending(edge)?;
     let count = |kind: &str| pending.iter().filter(|entry| entry.kind == kind).count() as u64;
     let entries = pending.len() as u64;
-    Ok(Facts::Pending { entries, forks: count("fork"), malformed: count("malformed"), problem: None, ignored: None })
+    Ok(Facts::Pending {
+        entries,
+        forks: count("fork"),
+        malformed: count("malformed"),
+        problem: None,
+        ignored: edge.ignored_events()?,
+    })
 }
 
 /// Counts the other runs of this site that have appended within the last day, and had seen an event of this store's

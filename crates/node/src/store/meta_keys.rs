@@ -81,6 +81,11 @@ pub fn reviewed(view: u32) -> String {
     format!("reviewed {view}")
 }
 
+/// Key of the notes of the events that a view ignores.
+pub fn ignored(view: u32) -> String {
+    format!("ignored {view}")
+}
+
 /// Key of the result of the last walk of the self-check through a view.
 pub fn walked(view: u32) -> String {
     format!("walked {view}")

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gundb_core::Clock;
-use gundb_core::view::Reading;
+use gundb_core::view::{Misspellings, Reading};
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
@@ -16,8 +16,8 @@ use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::store::writer_state::Views;
 use crate::store::{Edge, meta_keys};
-use crate::view::maintain::fold_again;
-use crate::view::reading::read;
+use crate::view::maintain::{fold_again, note_ignored};
+use crate::view::reading::{read, read_checking};
 use crate::view::{Definition, View, contested, follow_shared, rebuild_outdated, self_check};
 
 /// Events that are read before their index entries are written.
@@ -141,6 +141,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     let (first, last) = (keyed_bytes(group, 0, EventAddress(0)), keyed_bytes(group, u64::MAX, EventAddress(u64::MAX)));
     writing.tables.keyed.retain_in::<&[u8; 20], _>(&first..=&last, |_, _| false)?;
     writing.remove_meta(&meta_keys::walked(group))?;
+    writing.remove_meta(&meta_keys::ignored(group))?;
     contested::clear(writing, view)
 }
 
@@ -148,6 +149,7 @@ fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
 fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progress) -> Result<()> {
     let lanes = writing.tables.lanes(Some(view.stream))?;
     progress.expect(2 * writing.tables.event_count(view.stream, &Clock::new(), &writing.state.clock)?);
+    let mut ignored = Misspellings::default();
     for (number, head) in lanes {
         let (mut next, last) = (1, head.last.seq);
         while next <= last {
@@ -155,7 +157,7 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
             writing.tables.each_event((number, &head.lane), (next, last), &mut |place, event| {
                 next = event.dot.seq + 1;
                 progress.advance(1);
-                match read(view, &event)?.reading {
+                match read_checking(view, &event, Some(&mut ignored))?.reading {
                     Reading::Event { rows, .. } => {
                         progress.expect(rows.len().saturating_sub(1) as u64);
                         found.extend(rows.iter().map(|row| (place, Ok(hash(&row.bytes)))));
@@ -179,6 +181,7 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
             }
         }
     }
+    note_ignored(writing, view, ignored)?;
     contested::mark_reviewed(writing, view)?;
     self_check::mark_due(writing, view)?;
     let mut after = None;

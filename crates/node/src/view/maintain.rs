@@ -2,7 +2,8 @@
 //! and which are folded again from all events of their key.
 
 use gundb_core::fold::{EventPosition, FoldEvent, RowState};
-use gundb_core::view::{Batch, Folded, Folder, Lookup, ReadEvent, Update};
+use gundb_core::view::ignored::{self, Notes};
+use gundb_core::view::{Batch, Folded, Folder, Lookup, Misspellings, ReadEvent, Update};
 use gundb_core::{Event, LaneKey, StreamId};
 use uuid::Uuid;
 
@@ -12,7 +13,7 @@ use crate::store::reader::Reader;
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::view::folding::{contexts, is_out, living, refold_judging};
-use crate::view::reading::{read, reverts};
+use crate::view::reading::{read, read_checking, reverts, take_ignored};
 use crate::view::{View, contested};
 
 /// Stored events, as core looks them up.
@@ -55,13 +56,15 @@ pub fn maintain(
     let views = writing.state.views.clone();
     for view in views.of_stream(stream) {
         let mut batch = Batch::default();
+        let mut found = Misspellings::default();
         for (place, event) in events {
-            let event = read(view, event)?;
+            let event = read_checking(view, event, Some(&mut found))?;
             for (key, _) in event.keys() {
                 writing.tables.keyed.insert(&keyed_bytes(view.group, hash(key), *place), ())?;
             }
             batch.insert(event);
         }
+        note_ignored(writing, view, found)?;
         for event in &batch.left_out {
             leave_out(writing, view, &event.mark, &event.reason, whose)?;
         }
@@ -186,4 +189,24 @@ fn put(
         writing.tables.row.insert((view.group, key), folded.state.encode().as_slice())?;
     }
     Ok(())
+}
+
+/// Notes the events that a view was found to ignore.
+pub fn note_ignored(writing: &mut StoreTransaction<'_, '_>, view: &View, mut found: Misspellings) -> Result<()> {
+    if found.is_empty() {
+        return Ok(());
+    }
+    let found = take_ignored(&writing.state.definitions, view, &mut found)?;
+    let noted = ignored_notes(&*writing.tables, view)?;
+    let new = ignored::new_notes(&noted, &found, |id| is_out(&*writing.tables, view.stream, id, None))?;
+    if new.is_empty() {
+        return Ok(());
+    }
+    writing.put_meta(&meta_keys::ignored(view.group), &serde_json::to_vec(&(&noted | &new)).map_err(Error::damaged)?)
+}
+
+/// Returns the notes of the events that a view has ignored.
+pub fn ignored_notes(reader: &impl Reader, view: &View) -> Result<Notes> {
+    let stored = reader.meta(&meta_keys::ignored(view.group))?;
+    stored.map_or(Ok(Notes::new()), |bytes| serde_json::from_slice(&bytes).map_err(Error::damaged))
 }

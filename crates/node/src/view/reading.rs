@@ -2,12 +2,14 @@
 
 use gundb_core::fold::{EventPosition, REVERTED};
 use gundb_core::tracked::CARRIED;
-use gundb_core::view::{EventView, ReadEvent, Reading, reverted_by};
+use gundb_core::view::ignored::Ignored;
+use gundb_core::view::{EventView, Misspellings, ReadEvent, Reading, TypeSchemas, reverted_by};
 use gundb_core::{Event, Json, Limits};
 use uuid::Uuid;
 
 use crate::error::{Error, Result};
 use crate::store::append::json_limits;
+use crate::store::definitions::{Definitions, Stream};
 use crate::view::View;
 
 /// Returns the position of an event in the total order.
@@ -16,10 +18,21 @@ pub fn mark(event: &Event) -> EventPosition {
 }
 
 pub fn read(view: &View, event: &Event) -> Result<ReadEvent> {
+    read_checking(view, event, None)
+}
+
+/// Like [`read`], and adds the event to `found` if the view ignores it, probably by mistake.
+pub fn read_checking(view: &View, event: &Event, found: Option<&mut Misspellings>) -> Result<ReadEvent> {
     let reading = match event.kind.as_str() {
         // A reducer is given stored events, in their order.
         CARRIED if view.is_reduced() => Reading::NotTaken,
-        _ => with_view_of(event, |seen| view.upcasts.read_at(&view.parsed, seen, &mark(event)))?,
+        _ => with_view_of(event, |seen| {
+            let reading = view.upcasts.read_at(&view.parsed, seen, &mark(event));
+            if let Some(found) = found {
+                found.check(&view.parsed, &view.upcasts, seen, &reading);
+            }
+            reading
+        })?,
     };
     Ok(ReadEvent { id: event.id, mark: mark(event), reading })
 }
@@ -47,4 +60,20 @@ pub fn reverts(event: &Event) -> Option<Uuid> {
     // Parse the document only if the event can be a revert.
     let meta = (event.kind == REVERTED).then(|| document(&event.meta))?;
     reverted_by(&event.id, &event.kind, &meta.ok()?)
+}
+
+/// Returns the events that [`read_checking`] has found, unless their schemas excuse them.
+pub fn take_ignored(definitions: &Definitions, view: &View, found: &mut Misspellings) -> Result<Vec<Ignored>> {
+    found.take(&view.parsed, &label(view), || schemas(definitions, view))
+}
+
+/// Returns the schemas of the types of a view's stream.
+pub fn schemas(definitions: &Definitions, view: &View) -> Result<TypeSchemas> {
+    let Stream { closed, types, .. } = definitions.stream(&view.definition.stream)?;
+    Ok(TypeSchemas::new(*closed, types.iter().map(|(kind, defined)| (kind.as_str(), defined.schema.as_deref()))))
+}
+
+/// Returns the name of a view as warnings quote it.
+pub fn label(view: &View) -> String {
+    format!("\"{}\"", view.name)
 }

@@ -1,9 +1,10 @@
-//! Warnings about events that were just appended, and that views or a tracked table do not show as their author
-//! probably meant.
+//! Warnings about events that views or a tracked table do not show as their author probably meant: for the author, and
+//! for health.
 
 use std::collections::BTreeSet;
 
 use gundb_core::tracked::{Change, ignored_part};
+use gundb_core::view::ignored;
 use gundb_core::view::{Misspellings, not_updated};
 use gundb_core::{Dot, Event, Json, LaneKey};
 
@@ -12,7 +13,10 @@ use crate::store::definitions::Stream;
 use crate::store::reader::Reader;
 use crate::store::tables::EventAddress;
 use crate::store::{Appended, Edge};
-use crate::view::reading::{document, mark, with_view_of};
+use crate::view::View;
+use crate::view::folding::is_out;
+use crate::view::maintain::ignored_notes;
+use crate::view::reading::{document, label, mark, read_checking, schemas, take_ignored};
 
 /// Maximum warnings about a tracked table in one call.
 const IGNORED_MAX: usize = 10;
@@ -42,23 +46,47 @@ impl Edge {
             // A short retention may have dropped the event already.
             let Some(event) = snapshot.event(place)? else { continue };
             ignored.extend(table_objection(stream, &event)?);
-            let may_be_misspelt = may_quote && !stream.types.contains_key(&event.kind);
             for (view, reasons, misspellings) in &mut views {
                 reasons.extend(snapshot.left_out(view.group, place)?);
-                if may_be_misspelt && !view.upcasts.has_type(&event.kind) {
-                    with_view_of(&event, |event| misspellings.check(&view.parsed, event, &view.parsed.read(event)))?;
+                if may_quote {
+                    read_checking(view, &event, Some(misspellings))?;
                 }
             }
         }
         let mut warnings =
             Vec::from_iter(ignored.iter().take(IGNORED_MAX).map(|part| format!("table \"{name}\" ignores {part}")));
         for (view, reasons, mut misspellings) in views {
-            let label = format!("\"{}\"", view.name);
+            let label = label(view);
             warnings
                 .extend(reasons.first().map(|first| not_updated(&label, reasons.len(), may_quote.then_some(first))));
-            warnings.extend(misspellings.take().iter().map(|(found, _)| found.warning(&label)));
+            warnings.extend(
+                take_ignored(&shown.definitions, view, &mut misspellings)?.into_iter().map(|found| found.message),
+            );
         }
         Ok(warnings)
+    }
+
+    /// Returns a warning for each path of a view that the schemas of its types do not list.
+    pub fn unlisted_paths(&self, view: &View) -> Result<BTreeSet<String>> {
+        Ok(schemas(&self.shown().definitions, view)?.unlisted_paths(&view.parsed, &view.upcasts, &label(view)))
+    }
+
+    /// Returns the reasons why views ignore events that still count.
+    pub(crate) fn ignored_events(&self) -> Result<Option<String>> {
+        let shown = self.shown();
+        let snapshot = self.snapshot()?;
+        let mut messages = BTreeSet::new();
+        for view in shown.views.0.values() {
+            let mut found = Misspellings::default();
+            messages.extend(ignored::current_messages(ignored_notes(&snapshot, view)?, |id| -> Result<bool> {
+                for (_, event) in snapshot.events_of_id(view.stream, id)? {
+                    read_checking(view, &event, Some(&mut found))?;
+                }
+                Ok(!take_ignored(&shown.definitions, view, &mut found)?.is_empty()
+                    && !is_out(&snapshot, view.stream, id, None)?)
+            })?);
+        }
+        Ok(ignored::summary(messages))
     }
 }
 
