@@ -4,6 +4,7 @@
 """
 
 import importlib
+import importlib.metadata
 import inspect
 from collections.abc import Iterator
 from pathlib import Path
@@ -63,6 +64,13 @@ def test_released_api_stays_compatible(version: str, line: str) -> None:
     assert takes_any or not missing, f"{version} took {missing} there"
     must = {p.name for p in now if p.default is p.empty and p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)}
     assert must <= set(names) or not names, f"{version} did not need {must - set(names)} there"
+
+
+def test_the_package_has_the_licence_of_the_project() -> None:
+    licence = importlib.metadata.distribution("gundb").read_text("licenses/LICENSE")
+    assert licence == (RELEASES.parents[1] / "LICENSE").read_text()
+    # A link would lead nowhere in a source distribution.
+    assert not (Path(__file__).parents[1] / "LICENSE").is_symlink()
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ from alembic.autogenerate import comparators, renderers
 from alembic.autogenerate.api import AutogenContext
 from alembic.operations import MigrateOperation, Operations
 from alembic.operations.ops import UpgradeOps
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, SelectBase, text
 from sqlalchemy.sql.schema import SchemaItem
 
 from gundb.alter import Columns, ViewAlteration
@@ -35,6 +35,7 @@ from gundb.base import quoted
 from gundb.declare import define_statement
 from gundb.errors import GundbError
 from gundb.fold import INFO
+from gundb.query import query_text
 from gundb.tables import IS_SITE, SCHEMA, TABLES
 from gundb.tracked import Tracked, once_statement, track_statement, untrack_statement
 from gundb.tracking import declared_tables, table_states, track_now, verbatim
@@ -75,8 +76,8 @@ class DefineView(MigrateOperation):
     op.invoke(DefineView("sales", "SELECT key, count(*) AS n FROM tickets GROUP BY key", version=2))
     """
 
-    def __init__(self, name: str, query: str, *, version: int = 1, strict: bool = False) -> None:
-        self.name, self.query, self.version, self.strict = name, query, version, strict
+    def __init__(self, name: str, query: str | SelectBase, *, version: int = 1, strict: bool = False) -> None:
+        self.name, self.query, self.version, self.strict = name, query_text(query), version, strict
 
 
 @Operations.implementation_for(DefineView)

@@ -101,9 +101,8 @@ class Base(DeclarativeBase):
 
     def __repr__(self) -> str:
         """Shows only loaded attributes, so printing a row never queries the database."""
-        loaded = ", ".join(
-            f"{name}={self.__dict__[name]!r}" for name in self.__mapper__.attrs.keys() if name in self.__dict__
-        )
+        names = [name for name in self.__mapper__.attrs.keys() if name in self.__dict__ and name != "tableoid"]
+        loaded = ", ".join(f"{name}={self.__dict__[name]!r}" for name in names)
         return f"{type(self).__name__}({loaded})"
 
     @classmethod

@@ -19,10 +19,13 @@ from sqlalchemy.orm import Session
 
 from gundb.base import SiteMetaData, metadata, qualified
 from gundb.errors import DeclarationError, GundbError, ViewChangedError, ViewDiffersWarning
+from gundb.fold import INFO
 from gundb.json import from_json, to_json
 from gundb.notices import depth_of_caller, warning_of_views
+from gundb.query import query_text
 from gundb.renamed import renamed_types
 from gundb.stream import EventStream
+from gundb.times import widened
 from gundb.view import DEFAULT_TYPES, Definition, View, definition_of
 
 Bind = Engine | Connection | Session
@@ -36,7 +39,7 @@ STREAM = text(
 CREATE_STREAM = text("SELECT gundb.create_stream(:name, as_table => CAST(:as_table AS text), closed => :closed)")
 TYPES = text(
     "SELECT data->>'type' AS type, coalesce(data->'schema', 'null')::text AS schema FROM gundb.definitions() "
-    "WHERE type = 'EventDefined' AND key = :name"
+    "WHERE type = 'EventDefined' AND key = :name ORDER BY data->'version', hlc"
 )
 DEFINE_EVENT = text("SELECT gundb.define_event(:stream, :type, CAST(:schema AS jsonb))")
 VIEW = text(
@@ -54,6 +57,12 @@ CREATE_REDUCER_VIEW = text(
 SHARED_VIEW = text(
     "SELECT s.version, v.query, v.strict FROM gundb.shared_views() s LEFT JOIN gundb.view v USING (view) "
     "WHERE s.name = :name"
+)
+# Before 0.5.0 gundb.view lacks key_columns, and the name then means the NULL of the outer query.
+VIEW_TABLE = text(
+    "SELECT (SELECT key_columns FROM gundb.view WHERE view = to_regclass(:name)) AS key, "
+    "ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass(:name)) AS columns "
+    "FROM (SELECT NULL::text[] AS key_columns) AS older"
 )
 ALTER_VIEW = text(
     "SELECT gundb.alter_view(to_regclass(:name), add => CAST(:add AS json), change => CAST(:change AS json), "
@@ -85,7 +94,9 @@ def create_all(bind: Bind, metadata: SiteMetaData = metadata, *, change: bool = 
     - Where a view's key, types, filter, deletes, ``strict`` or reducer changed, ``ViewChangedError`` says so: drop the
       view, and the next call recreates it.
     - A view with ``__query__`` is defined for all sites, unless it has a higher version. Another query under the same
-      version is an error.
+      version is an error. A class that lacks a part of the view's key, or has a column that the view lacks, gets a
+      ``ViewDiffersWarning``.
+    - A type that a release before 0.5.0 has defined accepts all forms of times only after ``change=True``.
 
     With asyncio: ``await connection.run_sync(gundb.create_all)``.
     """
@@ -97,8 +108,9 @@ def create_all(bind: Bind, metadata: SiteMetaData = metadata, *, change: bool = 
         return
     for view in metadata.views:
         definition_of(view)
-    looks = [partial(_stream, bind, stream) for stream in metadata.streams.values()]
+    looks = [partial(_stream, bind, stream, change) for stream in metadata.streams.values()]
     looks += [partial(_view, bind, view, change, drop) for view in metadata.views]
+    looks += [partial(_compare_class, bind, view) for view in metadata.views if view.__query__ is not None]
     locked = False
     # Later steps may depend on earlier ones, so each check runs just before its step.
     for look in looks:
@@ -129,7 +141,7 @@ def _take(bind: Connection | Session, step: Step) -> None:
         raise
 
 
-def _stream(bind: Connection | Session, stream: type[EventStream]) -> list[Step]:
+def _stream(bind: Connection | Session, stream: type[EventStream], change: bool) -> list[Step]:
     found = _one(bind, STREAM, {"name": stream.__streamname__, "mapped": qualified(stream)})
     steps = []
     if found is None or (stream.__closed__ and not found.closed):
@@ -146,12 +158,17 @@ def _stream(bind: Connection | Session, stream: type[EventStream]) -> list[Step]
     known: dict[str, list[Any]] = {}
     for kind, schema in bind.execute(TYPES, {"name": stream.__streamname__}):
         known.setdefault(kind, []).append(from_json(schema))
-    renamed = renamed_types(bind, stream, known) if found.readable else {}
+    renamed = renamed_types(bind, stream, widened(known)) if found.readable else {}
     return steps + [
         _define(stream, kind)._replace(warning=renamed.get(kind))
         for kind, event in stream.__events__.items()
-        if from_json(to_json(event.json_schema())) not in known.get(kind, [])
+        if _needs_version(from_json(to_json(event.json_schema())), known.get(kind, []), change)
     ]
+
+
+def _needs_version(schema: Any, versions: list[Any], change: bool) -> bool:
+    """Whether a schema is new. The pattern of times alone makes it so only with ``change``, for the latest version."""
+    return widened(schema) not in widened(versions) or (change and versions[-1] != schema == widened(versions[-1]))
 
 
 def _define(stream: type[EventStream], kind: str) -> Step:
@@ -167,6 +184,29 @@ def _query_view(bind: Connection | Session, view: type[View], query: str) -> lis
     return [Step(define_statement(view.__viewname__, query, view.__version__, view.__strict__))]
 
 
+def _compare_class(bind: Connection | Session, view: type[View]) -> list[Step]:
+    """Warns if the class of a view in SQL does not fit the view's table."""
+    found = bind.execute(VIEW_TABLE, {"name": qualified(view)}).one()
+    if found.key is None:
+        return []
+    columns = [column for column in view._table().columns if not column.system]
+    marked = {column.name for column in columns if column.primary_key or INFO in column.info}
+    key = f"the key of view {view.__viewname__!r} is ({', '.join(found.key)})"
+    if found.key and not marked:
+        raise DeclarationError(f"{view.__name__} has no key, but {key}: mark these columns with key_column()")
+    problems = [
+        f"view {view.__viewname__!r} has no column {column.name!r}, which class {view.__name__} maps"
+        for column in columns
+        if column.name not in found.columns
+    ]
+    if marked != set(found.key):
+        problems.append(
+            f"{key}, but class {view.__name__} marks ({', '.join(sorted(marked))}) with key_column(), so a session "
+            "may return wrong rows"
+        )
+    return [Step(warning=ViewDiffersWarning(problem)) for problem in problems]
+
+
 def define_statement(name: str, query: str, version: int, strict: bool) -> TextClause:
     """Returns the call of ``gundb.define_view``."""
     statement = text("SELECT gundb.define_view(quote_ident(:name), :query, :version, :strict)")
@@ -175,7 +215,7 @@ def define_statement(name: str, query: str, version: int, strict: bool) -> TextC
 
 def _view(bind: Connection | Session, view: type[View], change: bool, drop: bool) -> list[Step]:
     if view.__query__ is not None:
-        return _query_view(bind, view, view.__query__)
+        return _query_view(bind, view, query_text(view.__query__))
     wanted = definition_of(view)
     name, stream = qualified(view), view.__stream__.__streamname__
     found = _one(bind, VIEW, {"name": name})

@@ -51,14 +51,14 @@ class ConflictError(GundbError):
 
 
 class ViewNotUpdatedWarning(UserWarning):
-    """An event is stored, and a view does not show it; the message says which view, and why.
+    """A view does not show a stored event, or reads a property that no schema has; the message says which, and why.
 
-    ``gundb.pending`` lists such events. A view with ``__strict__ = True`` refuses them: ``CannotFoldError``.
+    A view with ``__strict__ = True`` refuses the events that ``gundb.pending`` would list: ``CannotFoldError``.
     """
 
 
 class ViewDiffersWarning(UserWarning):
-    """A view defines columns differently from its class, and ``create_all`` left them unchanged."""
+    """The key or columns of a view differ from its class, and ``create_all`` left them unchanged."""
 
 
 class RenamedEventWarning(UserWarning):
@@ -196,6 +196,14 @@ IN_PYTHON: dict[type[SiteError], str] = {
     NoSuchConsumerError: "In Python: Consumer.create(session) makes it.",
 }
 
+# PostgreSQL's own refusal names the function, in the server's language, and has no hint.
+ADMIN_FUNCTION = re.compile(
+    r"\b((create|drop|detach)_stream|define_event|set_site_name|create_(reducer_)?view|set_retention|accept_gap"
+    r"|approve_deletion|close_history|track_(schema|table|table_with)|untrack_table|once)\b"
+)
+TABLE_GRANTS: dict[str, str] = {}
+"""The privileges that a program needs on each declared stream and view, by the name of its table."""
+
 
 def unknown_event(kind: str, stream: str) -> UnknownEventError:
     """Returns the error for an event whose type has no class."""
@@ -211,10 +219,27 @@ def _said(error: Any, field: str) -> str | None:
     return said if isinstance(said, str) else None
 
 
+def _missing_grant(context: ExceptionContext) -> str | None:
+    """Returns the remedy if PostgreSQL has refused access to one of gundb's functions, a stream or a view."""
+    error = context.original_exception
+    if _said(error, "sqlstate") != "42501" or _said(error, "source_function") != "aclcheck_error":
+        return None
+    message = _said(error, "message_primary") or ""
+    function = ADMIN_FUNCTION.search(message)
+    if function and f"gundb.{function[0]}(" in (context.statement or ""):
+        return "A superuser allows it once for your role: SELECT gundb.grant_admin('role');"
+    for word in message.split():
+        if word in TABLE_GRANTS:
+            return f"Its owner can allow it: GRANT {TABLE_GRANTS[word]} TO role;"
+    return None
+
+
 def _raise_ours(context: ExceptionContext) -> BaseException | None:
     """Replaces SQLAlchemy's exception with the class for its SQLSTATE."""
     ours = BY_SQLSTATE.get(getattr(context.original_exception, "sqlstate", None) or "")
     raised = context.sqlalchemy_exception
+    if raised is not None and (remedy := _missing_grant(context)):
+        raised.add_detail(remedy)
     if ours is None or raised is None:
         return None
     error = ours(

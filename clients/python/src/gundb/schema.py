@@ -22,13 +22,13 @@ from uuid import UUID
 
 from gundb.errors import DeclarationError, EventDataError
 from gundb.json import check_text, told
+from gundb.times import DATETIME_PATTERN, parse_time
 
 Encode = Callable[[Any, str], Any]
 Decode = Callable[[Any], Any]
 
 UUID_PATTERN = "^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$"
 DATE_PATTERN = r"^\d{4}-\d{2}-\d{2}$"
-DATETIME_PATTERN = r"^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,6})?(Z|[+-]\d{2}:\d{2})$"
 
 
 class Schema(dict[str, Any]):
@@ -265,9 +265,7 @@ PLAIN: dict[type[Any], Codec] = {
     float: Codec({"type": "number"}, _encode_float, _decode_number(float)),
     Decimal: Codec({"type": "number"}, _encode_decimal, _decode_number(Decimal)),
     date: Codec({"type": "string", "pattern": DATE_PATTERN}, _encode_date, _expected(str, date.fromisoformat)),
-    datetime: Codec(
-        {"type": "string", "pattern": DATETIME_PATTERN}, _encode_datetime, _expected(str, datetime.fromisoformat)
-    ),
+    datetime: Codec({"type": "string", "pattern": DATETIME_PATTERN}, _encode_datetime, _expected(str, parse_time)),
     UUID: Codec({"type": "string", "pattern": UUID_PATTERN}, _encode_uuid, _expected(str, UUID)),
 }
 

@@ -93,7 +93,7 @@ def view_at(
             f"SELECT * FROM gundb.view_at(CAST(NULL AS {in_text(view)}), at => CAST(:at AS timestamptz), "
             "clock => CAST(:clock AS gundb.clock), key => CAST(:key AS text))"
         )
-        .columns(*(column(one.name, one.type) for one in table_of(view).columns))
+        .columns(*(column(one.name, one.type) for one in table_of(view).columns if not one.system))
         .subquery()
     )
     # Select from a subquery so that each column is decoded by its type.

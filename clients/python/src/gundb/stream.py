@@ -11,8 +11,8 @@ from sqlalchemy import BigInteger, FetchedValue, Text, Uuid, func, text
 from sqlalchemy.orm import Mapped, column_property, declared_attr, mapped_column
 from sqlalchemy.types import DateTime
 
-from gundb.base import Base, expire_rows, in_text, run
-from gundb.errors import DeclarationError, EventDataError
+from gundb.base import Base, expire_rows, in_text, qualified, run
+from gundb.errors import TABLE_GRANTS, DeclarationError, EventDataError
 from gundb.event import Appended, Event, New, Ordered, Page, Stored, event_of
 from gundb.fold import INFO
 from gundb.json import check_text, from_json, to_json
@@ -109,6 +109,7 @@ class EventStream(Base):
         cls.__events__ = {}
         super().__init_subclass__(**keywords)
         cls._table().info[INFO] = cls
+        TABLE_GRANTS[cls._table().name] = f"SELECT, INSERT ON {qualified(cls)}"
         cls.metadata.streams[name] = cls
 
     @classmethod

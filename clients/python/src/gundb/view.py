@@ -9,12 +9,15 @@ from typing import Any, ClassVar, NamedTuple
 from sqlalchemy import ARRAY, BigInteger, Boolean, Column, Date, DateTime, Float, Integer, Numeric, String, Uuid, event
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import MappedColumn, mapped_column
+from sqlalchemy.schema import MetaData, Table
+from sqlalchemy.sql.expression import SelectBase
 from sqlalchemy.types import NullType, TypeEngine
 
-from gundb.base import Base, note_row
-from gundb.errors import DeclarationError
+from gundb.base import Base, note_row, qualified
+from gundb.errors import TABLE_GRANTS, DeclarationError
 from gundb.event import Event
 from gundb.fold import INFO, Source
+from gundb.identity import identity_columns
 from gundb.stream import EventStream
 from gundb.types import Crdt, ExactJSON
 
@@ -59,8 +62,8 @@ class View(Base):
     A reducer view declares ``__reducer__ = "spend(jsonb, gundb.event)"``, ``__initial__``, key columns, and
     ``state: Mapped[Any]``.
 
-    A view in SQL declares ``__query__ = "SELECT … GROUP BY …"``, and maps the query's columns without folds. All sites
-    build it. To change the query, raise ``__version__``.
+    A view in SQL declares ``__query__``, a text or a ``select``, and maps the query's columns without folds. A key that
+    can be NULL is ``Mapped[str | None]``. All sites build the view. To change the query, raise ``__version__``.
     """
 
     __abstract__ = True
@@ -72,7 +75,7 @@ class View(Base):
     __strict__: ClassVar[bool] = False
     __reducer__: ClassVar[str | None] = None
     __initial__: ClassVar[Any] = {}
-    __query__: ClassVar[str | None] = None
+    __query__: ClassVar[str | SelectBase | None] = None
     __version__: ClassVar[int] = 1
 
     def __init_subclass__(cls, **keywords: Any) -> None:
@@ -91,7 +94,14 @@ class View(Base):
             error.add_note(COLUMNS)
             raise
         cls._table().info[INFO] = cls
+        TABLE_GRANTS[cls._table().name] = f"SELECT ON {qualified(cls)}"
         cls.metadata.views.append(cls)
+
+    @classmethod
+    def __table_cls__(cls, name: str, metadata: MetaData, *items: Any, **keywords: Any) -> Table:
+        keys = [item for item in items if isinstance(item, Column) and item.primary_key]
+        identity = [] if cls.__query__ is None else identity_columns(keys)
+        return Table(name, metadata, *identity, *items, **keywords)
 
 
 event.listen(View, "load", note_row, propagate=True)
@@ -119,7 +129,7 @@ def definition_of(view: type[View]) -> Definition:
             keys.append(column.name if view.__query__ is not None else _key(view, column, told["key"]))
         else:
             columns[column.name] = _column(view, column, told)
-    if not keys:
+    if not keys and view.__query__ is None:
         raise DeclarationError(f"{view.__name__} has no key: key: Mapped[str] = key_column('@key')")
     beside_query = (columns, view.__types__, view.__filter__, view.__delete__, view.__reducer__)
     if view.__query__ is not None and any(beside_query):
