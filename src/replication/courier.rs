@@ -101,6 +101,7 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
         import(bytes, &by_hand())?
     };
     transaction::with(|t| t.confirms_held = true);
+    end_solitude_of_copy()?;
     if let Some(reason) = counts.refused.first() {
         let count = counts.refused.len();
         boundary::notice(format!(
@@ -108,6 +109,16 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
         ))?;
     }
     call.row(&[counts.new, counts.known, counts.pending].map(|count| Some(ret::int8(count as i64))))
+}
+
+/// Counts a bundle as the first peer of a copy with a new identity, which has drawn its original's keys so far.
+fn end_solitude_of_copy() -> Result<()> {
+    let site = catalog::site_if_any()?;
+    let is_copy = catalog::own_runs()?.iter().any(|(other, _)| Some(*other) != site);
+    if is_copy && !catalog::tracked_tables()?.is_empty() && !catalog::has_peered()? {
+        crate::replication::peer::begin_peering()?;
+    }
+    Ok(())
 }
 
 /// Imports a bundle and all buffered ones that this makes possible. A bundle that arrives too early is buffered.

@@ -201,7 +201,7 @@ impl Histories<'_> {
     pub fn are_contested<'c>(&self, earlier: Option<EventPosition>, changes: impl Iterator<Item = &'c Change>) -> bool {
         let mut marks = Vec::from_iter(earlier);
         for change in changes.filter(|change| change.carried.is_none()) {
-            if !change.is_plain() {
+            if !change.is_plain() || self.tracked.is_counter_of_stranger(change) {
                 return true;
             }
             marks.push(change.mark);

@@ -38,6 +38,12 @@ pub fn of<'h>(tracked: &Tracked, history: &'h History) -> Vec<RowConflict<'h>> {
     };
     let mut all = history.overlaps(|property| if is_quiet(property) { Weight::Quiet } else { weight(property) });
     all.retain(|one| tracked.options().quiet != Some(Quiet::Table(true)) || is_given_twice(tracked, one));
+    for column in tracked.columns.iter().filter(|column| column.is_series) {
+        for one in history.lowerings(&column.declared, |change| tracked.is_counter_of_stranger(change)) {
+            let is_listed = all.iter().any(|it| (it.column, it.other.mark) == (one.column, one.other.mark));
+            all.extend((!is_listed).then_some(one));
+        }
+    }
     all
 }
 

@@ -128,6 +128,7 @@ impl Histories<'_> {
         let is_its_update = |change: &Change| {
             matches!(change.action, Action::Update(_))
                 && change.clash.is_none()
+                && !self.tracked.is_counter_of_stranger(change)
                 && self.contexts.happened_before(&insert.mark, &change.mark)
         };
         let is_enough = is_in_turn && recent.iter().all(is_its_update) && !self.have_same_number(recent);

@@ -81,6 +81,14 @@ impl Tracked {
         self.declarations.number.map(|number| Range::of(number, self.options().range_size()))
     }
 
+    /// Returns true if a site without the table, such as an edge node, has written the counter of site 0.
+    pub fn is_counter_of_stranger(&self, change: &gundb_core::tracked::Change) -> bool {
+        let (Some(series), Some(write)) = (&self.options().series, change.write()) else { return false };
+        write.values.iter().any(|(property, _)| series.contains(property))
+            && self.declarations.lineage.origin_of(&change.mark.site).is_none()
+            && !self.declarations.confirmations.contains_key(&change.mark.site)
+    }
+
     /// Returns the column that definitions have this property for.
     pub fn column(&self, property: &str) -> Option<&Column> {
         self.all_columns().find(|column| column.declared == property)

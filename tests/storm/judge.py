@@ -22,12 +22,15 @@ ORDER_SECONDS = 1
 UNRELATED_CHECKS = "{durability, disk, peers, skew, history, tables, reports}"
 ALARMS = f"""
 SELECT concat(name, ': ', message) FROM gundb.health_checks() name, gundb.check_health(name)
- WHERE name <> ALL ('{UNRELATED_CHECKS}') AND status <> 'OK'
+ WHERE name <> ALL ('{UNRELATED_CHECKS}') AND name <> 'conflicts' AND status <> 'OK'
+ UNION ALL
+SELECT concat('conflicts: ', message) FROM gundb.problem
+ WHERE "check" = 'conflicts' AND code NOT IN ('overlaps', 'overlaps_uncounted')
  UNION ALL
 SELECT concat('tables: ', message, ' ', what_to_do) FROM gundb.table_problems() WHERE status <> 'OK'"""
 
 # Orphans, clashes and overlaps are true results of merging, so their warnings are no alarms, and excuse no difference.
-MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row|have overlapped")
+MERGE_WARNING = re.compile(r"gundb\.orphans|gundb\.close_conflicts|refer to the forgotten row")
 
 PENDING = "SELECT concat_ws(' ', view, key, reason) FROM gundb.pending"
 SELF_CHECK = """

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::change::{Action, Change};
 use super::conflict::{ConflictKind, RowConflict};
 use super::history::History;
+use super::number;
 use super::row::Fold;
 use crate::Hlc;
 use crate::fold::Causality;
@@ -75,6 +76,26 @@ impl<'c, C: Causality> History<'c, C> {
         overlaps.extend(Self::with_deletes(&fold, &standing, &knew, &weight));
         overlaps.extend(self.of_inserts(&standing, &knew, &weight));
         overlaps
+    }
+
+    /// Returns the open overlaps in which a write has lowered a counter that was not its author's to keep.
+    pub fn lowerings(&self, counter: &str, is_foreign: impl Fn(&Change) -> bool) -> Vec<RowConflict<'_>> {
+        let (fold, mut last, mut found) = (self.fold(), None, Vec::<RowConflict<'_>>::new());
+        for change in self.changes.iter().filter(|one| !fold.is_reverted(one)) {
+            found.retain(|one| !(change.closes && change.has_seen_at(&one.winner.mark, self.causality)));
+            last = last.filter(|_| change.action != Action::Delete);
+            let mut values = change.write().into_iter().flat_map(|write| &write.values);
+            let Some((column, value)) = values.find(|(column, _)| column == counter) else { continue };
+            if let Some((other, before)) = last.replace((change, value))
+                && is_foreign(change)
+                && number(value) < number(before)
+            {
+                let (kind, column) = (ConflictKind::Overlap, Some(column.as_str()));
+                let (winner_value, other_value) = (value.clone(), before.clone());
+                found.push(RowConflict { kind, column, winner: change, winner_value, other, other_value });
+            }
+        }
+        found
     }
 
     /// Returns the marked updates that have lost a value, or whose value another marked one has written too.

@@ -70,3 +70,37 @@ async fn copied_table_gets_keys_of_its_own_with_its_first_peer() {
     until(&paris, "SELECT count(*) = 3 FROM t").await;
     until(&lima, "SELECT count(*) = 3 FROM t").await;
 }
+
+const SERIES: &str = r#"SELECT gundb.set_site_name('paris'); CREATE TABLE t (k int PRIMARY KEY, n int);
+    INSERT INTO t VALUES (1, 7);
+    SELECT gundb.track_schema('public', options => '{"t": {"series": ["n"], "range": 1000}}')"#;
+
+#[tokio::test]
+async fn copy_that_exchanges_only_bundles_gets_a_number_of_its_own() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let paris = server.database("paris").await;
+    paris.run(SERIES).await;
+    let copy = server.base_backup(&[]);
+    copy.launch();
+    let lima = copy.connect("paris").await;
+    lima.run("SELECT gundb.new_identity('lima')").await;
+    meet(&[&paris, &lima]).await;
+    until(&lima, "SELECT count(*) = 2 FROM gundb.definition WHERE type = 'TableOptionsConfirmed'").await;
+    meet(&[&paris, &lima]).await;
+    until(&paris, "SELECT count(*) = 2 FROM gundb.definition WHERE type = 'SiteNumbered'").await;
+    meet(&[&paris, &lima]).await;
+    until(&lima, "SELECT n = 1001 FROM t").await;
+}
+
+#[tokio::test]
+async fn counter_that_a_site_without_the_table_lowers_is_set_again_and_listed() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, till) = (server.database("paris").await, server.database("till").await);
+    paris.run(SERIES).await;
+    carry(&paris, &till).await;
+    till.run(r#"SELECT gundb.append('t', 'Updated', '{"n": 2}', '1')"#).await;
+    carry(&till, &paris).await;
+    until(&paris, "SELECT n = 7 AND EXISTS (SELECT FROM gundb.problem WHERE code = 'overlaps') FROM t").await;
+    paris.run("SELECT gundb.close_conflicts('t')").await;
+    assert_eq!(paris.number("SELECT count(*) FROM gundb.conflict").await, 0);
+}
