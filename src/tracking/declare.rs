@@ -17,7 +17,7 @@ use crate::tracking::begin::Snapshot;
 use crate::tracking::column::Column;
 use crate::tracking::declarations::{Choices, Declarations, declare_choices, declare_name, own_sites, stream_for};
 use crate::tracking::first::{self, Proposals};
-use crate::tracking::options::series;
+use crate::tracking::options::{follow, series};
 use crate::tracking::refusal::{refuse_exclusion, refuse_stranger, refuse_sum, refuse_unfit};
 use crate::tracking::rows::with_relation;
 use crate::tracking::stage::{self, Arguments};
@@ -101,6 +101,9 @@ pub fn track(table: Oid, options: &Options) -> Result<Tracked> {
     if tracked.declarations.origin.is_some() {
         keys::maintain(&tracked, keys::Turn::Tracking)?;
         series::ensure_trigger(&tracked)?;
+        if before.is_none() {
+            follow::confirm(&tracked)?;
+        }
         for sequence in catalog::sequences_of(table)? {
             if as_table_owner(table, || sequence.is_used_up())? {
                 boundary::notice_with_hint(

@@ -26,8 +26,15 @@ pub fn follow(tracked: &Tracked) -> Result<bool> {
     if tracked.declarations.lineage.origin_of(&site).is_none() && !catalog::has_peered()? {
         return Ok(false);
     }
+    confirm(tracked)?;
+    if tracked.options().needs_numbers() { give_numbers(tracked, schema, site) } else { Ok(false) }
+}
+
+/// Tells the other sites which options hold here, unless it has. A site does so as it joins, so its first bundle says it.
+pub fn confirm(tracked: &Tracked) -> Result<()> {
+    let site = run::site()?;
     let (confirmation, last) = (Confirmation::of(tracked.options()), tracked.declarations.confirmations.get(&site));
-    if last != Some(&confirmation) && catalog::takes_options()? {
+    if tracked.declarations.schema.is_some() && last != Some(&confirmation) && catalog::takes_options()? {
         let had_quiet = |last: &&Confirmation| last.quiet != TableOptions::default().digest();
         if last.filter(had_quiet).is_some_and(|last| last.quiet != confirmation.quiet) {
             catalog::search_again(tracked.table)?;
@@ -35,7 +42,7 @@ pub fn follow(tracked: &Tracked) -> Result<bool> {
         catalog::define_for_table(OPTIONS_CONFIRMED, &tracked.stream, &confirmation)?;
         table::invalidate(tracked.table);
     }
-    if tracked.options().needs_numbers() { give_numbers(tracked, schema, site) } else { Ok(false) }
+    Ok(())
 }
 
 /// Returns the sites that share a table, in the order in which they have joined.

@@ -104,3 +104,14 @@ async fn counter_that_a_site_without_the_table_lowers_is_set_again_and_listed() 
     paris.run("SELECT gundb.close_conflicts('t')").await;
     assert_eq!(paris.number("SELECT count(*) FROM gundb.conflict").await, 0);
 }
+
+#[tokio::test]
+async fn site_confirms_the_options_in_the_transaction_that_joins() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let (paris, lima) = (server.database("paris").await, server.database("lima").await);
+    paris.run(SERIES).await;
+    lima.run("CREATE TABLE t (k int PRIMARY KEY, n int)").await;
+    carry(&paris, &lima).await;
+    lima.run("BEGIN; SELECT gundb.track_schema('public', begins => false)").await;
+    assert_eq!(lima.number("SELECT count(*) FROM gundb.definition WHERE type = 'TableOptionsConfirmed'").await, 2);
+}
