@@ -18,7 +18,7 @@ CREATE FUNCTION gundb.define_view(
 ) RETURNS regclass
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_define_view';
 COMMENT ON FUNCTION gundb.define_view(text, text, integer, boolean, boolean) IS
-    'Defines a view by a SELECT with GROUP BY over one stream ("Views in SQL" in the manual), and returns its table. '
+    'Defines a view by a SELECT over one stream ("Views in SQL" in the manual), and returns its table. '
     'Every append updates it in the same transaction, and every site that has the stream builds it, beside the '
     'stream''s table. version: a higher one replaces the view at all sites; the same definition or a lower version only '
     'raises a notice. strict: an append fails if the view cannot use the event, which is otherwise listed in '

@@ -3,7 +3,8 @@
 -- ====================================================================================================================
 
 CREATE VIEW gundb.view AS
-    SELECT d.relation AS view, d.stream, d.key, d.columns, d.types, d.filter, d.deletes AS delete, d.strict,
+    SELECT d.relation AS view, d.stream, d.key, d.columns, d.types,
+           CASE WHEN json_typeof(d.columns) <> 'string' THEN d.filter END AS filter, d.deletes AS delete, d.strict,
            gundb.view_rows(d.relation) AS rows,
            c.skipped, c.pending,
            gundb.view_microseconds(d.relation) AS microseconds,
@@ -11,7 +12,8 @@ CREATE VIEW gundb.view AS
            coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin,
            CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query,
            gundb.partial_before(d.stream) AS partial_before,
-           gundb.view_key_columns(d.relation) AS key_columns
+           gundb.view_key_columns(d.relation) AS key_columns,
+           CASE json_typeof(d.columns) WHEN 'string' THEN d.filter::json END AS rules
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
 
@@ -39,3 +41,4 @@ COMMENT ON COLUMN gundb.view.query IS
 COMMENT ON COLUMN gundb.view.partial_before IS
     'The view lacks events from before this time, which this site does not keep or never got; NULL if it has all.';
 COMMENT ON COLUMN gundb.view.key_columns IS 'Names of the columns that tell the rows apart.';
+COMMENT ON COLUMN gundb.view.rules IS 'What was fixed with the query: its time zones, and the key''s columns that can be NULL.';

@@ -103,6 +103,7 @@ COMMENT ON COLUMN gundb.pending.kind IS
     'event: a view cannot use the event, or its table rejects the row. key: the event is still missing from a row of '
     'a view, because another transaction holds the row, or the view''s table rejects it. row: the same for a tracked '
     'table. history: a tracked table lacks old events, and the cut that stands for them. '
+    'result: a query cannot compute a row from its aggregates. '
     'forget: the event is not hidden yet, or it is shortened and its order has not come. The other kinds are '
     'transactions of other sites, each shown by its first event. time: its events are in the future. stream: its '
     'stream does not exist here. table: a constraint, index or trigger of yours on the stream''s table rejects it. '

@@ -17,6 +17,21 @@ SET LOCAL search_path TO pg_catalog, pg_temp;
 
 -- include 300-views.sql view_key_columns
 
+-- replace 325-shared-views.sql define_view
+
+-- include 327-view-notes.sql
+COMMENT ON COLUMN gundb.pending.kind IS
+    'event: a view cannot use the event, or its table rejects the row. key: the event is still missing from a row of '
+    'a view, because another transaction holds the row, or the view''s table rejects it. row: the same for a tracked '
+    'table. history: a tracked table lacks old events, and the cut that stands for them. '
+    'result: a query cannot compute a row from its aggregates. '
+    'forget: the event is not hidden yet, or it is shortened and its order has not come. The other kinds are '
+    'transactions of other sites, each shown by its first event. time: its events are in the future. stream: its '
+    'stream does not exist here. table: a constraint, index or trigger of yours on the stream''s table rejects it. '
+    'behind: it waits for one of these. bundle: a part of something whose rest has not arrived. fork, malformed: it '
+    'was refused, because the event contradicts what is stored here or is invalid. unknown: another session locks one '
+    'of gundb''s tables, and reason says which session. What waits is tried again at least once a minute.';
+
 -- include 329-partial-views.sql
 
 -- replace 330-view-list.sql

@@ -71,10 +71,17 @@ fn run_check(check: Check) -> Result<Finding> {
         | Check::Adoption
         | Check::ForeignKeys
         | Check::Standing => Ok(Finding::of(check, catalog::server_problems(check)?, "")),
-        Check::Clock | Check::Disk | Check::Copies | Check::Clocks | Check::Rebuild | Check::Consumers => {
+        Check::Clock | Check::Disk | Check::Copies | Check::Clocks | Check::Consumers => {
             Ok(catalog::health_facts(check, &BTreeSet::new())?.judge(Tool::Sql))
         }
         Check::Pending => pending(),
+        Check::Rebuild => {
+            let mut facts = catalog::health_facts(check, &BTreeSet::new())?;
+            if let Facts::Rebuild { zones, .. } = &mut facts {
+                *zones = view::query::outdated_zones()?;
+            }
+            Ok(facts.judge(Tool::Sql))
+        }
         Check::Skew => {
             let gone = if_possible(|| spi::as_owner(trust::status::gone_sites))?;
             Ok(catalog::health_facts(check, &gone)?.judge(Tool::Sql))

@@ -137,10 +137,21 @@ unsafe fn is_default_of_state(default: Oid) -> bool {
     }
 }
 
-/// Raises an error if gundb finds a stream's events by this index.
+/// Raises an error if gundb finds a stream's events, or a view's only row, by this index.
 fn refuse_index(index: Oid) -> Result<()> {
     if catalog::find_extension()?.is_none() {
         return Ok(());
+    }
+    // No constraint holds the index of a view without a key.
+    // SAFETY: a cache lookup.
+    let relation = unsafe { pg_sys::IndexGetRelation(index, true) };
+    if catalog::key_index(&gundb_core::view::Key(Vec::new()), relation)? == Some(index)
+        && catalog::view_of_table(relation)?.is_some()
+    {
+        let message = format!("cannot drop the index of view {}", catalog::table_label(relation)?);
+        return Err(Error::new(state::IMMUTABLE, message)
+            .hint("To drop the view: SELECT gundb.drop_view('name');")
+            .into());
     }
     let Some(table) = catalog::table_found_by(index)? else { return Ok(()) };
     Err(Error::new(state::IMMUTABLE, format!("cannot drop an index of {table} that gundb needs")).hint(WAYS_OUT).into())

@@ -102,6 +102,7 @@ pub fn pending() -> Result<impl Iterator<Item = &'static Monitored>> {
     Ok(PENDING
         .iter()
         .chain([staged])
+        .chain(super::has_view_notes()?.then_some(&FAILED_ROWS))
         .chain(shares_tables()?.then_some(&LATE_ROWS))
         .chain(super::forgets()?.then_some(&FORGET_DUE)))
 }
@@ -161,6 +162,17 @@ const LATE_ROWS: Monitored = Monitored {
         "e.key",
         "gundb.table_late e JOIN pg_catalog.pg_class c ON c.oid = e.relation"
     ),
+};
+
+const FAILED_ROWS: Monitored = Monitored {
+    tables: &["view_definition", "view_failure"],
+    statement: "
+        SELECT 'result'::text, d.relation, CASE WHEN may_read THEN nullif(f.shown, '') END, NULL::gundb.dot,
+               'cannot compute a row' || CASE WHEN may_read THEN ': ' || f.reason ELSE '' END, '22000'::text, f.since, 0, NULL::uuid
+          FROM gundb.view_failure f JOIN gundb.view_definition d ON d.number = f.view
+          JOIN pg_catalog.pg_class c ON c.oid = d.relation, pg_catalog.pg_has_role($1, c.relowner, 'USAGE') AS is_owner,
+               LATERAL (SELECT $3 IS NULL OR is_owner OR gundb.stream_id(d.stream)::text = ANY ($3)) AS m (may_read)
+         WHERE $2 OR is_owner",
 };
 
 const FORGET_DUE: Monitored = Monitored {

@@ -2,6 +2,7 @@
 
 use crate::catalog::argument::texts;
 use crate::catalog::tables::quote_identifier;
+use crate::catalog::view_keys::{has_new_key, key_as_text, unnested};
 use crate::catalog::view_rows::sql_type;
 use crate::catalog::{own_table, read_rows, table_label, text_array_arg};
 use crate::error::Result;
@@ -9,7 +10,7 @@ use crate::pg::datum;
 use crate::pg::spi::{self, Arg, Mode, Row, arg, as_owner, as_table_owner};
 use gundb_core::StreamId;
 use gundb_core::self_check::Record;
-use gundb_core::view::{KeyPart, View};
+use gundb_core::view::View;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
@@ -98,24 +99,15 @@ pub fn view_rows_beside(
     relation: Oid,
     expected: &[Vec<Option<String>>],
 ) -> Result<Vec<Option<Vec<ValuePair>>>> {
-    let keys = view
-        .key
-        .0
-        .iter()
-        .zip(1..)
-        .map(|(part, at)| format!("t.{} = new.v{at}::{}", quote_identifier(&part.name), part.datum_type.name()));
+    let label = table_label(relation)?;
     let pairs = view.columns.0.iter().zip(view.key.0.len() + 1..).map(|(column, at)| {
         format!(", t.{}::text, new.v{at}::{}::text", quote_identifier(&column.name), sql_type(column))
     });
-    let list = |item: fn(usize) -> String| (1..=expected.len()).map(item).collect::<Vec<_>>().join(", ");
     let statement = format!(
-        "SELECT t.ctid::text{} FROM unnest({}) WITH ORDINALITY AS new ({}, place)
-           LEFT JOIN ONLY {} t ON {} ORDER BY new.place",
+        "SELECT t.ctid::text{} FROM {} LEFT JOIN ONLY {label} t ON {} ORDER BY new.place",
         pairs.collect::<String>(),
-        list(|at| format!("${at}::text[]")),
-        list(|at| format!("v{at}")),
-        table_label(relation)?,
-        keys.collect::<Vec<_>>().join(" AND "),
+        unnested(expected.len()),
+        has_new_key(&view.key, &label),
     );
     let rows = as_table_owner(relation, || read_rows(&statement, expected, 1 + 2 * view.columns.0.len()))?;
     let values = |row: Vec<Option<String>>| row[0].as_ref().map(|_| row[1..].as_chunks().0.to_vec());
@@ -124,18 +116,9 @@ pub fn view_rows_beside(
 
 /// Returns the keys of the rows in some blocks of a view's table, through the active snapshot.
 pub fn view_keys_in(view: &View, relation: Oid, blocks: Range<u32>) -> Result<Vec<Vec<Option<String>>>> {
-    let text = |part: &KeyPart| {
-        let column = format!("t.{}", quote_identifier(&part.name));
-        match part.datum_type.name() {
-            "timestamptz" => format!(
-                "(to_json({column} AT TIME ZONE 'UTC') #>> '{{}}') || CASE WHEN isfinite({column}) THEN 'Z' ELSE '' END"
-            ),
-            _ => format!("{column}::text"),
-        }
-    };
     let statement = format!(
         "SELECT {} FROM ONLY {} t WHERE t.ctid >= ($1::text[])[1]::tid AND t.ctid < ($1::text[])[2]::tid",
-        view.key.0.iter().map(text).collect::<Vec<_>>().join(", "),
+        view.key.0.iter().map(key_as_text).collect::<Vec<_>>().join(", "),
         table_label(relation)?,
     );
     let bounds = [blocks.start, blocks.end].map(|block| Some(format!("({block},0)"))).to_vec();

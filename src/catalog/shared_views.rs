@@ -126,3 +126,36 @@ pub fn reserve_for(relation: Oid, owner: Oid) -> Result<()> {
         })
     })
 }
+
+/// Returns whether a view follows a definition that another site has written.
+pub fn is_defined_elsewhere(relation: Oid) -> Result<bool> {
+    let statement = "
+        SELECT FROM gundb.view_share s WHERE s.relation = $1
+           AND NOT EXISTS (SELECT FROM gundb.definition d JOIN gundb.own_run r USING (site)
+                            WHERE d.type = $2 AND d.data = s.settled::jsonb)";
+    let args = [arg::oid(relation), arg::text(VIEW_DEFINED)];
+    as_owner(|| spi::connect(|spi| Ok(!spi.run(statement, &args, Mode::Read, 1)?.is_empty())))
+}
+
+/// Returns the relation that the parts of a name stand for in the caller's search path.
+pub fn relation_named(parts: &[String]) -> Result<Option<Oid>> {
+    let (schema, name) = match parts {
+        [name] => (None, name),
+        [schema, name] => (Some(schema.as_str()), name),
+        _ => return Ok(None),
+    };
+    let statement = "
+        SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid OPERATOR(pg_catalog.=) c.relnamespace
+         WHERE c.relname OPERATOR(pg_catalog.=) $2
+           AND coalesce(n.nspname OPERATOR(pg_catalog.=) $1, pg_catalog.pg_table_is_visible(c.oid))";
+    let args = [arg::text_or_null(schema), arg::text(name)];
+    spi::connect_as_caller(|spi| Ok(spi.run(statement, &args, Mode::Read, 1)?.first().and_then(|row| row.oid(1))))
+}
+
+/// Returns whether the database sorts texts, and whether it changes their case, otherwise than views do.
+pub fn collation_differs() -> Result<[bool; 2]> {
+    spi::connect(|spi| {
+        let rows = spi.run("SELECT 'a'::text < 'B', upper('äßi') <> 'ÄßI'", &[], Mode::Read, 1)?;
+        Ok([1, 2].map(|column| rows.first().and_then(|row| row.bool(column)) == Some(true)))
+    })
+}

@@ -2,6 +2,7 @@
 
 use crate::catalog::table_label;
 use crate::catalog::tables::quote_identifier;
+use crate::catalog::view_keys::{change_key, has_key, put_has_given_key, unnested};
 use crate::catalog::view_rows::{has_row_triggers, sql_type};
 use crate::error::{Error, Result, state};
 use crate::pg::spi::{self, Mode, arg};
@@ -90,8 +91,8 @@ pub fn refuse_depended(relation: Oid, columns: &[String]) -> Result<()> {
     .into())
 }
 
-/// Alters a view's table to its new columns. Runs as the owner.
-pub fn alter_view_table(view: &View, relation: Oid, changes: &ColumnChanges) -> Result<()> {
+/// Alters a view's table to its new key and columns. Runs as the owner.
+pub fn alter_view_table(old: &View, view: &View, relation: Oid, changes: &ColumnChanges) -> Result<()> {
     let column = |at: &usize| {
         let column = &view.columns.0[*at];
         (quote_identifier(&column.name), sql_type(column))
@@ -100,7 +101,12 @@ pub fn alter_view_table(view: &View, relation: Oid, changes: &ColumnChanges) -> 
     let retyped = changes.retyped.iter().map(column);
     let retyped = retyped.map(|(name, kind)| format!("ALTER COLUMN {name} TYPE {kind} USING NULL::{kind}"));
     let added = changes.added.iter().map(column).map(|(name, kind)| format!("ADD COLUMN {name} {kind}"));
-    let actions = dropped.chain(retyped).chain(added).collect::<Vec<_>>().join(", ");
+    let actions = dropped
+        .chain(retyped)
+        .chain(added)
+        .chain(change_key(&old.key, &view.key, relation)?)
+        .collect::<Vec<_>>()
+        .join(", ");
     if actions.is_empty() {
         return Ok(());
     }
@@ -124,28 +130,23 @@ pub fn set_statement(view: &View, relation: Oid, columns: &[usize]) -> Result<Se
     let values = columns.iter().map(|&at| &view.columns.0[at]);
     let values = values.map(|column| (quote_identifier(&column.name), sql_type(column))).collect::<Vec<_>>();
     let all = keys.iter().chain(&values).collect::<Vec<_>>();
-    let each = |text: fn(usize) -> String| (1..=all.len()).map(text).collect::<Vec<_>>().join(", ");
     let join = |parts: Vec<String>, separator: &str| parts.join(separator);
-    let (texts, aliases) = (each(|n| format!("${n}::text[]")), each(|n| format!("v{n}")));
     let casts = join(all.iter().enumerate().map(|(at, (_, kind))| format!("v{}::{kind}", at + 1)).collect(), ", ");
     let set = join(values.iter().map(|(name, _)| format!("{name} = given.{name}")).collect(), ", ");
     let names = join(all.iter().map(|(name, _)| name.clone()).collect(), ", ");
     let returned = join(all.iter().map(|(name, _)| format!("t.{name}")).collect(), ", ");
-    let of_one_key =
-        |a: &str, b: &str| join(keys.iter().map(|(name, _)| format!("{a}.{name} = {b}.{name}")).collect(), " AND ");
-    let given = format!("WITH given ({names}) AS (SELECT {casts} FROM unnest({texts}) AS new ({aliases}))");
-    let update = format!("UPDATE ONLY {label} t SET {set} FROM given WHERE {}", of_one_key("t", "given"));
+    let is_given = has_key(&view.key, &label, |_, part| format!("given.{}", quote_identifier(&part.name)));
+    let given = format!("WITH given ({names}) AS (SELECT {casts} FROM {})", unnested(all.len()));
+    let update = format!("UPDATE ONLY {label} t SET {set} FROM given WHERE {is_given}");
     if !has_row_triggers(relation)? {
         return Ok(SetStatement { text: format!("{given} {update}"), is_checked: false });
     }
     let differs = values.iter().map(|(name, _)| format!("put.{name}::text IS DISTINCT FROM given.{name}::text"));
     let differs = join(differs.collect(), " OR ");
     let text = format!(
-        "{given}, put AS ({update} RETURNING {returned})
-         SELECT FROM given JOIN ONLY {label} t ON {} LEFT JOIN put ON {} WHERE put.{} IS NULL OR {differs}",
-        of_one_key("t", "given"),
-        of_one_key("put", "given"),
-        keys[0].0
+        "{given}, put AS ({update} RETURNING t.ctid, {returned})
+         SELECT FROM given JOIN ONLY {label} t ON {is_given} LEFT JOIN put ON {} WHERE put.ctid IS NULL OR {differs}",
+        put_has_given_key(&view.key),
     );
     Ok(SetStatement { text, is_checked: true })
 }

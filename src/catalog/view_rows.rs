@@ -2,6 +2,9 @@
 
 use crate::catalog::table_label;
 use crate::catalog::tables::{hand_over, quote_identifier, quote_literal};
+use crate::catalog::view_keys::{
+    has_new_key, index_columns, key_as_text, key_constraint, key_index, key_statements, put_has_given_key, unnested,
+};
 use crate::error::{Result, internal};
 use crate::pg::datum;
 use crate::pg::guc::GucGuard;
@@ -21,27 +24,32 @@ pub(super) fn sql_type(column: &gundb_core::view::Column) -> String {
     }
 }
 
+/// Returns the name and SQL type of each column, those of the key first.
+fn typed_columns(view: &View) -> impl Iterator<Item = (&str, String)> {
+    let keys = view.key.0.iter().map(|part| (&*part.name, part.datum_type.name().to_owned()));
+    keys.chain(view.columns.0.iter().map(|column| (&*column.name, sql_type(column))))
+}
+
 /// Creates a view's table, owned by the caller, with the trigger that rejects other writers.
 pub fn create_view_table(view: &View, stream: &str, place: &super::QualifiedName) -> Result<Oid> {
     // SAFETY: reads the current user.
     let caller = unsafe { pg_sys::GetUserId() };
     let table = place.quoted();
-    let keys = view.key.0.iter().map(|part| format!("{} {}", quote_identifier(&part.name), part.datum_type.name()));
-    let columns =
-        view.columns.0.iter().map(|column| format!("{} {}", quote_identifier(&column.name), sql_type(column)));
-    let columns = keys.chain(columns).collect::<Vec<_>>().join(", ");
-    let primary = view.key.0.iter().map(|part| quote_identifier(&part.name)).collect::<Vec<_>>().join(", ");
+    let types = std::collections::HashMap::<_, _>::from_iter(typed_columns(view));
+    let columns = view.column_names().into_iter().map(|name| format!("{} {}", quote_identifier(name), types[name]));
+    let columns = Vec::from_iter(columns.chain(key_constraint(&view.key))).join(", ");
     as_owner(|| {
         spi::connect(|spi| {
-            for statement in [
-                format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({primary})) WITH (fillfactor = 80)"),
+            let statements = [
+                format!("CREATE TABLE {table} ({columns}) WITH (fillfactor = 80)"),
                 format!(
                     "CREATE TRIGGER gundb_guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON {table}
                          FOR EACH STATEMENT EXECUTE FUNCTION gundb.guard_view()"
                 ),
                 format!("ALTER TABLE {table} ENABLE ALWAYS TRIGGER gundb_guard"),
                 format!("COMMENT ON TABLE {table} IS {}", quote_literal(&format!("gundb view of stream \"{stream}\""))),
-            ] {
+            ];
+            for statement in statements.into_iter().chain(key_statements(&view.key, &table)) {
                 spi.run_once(&statement, Mode::Write)?;
             }
             hand_over(spi, &table, caller)
@@ -120,40 +128,23 @@ pub struct RowStatements {
 /// Returns the statements for a view's rows.
 pub fn row_statements(view: &View, relation: Oid) -> Result<RowStatements> {
     let label = table_label(relation)?;
-    let keys = view.key.0.iter().map(|part| (quote_identifier(&part.name), part.datum_type.name().to_owned()));
-    let keys = keys.collect::<Vec<_>>();
-    let values = view.columns.0.iter().map(|column| (quote_identifier(&column.name), sql_type(column)));
-    let values = values.collect::<Vec<_>>();
-    let all = keys.iter().chain(&values).collect::<Vec<_>>();
+    let all = Vec::from_iter(typed_columns(view).map(|(name, kind)| (quote_identifier(name), kind)));
+    let (keys, values) = all.split_at(view.key.0.len());
     let join = |parts: Vec<String>, separator: &str| parts.join(separator);
-    let places = |count: usize| join((1..=count).map(|n| format!("${n}::text[]")).collect(), ", ");
-    let aliases = |count: usize| join((1..=count).map(|n| format!("v{n}")).collect(), ", ");
     let casts = join(all.iter().enumerate().map(|(at, (_, kind))| format!("v{}::{kind}", at + 1)).collect(), ", ");
     let names = join(all.iter().map(|(name, _)| name.clone()).collect(), ", ");
-    let key_names = join(keys.iter().map(|(name, _)| name.clone()).collect(), ", ");
+    let key_names = index_columns(&view.key);
     // A row without values is updated as well, so that the result includes it.
-    let set = if values.is_empty() { &keys[..1] } else { &values[..] };
+    let set = if values.is_empty() { &keys[..1] } else { values };
     let set = join(set.iter().map(|(name, _)| format!("{name} = excluded.{name}")).collect(), ", ");
-    let same_key = same_key(&keys);
-    let of_one_key = join(keys.iter().map(|(name, _)| format!("given.{name} = put.{name}")).collect(), " AND ");
+    let (same_key, of_one_key) = (has_new_key(&view.key, &label), put_has_given_key(&view.key));
     let values_one =
         join(all.iter().enumerate().map(|(at, (_, kind))| format!("${}::text::{kind}", at + 1)).collect(), ", ");
-    // The output of times depends on the session, but keys must have gundb's canonical text. Infinity has none.
-    let as_canonical = |(name, kind): &(String, String)| match kind.as_str() {
-        "timestamptz" => {
-            format!(
-                "coalesce(pg_catalog.to_char(t.{name} AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"'), t.{name}::text)"
-            )
-        }
-        "date" => format!("coalesce(pg_catalog.to_char(t.{name}, 'YYYY-MM-DD'), t.{name}::text)"),
-        _ => format!("t.{name}::text"),
-    };
     let as_text = |(name, _): &(String, String)| format!("t.{name}::text");
-    let texts = join(keys.iter().map(as_canonical).chain(values.iter().map(as_text)).collect(), ", ");
+    let texts = join(view.key.0.iter().map(key_as_text).chain(values.iter().map(as_text)).collect(), ", ");
     let put =
         |rows: &str| format!("INSERT INTO {label} ({names}) {rows} ON CONFLICT ({key_names}) DO UPDATE SET {set}");
-    let new = |count: usize| format!("unnest({}) AS new ({})", places(count), aliases(count));
-    let (one, many) = (format!("VALUES ({values_one})"), format!("SELECT {casts} FROM {}", new(all.len())));
+    let (one, many) = (format!("VALUES ({values_one})"), format!("SELECT {casts} FROM {}", unnested(all.len())));
     let is_checked = has_row_triggers(relation)?;
     // A trigger may have changed the row, so the result is compared with the input by their text output.
     let checked = |rows: &str| {
@@ -169,9 +160,9 @@ pub fn row_statements(view: &View, relation: Oid) -> Result<RowStatements> {
     Ok(RowStatements {
         put_one: put(&one),
         put: put(&many),
-        kept: is_checked.then(|| format!("SELECT FROM {} JOIN ONLY {label} t ON {same_key}", new(keys.len()))),
-        delete: format!("DELETE FROM ONLY {label} t USING {} WHERE {same_key}", new(keys.len())),
-        pick: format!("SELECT {texts} FROM {} JOIN ONLY {label} t ON {same_key}", new(keys.len())),
+        kept: is_checked.then(|| format!("SELECT FROM {} JOIN ONLY {label} t ON {same_key}", unnested(keys.len()))),
+        delete: format!("DELETE FROM ONLY {label} t USING {} WHERE {same_key}", unnested(keys.len())),
+        pick: format!("SELECT {texts} FROM {} JOIN ONLY {label} t ON {same_key}", unnested(keys.len())),
         read: format!("SELECT {texts} FROM ONLY {label} t"),
         count: format!("SELECT pg_catalog.count(*) FROM ONLY {label}"),
     })
@@ -199,8 +190,8 @@ pub(super) fn has_row_triggers(relation: Oid) -> Result<bool> {
 /// trigger, a rule, row security, a column with a default or of a domain type, or a publication that needs more of the
 /// old row than the primary key.
 pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
-    let keys = view.key.0.iter().map(|part| part.name.clone());
-    let ours = keys.chain(view.columns.0.iter().map(|column| column.name.clone())).collect::<Vec<_>>();
+    let ours = Vec::from_iter(view.column_names().into_iter().map(str::to_owned));
+    let Some(index) = key_index(&view.key, relation)? else { return Ok(true) };
     spi::with_latest_snapshot(|| {
         spi::connect(|spi| {
             let rows = spi.run(
@@ -209,9 +200,10 @@ pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
                                  WHERE p.prrelid = c.oid AND (p.prqual IS NOT NULL OR p.prattrs IS NOT NULL))
                      OR EXISTS (SELECT FROM pg_catalog.pg_trigger t
                                  WHERE t.tgrelid = c.oid AND t.tgfoid <> pg_catalog.to_regproc('gundb.guard_view'))
-                     OR EXISTS (SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND NOT i.indisprimary)
+                     OR EXISTS (SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indexrelid <> $3)
+                     OR c.relreplident = 'd' AND (SELECT NOT i.indisprimary FROM pg_catalog.pg_index i WHERE i.indexrelid = $3)
                      OR EXISTS (SELECT FROM pg_catalog.pg_constraint k
-                                 WHERE k.conrelid = c.oid AND k.contype NOT IN ('p', 'n'))
+                                 WHERE k.conrelid = c.oid AND k.contype <> 'n' AND k.conindid <> $3)
                      OR EXISTS (SELECT FROM pg_catalog.pg_attribute a
                                  WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
                                    AND (a.attname <> ALL ($2) AND (a.atthasdef OR EXISTS (
@@ -220,19 +212,13 @@ pub fn can_refuse(view: &View, relation: Oid) -> Result<bool> {
                                            SELECT FROM pg_catalog.pg_index i
                                             WHERE i.indrelid = c.oid AND i.indisprimary AND a.attnum = ANY (i.indkey))))
                    FROM pg_catalog.pg_class c WHERE c.oid = $1",
-                &[arg::oid(relation), super::text_array_arg(Some(&ours))],
+                &[arg::oid(relation), super::text_array_arg(Some(&ours)), arg::oid(index)],
                 Mode::Read,
                 1,
             )?;
             Ok(rows.first().and_then(|row| row.bool(1)) == Some(true))
         })
     })
-}
-
-/// Returns the condition that row `t` has the key that `new` gives as text, part by part.
-fn same_key(keys: &[(String, String)]) -> String {
-    let part = |(at, (name, kind)): (usize, &(String, String))| format!("t.{name} = new.v{}::{kind}", at + 1);
-    keys.iter().enumerate().map(part).collect::<Vec<_>>().join(" AND ")
 }
 
 /// Runs a statement of [`RowStatements`] with values by column. Returns the number of rows.
@@ -259,14 +245,17 @@ pub fn delete_rows(relation: Oid) -> Result<()> {
     spi::connect(|spi| spi.run_once(&format!("DELETE FROM ONLY {label}"), Mode::Write).map(drop))
 }
 
-/// Sets DateStyle to ISO, whose output can be read back. Other styles use ambiguous time zone abbreviations.
-fn plain_times() -> GucGuard {
-    GucGuard::new(c"DateStyle", c"ISO")
+/// Makes PostgreSQL print values as gundb does, and can read them back.
+fn plain_output() -> impl Sized {
+    let dates = GucGuard::new(c"DateStyle", c"ISO");
+    let intervals = GucGuard::new(c"IntervalStyle", c"postgres");
+    // The last guard must drop first.
+    (GucGuard::new(c"extra_float_digits", c"1"), intervals, dates)
 }
 
 /// Returns the rows of a view through the active snapshot, each value as text. `keys` selects some of them, by column.
 pub fn read_rows(statement: &str, keys: &[Vec<Option<String>>], columns: usize) -> Result<Vec<Vec<Option<String>>>> {
-    let _plain = plain_times();
+    let _plain = plain_output();
     spi::connect(|spi| {
         let args = keys.iter().map(|key| texts_arg(key)).collect::<Vec<_>>();
         let rows = spi.run(statement, &args, Mode::Read, 0)?;
@@ -282,7 +271,7 @@ pub fn write_row(statement: &str, values: &[Option<String>]) -> Result<usize> {
 
 /// Returns the values of a row after a round trip through PostgreSQL's input and output functions.
 pub fn as_printed(view: &View, values: &[Option<String>]) -> Result<Vec<Option<String>>> {
-    let _plain = plain_times();
+    let _plain = plain_output();
     let column = |(at, column)| format!("${}::text::{}::text", at + 1, sql_type(column));
     let columns = view.columns.0.iter().enumerate().map(column).collect::<Vec<_>>().join(", ");
     spi::connect(|spi| {
@@ -304,32 +293,19 @@ pub fn read_as_json(type_name: &str, text: &str) -> Result<String> {
 
 /// Returns whether a view's table still has the columns and the key that maintenance requires.
 pub fn fits_view(view: &View, relation: Oid) -> Result<bool> {
-    let keys = view.key.0.iter().map(|part| part.name.clone()).collect::<Vec<_>>();
-    let key_types = view.key.0.iter().map(|part| part.datum_type.name().to_owned());
-    let types = key_types.chain(view.columns.0.iter().map(sql_type)).collect::<Vec<_>>();
-    let names = keys.iter().cloned().chain(view.columns.0.iter().map(|column| column.name.clone()));
-    let names = names.collect::<Vec<_>>();
+    if key_index(&view.key, relation)?.is_none() {
+        return Ok(false);
+    }
+    let (names, types): (Vec<_>, Vec<_>) = typed_columns(view).map(|(name, kind)| (name.to_owned(), kind)).unzip();
     spi::with_latest_snapshot(|| {
         spi::connect(|spi| {
-            let args = [
-                arg::oid(relation),
-                super::text_array_arg(Some(&names)),
-                super::text_array_arg(Some(&types)),
-                super::text_array_arg(Some(&keys)),
-            ];
+            let args = [arg::oid(relation), super::text_array_arg(Some(&names)), super::text_array_arg(Some(&types))];
             let rows = spi.run(
                 "SELECT NOT EXISTS (
                             SELECT FROM unnest($2, $3) AS expected (name, type)
                               LEFT JOIN pg_catalog.pg_attribute a
                                      ON a.attrelid = $1 AND a.attname = expected.name AND NOT a.attisdropped
-                             WHERE a.attname IS NULL OR a.atttypid <> expected.type::pg_catalog.regtype OR a.atttypmod <> -1)
-                    AND EXISTS (
-                            SELECT FROM pg_catalog.pg_index i
-                             WHERE i.indrelid = $1 AND i.indisprimary
-                               AND $4 = ARRAY(SELECT a.attname::text
-                                                FROM pg_catalog.unnest(i.indkey) WITH ORDINALITY AS k (attnum, place)
-                                                JOIN pg_catalog.pg_attribute a ON a.attrelid = $1 AND a.attnum = k.attnum
-                                               ORDER BY k.place))",
+                             WHERE a.attname IS NULL OR a.atttypid <> expected.type::pg_catalog.regtype OR a.atttypmod <> -1)",
                 &args,
                 Mode::Read,
                 1,
@@ -346,11 +322,12 @@ pub fn each_row_by_key(view: &View, relation: Oid, mut found: impl FnMut(&[Optio
     let names = view.key.0.iter().map(|part| &part.name).chain(view.columns.0.iter().map(|column| &column.name));
     let texts = names.map(|name| format!("{}::pg_catalog.text", quote_identifier(name))).collect::<Vec<_>>();
     let order = view.key.0.iter().map(|part| match part.datum_type {
-        DatumType::Text => format!("{} COLLATE \"C\"", quote_identifier(&part.name)),
-        _ => quote_identifier(&part.name),
+        DatumType::Text => format!("t.{} COLLATE \"C\"", quote_identifier(&part.name)),
+        _ => format!("t.{}", quote_identifier(&part.name)),
     });
-    let order = order.collect::<Vec<_>>().join(", ");
-    let statement = format!("SELECT {} FROM ONLY {label} ORDER BY {order}", texts.join(", "));
+    let order = order.chain(["t.ctid".to_owned()]).collect::<Vec<_>>().join(", ");
+    let _plain = plain_output();
+    let statement = format!("SELECT {} FROM ONLY {label} t ORDER BY {order}", texts.join(", "));
     spi::connect(|spi| {
         spi.each(&statement, Mode::Read, |row| {
             // SAFETY: each column is text.

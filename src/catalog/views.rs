@@ -284,6 +284,9 @@ pub fn clear_view(number: i32) -> Result<()> {
 
 /// Deletes what a view has made of events.
 pub fn clear_view_states(number: i32) -> Result<()> {
+    if super::has_view_notes()? {
+        delete_rows_of_view(number, &["view_member", "view_failure"])?;
+    }
     delete_rows_of_view(number, &["view_state", "view_pending", "view_late", "view_skipped"])
 }
 

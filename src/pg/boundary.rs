@@ -364,7 +364,7 @@ pub fn notice(message: impl Into<String>) -> Result<(), Failure> {
 }
 
 /// Warns of something that the user should know although the command succeeded.
-pub fn warning_with_hint(message: impl Into<String>, hint: &'static str) -> Result<(), Failure> {
+pub fn warning_with_hint(message: impl Into<String>, hint: impl Into<String>) -> Result<(), Failure> {
     report(pgrx::PgLogLevel::WARNING, Error::new(b"01000", message).hint(hint))
 }
 

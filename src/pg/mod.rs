@@ -16,6 +16,7 @@
 //! | `yielding` | waits for locks that make no other session the victim of a deadlock |
 //! | `memcheck` | tells valgrind of writes by other processes |
 //! | `activity` | the state of this process and of the server |
+//! | `time_zone` | the session's zone, and the server's time zone database |
 //! | `spinlock` | a lock for values in shared memory |
 //! | `guc`, `random`, `wal` | temporary settings; random numbers; durability of the write-ahead log |
 
@@ -48,5 +49,6 @@ pub mod spi;
 pub mod spinlock;
 pub mod strong_locks;
 pub mod subtransaction;
+pub mod time_zone;
 pub mod wal;
 pub mod yielding;

@@ -10,7 +10,7 @@ use crate::log::closed;
 use crate::pg::spi::{Mode, as_table_owner};
 use crate::sql_function;
 use crate::view::build::ROWS_AT_ONCE;
-use crate::view::compare::{by_column, note_differences, row_of, write_rows_of};
+use crate::view::compare::{note_differences, row_of, write_rows_of};
 use crate::view::declare::{own_view, own_view_alone};
 use crate::view::maintain::in_turn;
 use crate::view::online_build::{OnlineBuild, with_stream};
@@ -101,7 +101,8 @@ pub fn replace(view: &ViewTable, wanted: &ViewTable) -> Result<()> {
         unsafe {
             in_turn(relation, || {
                 take_place(table, &mut online, view)?;
-                as_table_owner(view.relation, || catalog::alter_view_table(&wanted.view, view.relation, &changes))?;
+                let alter = || catalog::alter_view_table(&view.view, &wanted.view, view.relation, &changes);
+                as_table_owner(view.relation, || guard::writing(view.relation, alter))?;
                 write_columns(&online, &changes.written)?;
                 write_rows_of(&online, &online.view, orphans)
             })
@@ -124,7 +125,7 @@ fn write_columns(online: &OnlineBuild, columns: &[usize]) -> Result<()> {
         after = last.clone();
         let rows = states.into_iter().map(|state| row_of(view, state)).collect::<Result<Vec<_>>>()?;
         let rows = rows.into_iter().filter_map(|row| Some((row.key, row.values?))).collect::<Vec<_>>();
-        let keys = by_column(rows.iter().map(|(key, _)| key.as_slice()), view.view.key.0.len());
+        let keys = catalog::key_columns(&view.view.key, rows.iter().map(|(key, _)| key.as_slice()));
         let values = columns.iter().map(|&at| rows.iter().map(|(_, values)| values[at].sql_text()).collect());
         let all = keys.into_iter().chain(values).collect::<Vec<_>>();
         as_table_owner(view.relation, || {

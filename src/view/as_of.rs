@@ -39,7 +39,7 @@ pub fn rows_at(call: Call, relation: Oid, clock: Option<Clock>, key: Option<&str
     let names = view.view.key.0.iter().map(|part| part.name.as_str());
     let mut texts = rows.of_texts(names.chain(view.view.columns.0.iter().map(|column| column.name.as_str())))?;
     let mut emit = |key: &[Datum], values: &[FoldValue]| {
-        let key = key.iter().map(|datum| Some(datum.to_string()));
+        let key = key.iter().map(Datum::sql_text);
         texts.push(&key.chain(values.iter().map(FoldValue::sql_text)).collect::<Vec<_>>())
     };
     with_stream(table, |relation, stream| {
@@ -91,8 +91,8 @@ impl Wanted {
     }
 
     /// Returns the key of a view whose key is the event's own.
-    pub fn of_event_key(text: String) -> Wanted {
-        let key = vec![Datum::Text(text)];
+    pub fn of_event_key(text: Option<String>) -> Wanted {
+        let key = vec![text.map_or(Datum::Null, Datum::Text)];
         Wanted::One { bytes: encode_key(&key), key }
     }
 
@@ -132,8 +132,7 @@ fn value_of(part: &KeyPart, text: &str) -> Result<core::result::Result<Datum, St
 
 /// Parses a part of a key in the form that events use.
 fn given_value(part: &KeyPart, text: &str) -> core::result::Result<Datum, String> {
-    let datum = part.datum_type.cast(&Json::String(text.to_owned())).map_err(|why| why.to_string())?;
-    datum.ok_or_else(|| format!("{text:?} is NULL"))
+    part.read(text).map_err(|why| why.to_string())
 }
 
 /// Parses a key of several columns. A value may contain the separator, so any way of splitting the text will do.

@@ -10,14 +10,16 @@ use crate::log::heads;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
-use crate::view::batch::{add_where, left_out_records, read};
+use crate::view::batch::{add_where, key_text, left_out_records, read};
 use crate::view::contexts::contexts;
-use crate::view::fold::{Counted, Origin, Source};
+use crate::view::fold::{Counted, Origin, Source, encoded};
 use crate::view::maintain::in_turn;
 use crate::view::merge::{self, FoldedKey, KeyEvents};
+use crate::view::notes::Notes;
 use crate::view::progress::Progress;
 use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
+use crate::view::write::{NewRow, write};
 use crate::view::{duplicate_ids, guard, reduction};
 use gundb_core::fold::{EventPosition, Outcome, RowState};
 use gundb_core::view::{Batch, Group, KeyPart, ReadEvent, as_one, fold_events};
@@ -74,9 +76,13 @@ pub struct Besides {
     pub holds_reverts: bool,
 }
 
-/// Deletes all rows of a view. Readers see them until the transaction commits.
-pub fn empty(view: Oid) -> Result<()> {
-    crate::pg::spi::as_table_owner(view, || guard::writing(view, || catalog::delete_rows(view)))
+/// Leaves a view with the rows that it has without events. Readers see the others until the transaction commits.
+pub fn empty(relation: Oid) -> Result<()> {
+    crate::pg::spi::as_table_owner(relation, || guard::writing(relation, || catalog::delete_rows(relation)))?;
+    let view = ViewTable::of_table(relation)?;
+    let Some(total) = view.view.key.total() else { return Ok(()) };
+    Notes::default().after(&view, &RowState::empty(&view.shape)).store(view.number, &total, true)?;
+    write(&view, [&NewRow { key: Vec::new(), values: view.values_of(&[])? }])
 }
 
 /// Retries the events that a view leaves out. Returns how many were folded.
@@ -136,16 +142,16 @@ pub unsafe fn check(
     let rows = crate::pg::spi::as_table_owner(view.relation, || catalog::read_rows(&statements.read, &[], columns))?;
     let mut rows = rows.into_iter().map(|row| (key_texts(view, &row[..keys]), row)).collect::<HashMap<_, _>>();
     for key in late.iter().filter_map(|key| gundb_core::view::decode_key(key).ok()) {
-        rows.remove(&key.iter().map(|datum| Some(datum.to_string())).collect::<Vec<_>>());
+        rows.remove(&key.iter().map(Datum::sql_text).collect::<Vec<_>>());
     }
     unsafe {
         fold_all(events, view, |part| {
             for FoldedKey { bytes, key, state, values, .. } in part.iter().filter(|one| !late.contains(&one.bytes)) {
-                let texts = key.iter().map(|datum| Some(datum.to_string())).collect::<Vec<_>>();
+                let texts = key.iter().map(Datum::sql_text).collect::<Vec<_>>();
                 let expected = values.as_ref().map(|values| {
                     texts.iter().cloned().chain(values.iter().map(|value| value.sql_text())).collect::<Vec<_>>()
                 });
-                let label = texts.iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ");
+                let label = key_text(key);
                 match (expected, rows.remove(&texts)) {
                     (Some(_), None) => found(&label, "the row is missing"),
                     (None, Some(_)) => found(&label, "the row should not exist"),
@@ -160,7 +166,7 @@ pub unsafe fn check(
         })?;
     }
     for key in rows.into_keys() {
-        let label = key.iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ");
+        let label = key.iter().map(|text| text.as_deref().unwrap_or("NULL")).collect::<Vec<_>>().join(", ");
         found(&label, "the row should not exist");
     }
     for (bytes, state) in states {
@@ -270,7 +276,8 @@ pub unsafe fn each_part(
     }
     let mut besides = Besides::default();
     for part in 0..parts {
-        let mut batch = Batch::default();
+        let mut batch = Batch::of_all(&view.view.key);
+        batch.groups.retain(|key, _| part_of(key, parts) == part);
         unsafe {
             events.each(|event| {
                 // Read events with repeated ids too: they may be without a key, or unreadable.
@@ -318,7 +325,7 @@ unsafe fn fold_running(
     let stream = events.stream;
     let contexts = contexts(stream.id);
     let mut states: BTreeMap<Vec<u8>, (Vec<Datum>, RowState)> = BTreeMap::new();
-    let mut batch = Batch::default();
+    let mut batch = Batch::of_all(&view.view.key);
     let mut waiting = 0;
     let mut fold_appended = |batch: &mut Batch| -> bool {
         for (bytes, group) in core::mem::take(&mut batch.groups) {
@@ -347,7 +354,8 @@ unsafe fn fold_running(
     let mut built = Vec::with_capacity(states.len());
     for (bytes, (key, state)) in states {
         let Ok(values) = view.view.values(&state) else { return Ok(None) };
-        built.push(FoldedKey { bytes, key, stored: Vec::new(), state: state.encode(), values, existed: false });
+        let (notes, state) = (Notes::default().after(view, &state), encoded(view, &state));
+        built.push(FoldedKey { bytes, key, stored: Vec::new(), state, values, existed: false, notes });
     }
     let besides =
         Besides { skipped: batch.skipped, left_out: left_out_records(stream.id, batch.left_out), holds_reverts: false };

@@ -21,7 +21,7 @@ use crate::view::reverts::Reverts;
 use crate::view::table::ViewTable;
 use gundb_core::self_check::{Contribution, EventMark, Subject, Tally, view_definition};
 use gundb_core::view::{Batch, Group, ReadEvent, encode_key};
-use gundb_core::{Clock, Datum, Json, StreamId};
+use gundb_core::{Clock, Datum, StreamId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::ControlFlow;
@@ -54,7 +54,8 @@ pub fn subject(view: &ViewTable) -> Subject {
 pub fn step(view: &ViewTable, cursor: &mut Cursor, scope: Scope, found: &mut Vec<Difference>) -> Result<bool> {
     reducer::refuse_uncallable(view)?;
     with_stream(catalog::table_of(&view.record.stream)?, |relation, stream| {
-        let step = Step { relation, stream, view, by_key: stream.by_key.filter(|_| has_event_key(view)) };
+        let by_key = stream.by_key.filter(|_| has_event_key(view) && !view.view.key.is_nullable());
+        let step = Step { relation, stream, view, by_key };
         let only = match scope {
             Scope::Keys(keys) => Some(keys.iter().filter_map(|key| step.hash_of(key)).collect()),
             Scope::All(_) => None,
@@ -111,7 +112,7 @@ impl Step<'_> {
                 None => cursor.keys.is_done = true,
             }
         }
-        keys.extend(events.iter().flat_map(|(event, _)| event.keys()).map(|(_, key)| texts(key)));
+        keys.extend(events.iter().flat_map(|(event, _)| event.keys()).map(|(_, key)| self.texts(key)));
         let (now, folded) = (clock_of(self.stream, Visibility::Snapshot)?, self.fold(&events, None)?);
         let contributions = |folded: &[Folded]| folded.iter().map(contribution).collect::<Vec<_>>();
         tally.add(keys.len(), |clock| match *clock == now {
@@ -128,7 +129,8 @@ impl Step<'_> {
         let blocks = unsafe { cursor.blocks.next(pgrx::PgRelation::open(table).as_ptr()) };
         let mut keys = BTreeSet::new();
         for row in catalog::view_keys_in(&self.view.view, table, blocks)? {
-            let key = key_texts(self.view, &row).into_iter().flatten().collect::<Key>();
+            let key = key_texts(self.view, &row).into_iter().map(|text| text.map_or(Datum::Null, Datum::Text));
+            let key = self.texts(&Vec::from_iter(key));
             let mut is_settled = false;
             if let Some(index) = self.by_key {
                 self.each_of_key(index, &key, |_| {
@@ -142,7 +144,8 @@ impl Step<'_> {
             }
             keys.extend((!is_settled).then_some(key));
         }
-        self.compare(keys, &[], found)
+        let total = if self.view.view.key.0.is_empty() { self.fold(&[], None)? } else { Vec::new() };
+        self.compare(keys, &total, found)
     }
 
     fn compare_keys(&self, index: &KeyIndex, keys: BTreeSet<Key>, found: &mut Vec<Difference>) -> Result<()> {
@@ -184,7 +187,7 @@ impl Step<'_> {
     /// Returns None for a key that no event can have.
     fn encoded(&self, key: &Key) -> Option<Vec<u8>> {
         let parts = self.view.view.key.0.iter().zip(key);
-        let key = parts.map(|(part, text)| part.datum_type.cast(&Json::String(text.clone())).ok().flatten());
+        let key = parts.map(|(part, text)| part.read(text).ok());
         Some(encode_key(&key.collect::<Option<Vec<_>>>()?))
     }
 
@@ -196,7 +199,7 @@ impl Step<'_> {
     fn fold(&self, events: &[Event], clock: Option<Clock>) -> Result<Vec<Folded>> {
         let Step { relation, stream, view, .. } = *self;
         let past = AsOf::new(view, stream, clock)?;
-        let (taken, mut batch) = (past.events(relation), Batch::default());
+        let (taken, mut batch) = (past.events(relation), Batch::of_all(&view.view.key));
         events.iter().filter(|(event, _)| taken.take(&event.mark)).for_each(|(event, _)| batch.insert(event.clone()));
         let reverts = Reverts::of_stream(relation, stream, Visibility::Snapshot, move |mark| taken.take(mark))?;
         let marks = events.iter().map(|(event, mark)| (event.mark, *mark)).collect::<HashMap<_, _>>();
@@ -221,9 +224,13 @@ impl Step<'_> {
         if keys.is_empty() {
             return Ok(());
         }
-        let folded = folded.iter().map(|(_, one)| (texts(&one.key), one)).collect::<HashMap<_, _>>();
+        let folded = folded.iter().map(|(_, one)| (self.texts(&one.key), one)).collect::<HashMap<_, _>>();
         let values_of = |key: &Key| folded.get(key).and_then(|one| one.values.as_ref());
-        let key_columns = (0..view.view.key.0.len()).map(|at| keys.iter().map(|key| Some(key[at].clone())).collect());
+        let key_columns = view.view.key.0.iter().enumerate().map(|(at, part)| {
+            keys.iter()
+                .map(|key| part.read(&key[at]).map_or_else(|_| Some(key[at].clone()), |it| it.sql_text()))
+                .collect()
+        });
         let columns = (0..view.view.columns.0.len())
             .map(|at| keys.iter().map(|key| values_of(key).and_then(|values| values[at].sql_text())).collect());
         let rows =
@@ -251,10 +258,10 @@ impl Step<'_> {
             columns.map(|(column, [here, by_events])| DifferingValue { column: column.name.clone(), here, by_events });
         Some(values.collect::<Vec<_>>()).filter(|values| !values.is_empty()).map(Problem::Values)
     }
-}
 
-fn texts(key: &[Datum]) -> Key {
-    key.iter().map(Datum::to_string).collect()
+    fn texts(&self, key: &[Datum]) -> Key {
+        self.view.view.key.0.iter().zip(key).map(|(part, value)| part.text(value)).collect()
+    }
 }
 
 fn contribution((events, folded): &Folded) -> Contribution {

@@ -8,9 +8,9 @@ use crate::view::build::{self, ROWS_AT_ONCE, key_texts, same};
 use crate::view::online_build::{OnlineBuild, with_stream};
 use crate::view::table::ViewTable;
 use crate::view::write::{NewRow, write};
+use gundb_core::Datum;
 use gundb_core::fold::FoldValue;
 use gundb_core::view::{decode_key, encode_key};
-use gundb_core::{Datum, Json};
 use pgrx::pg_sys::Oid;
 use std::collections::HashMap;
 
@@ -53,14 +53,14 @@ pub fn note_differences(
 /// keys.
 fn differing(stands: &ViewTable, kept: &[usize], mut expected: Vec<Expected>) -> Result<(Vec<Expected>, i64)> {
     let keys = stands.view.key.0.len();
-    let by_column = by_column(expected.iter().map(|row| row.key.as_slice()), keys);
+    let by_column = catalog::key_columns(&stands.view.key, expected.iter().map(|row| row.key.as_slice()));
     let statement = &stands.statements()?.pick;
     let columns = keys + stands.view.columns.0.len();
     let rows = spi::as_table_owner(stands.relation, || catalog::read_rows(statement, &by_column, columns))?;
     let count = rows.len() as i64;
     let rows = rows.into_iter().map(|row| (key_texts(stands, &row[..keys]), row)).collect::<HashMap<_, _>>();
     expected.retain(|Expected { key, values, .. }| {
-        let texts = key.iter().map(|datum| Some(datum.to_string())).collect::<Vec<_>>();
+        let texts = key.iter().map(Datum::sql_text).collect::<Vec<_>>();
         match (values, rows.get(&texts)) {
             (None, None) => false,
             (Some(values), Some(row)) => {
@@ -83,13 +83,11 @@ fn find_orphans(online: &mut OnlineBuild, stands: &ViewTable) -> Result<OrphanRo
     for chunk in rows.chunks(ROWS_AT_ONCE) {
         let mut read = Vec::new();
         for row in chunk {
-            let parts = stands.view.key.0.iter().zip(row).map(|(part, text)| {
-                part.datum_type.cast(&Json::String(text.clone().unwrap_or_default())).ok().flatten()
-            });
+            let parts = stands.view.key.0.iter().zip(row).map(|(part, text)| part.of_sql(text.as_deref()).ok());
             match parts.collect::<Option<Vec<_>>>() {
                 Some(key) => read.push(encode_key(&key)),
                 None => {
-                    let text = |text: &Option<String>| Datum::Text(text.clone().unwrap_or_default());
+                    let text = |text: &Option<String>| text.clone().map_or(Datum::Null, Datum::Text);
                     unreadable.push(NewRow { key: row[..keys].iter().map(text).collect(), values: None });
                 }
             }
@@ -130,9 +128,4 @@ pub struct Expected {
 pub fn row_of(view: &ViewTable, (bytes, state): (Vec<u8>, Vec<u8>)) -> Result<Expected> {
     let key = decode_key(&bytes).map_err(|error| internal(format!("a view's key is damaged: {error}")))?;
     Ok(Expected { values: view.values_of(&state)?, bytes, key })
-}
-
-/// Arranges keys as the statements for rows take them: the texts of each key column together.
-pub fn by_column<'a>(keys: impl Iterator<Item = &'a [Datum]> + Clone, parts: usize) -> Vec<Vec<Option<String>>> {
-    (0..parts).map(|at| keys.clone().map(|key| Some(key[at].to_string())).collect()).collect()
 }

@@ -16,6 +16,7 @@ use crate::view::online_build::with_stream;
 use crate::view::table::ViewTable;
 use crate::{catalog, sql_function};
 use gundb_core::fold::{Fold, FoldEvent, conflicts, delete_conflicts, is_contested};
+use gundb_core::view::encode_key;
 use gundb_core::{Datum, StreamId};
 use pgrx::pg_sys::{self, Oid};
 use std::collections::BTreeSet;
@@ -32,7 +33,7 @@ sql_function! {
             let found = conflicts(&view.shape.folds, events, contexts).into_iter();
             let row = |conflict: gundb_core::fold::Conflict| {
                 vec![
-                    Some(ret::text(&view.view.columns.0[conflict.column].name)),
+                    Some(ret::text(view.view.fold_name(conflict.column))),
                     Some(ret::dot(&conflict.winner.dot(stream))),
                     text(&conflict.winner_value),
                     Some(ret::dot(&conflict.other.dot(stream))),
@@ -77,7 +78,17 @@ fn of_each_key(
             true => catalog::contested_keys(view.relation, view.number)?,
             false => None,
         };
-        let each = |keys| BTreeSet::from_iter(keys).into_iter().map(|key| Some(Wanted::of_event_key(key))).collect();
+        // The group NULL has no notes.
+        let null = encode_key(&[Datum::Null]);
+        let has_null = view.view.key.is_nullable() && !catalog::states_in_snapshot(view.number, &[&null])?.is_empty();
+        let each = |keys| {
+            BTreeSet::from_iter(keys)
+                .into_iter()
+                .map(Some)
+                .chain(has_null.then_some(None))
+                .map(|key| Some(Wanted::of_event_key(key)))
+                .collect()
+        };
         let all = noted.map_or(vec![wanted], each);
         // SAFETY: the relation is open.
         all.iter().try_for_each(|wanted| unsafe {
@@ -110,7 +121,7 @@ pub unsafe fn judge<'a>(
             found = is_contested(&view.shape.folds, &events, &contexts);
             contexts.check()
         };
-        unsafe { past.each_key(relation, Some(&Wanted::of_event_key(key.to_owned())), judge)? };
+        unsafe { past.each_key(relation, Some(&Wanted::of_event_key(Some(key.to_owned()))), judge)? };
         Ok(found)
     })
 }

@@ -132,7 +132,7 @@ fn tell_if_scanning(view: &ViewTable) -> Result<()> {
     }
     boundary::notice_with_hint(
         format!("for this view, each revert or repeated id will read all of stream \"{}\"", view.record.stream),
-        "A view avoids that if it groups by key among other columns, or has only sum, count and avg.",
+        "A view avoids that if it groups by key among other columns, or has only sum, avg and count without DISTINCT.",
     )
 }
 

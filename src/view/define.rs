@@ -6,10 +6,9 @@ use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::{self, as_owner};
 use crate::view::declare::{self, own_stream, own_view_alone};
-use crate::view::shared;
 use crate::view::table::{ViewTable, invalid_definition};
+use crate::view::{query, shared};
 use crate::{monitoring, sql_function};
-use gundb_core::view::Definition;
 use gundb_core::view::shared::{Content, SharedView, Verdict};
 use pgrx::pg_sys::{Datum, Oid};
 
@@ -19,20 +18,22 @@ sql_function! {
         let name = call.required(call.text(0), "name")?;
         let version = call.required(call.int4(2), "version")?;
         let strict = call.required(call.bool(3), "strict")?;
-        let definition = Definition::of_query(call.required(call.text(1), "query")?, strict);
-        let definition = definition.map_err(invalid_definition)?;
-        if !call.required(call.bool(4), "shared")? {
-            refuse_without("gundb.create_view(text, text, json, text, text[], text, text[], boolean)")?;
-            return declare::create(name, ViewTable::read(ViewRecord::of(definition))?);
-        }
+        let text = call.required(call.text(1), "query")?;
         // The statement's snapshot lacks a stream or view that the statement itself has created.
-        let relation = spi::with_latest_snapshot(|| {
-            let new = SharedView::new(&catalog::identifier(name)?, version, definition).map_err(invalid_definition)?;
-            let place = shared::place_of(&new, own_stream(&new.stream)?)?;
-            // The caller must be allowed to create tables there.
-            catalog::qualified_name_of(Some(&place.quoted()), name)?;
-            define(&new, None)
-        })?;
+        let definition = spi::with_latest_snapshot(|| query::definition(text, strict))?;
+        let relation = if call.required(call.bool(4), "shared")? {
+            spi::with_latest_snapshot(|| {
+                let new = SharedView::new(&catalog::identifier(name)?, version, definition).map_err(invalid_definition)?;
+                let place = shared::place_of(&new, own_stream(&new.stream)?)?;
+                // The caller must be allowed to create tables there.
+                catalog::qualified_name_of(Some(&place.quoted()), name)?;
+                define(&new, None)
+            })?
+        } else {
+            refuse_without("gundb.create_view(text, text, json, text, text[], text, text[], boolean)")?;
+            Some(Oid::from(declare::create(name, ViewTable::read(ViewRecord::of(definition))?)?.value() as u32))
+        };
+        relation.map_or(Ok(()), query::tell_of)?;
         Ok(relation.map_or_else(|| call.null(), Datum::from))
     }
 }

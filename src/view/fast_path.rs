@@ -28,7 +28,7 @@ pub fn merge(source: Source, groups: &mut BTreeMap<Vec<u8>, Group>, origin: Orig
     }
     let (Some(layout), Some(mut entry)) = (view.layout()?, groups.first_entry()) else { return Ok(()) };
     let late = shared::database()?.deferred(DeferredWork::ViewUpdates);
-    if late.may_exist() || entry.get().events.is_empty() {
+    if late.may_exist() || entry.get().events.is_empty() || view.shape.has_members() {
         return Ok(());
     }
     let bytes = entry.key().clone();
@@ -53,6 +53,10 @@ pub fn merge(source: Source, groups: &mut BTreeMap<Vec<u8>, Group>, origin: Orig
         return Ok(());
     }
     let Ok(values) = view.view.values(&after) else { return Ok(()) };
+    let fails = |state| view.view.failure(state).is_some();
+    if view.view.has_last_step() && (values.is_none() && fails(&after) || !row.is_current()? && fails(&before)) {
+        return Ok(());
+    }
     let state = encoded(view, &after);
     if state == stored || !states.replace(&bytes, &state)? {
         return Ok(());

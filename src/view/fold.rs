@@ -99,9 +99,9 @@ pub unsafe fn held_events(
     };
     let mut all = Batch::default();
     let mut through_all = false;
-    let mut scanned = BTreeSet::new();
-    // Keys of several columns may have the same event key, and one scan finds the events of all of them.
-    for key in keys.values().filter(|key| scanned.insert(text_key(view, key))) {
+    // Keys of several columns may have the same event key, and one scan finds the events of all of them. One without an
+    // event key comes first, since its scan finds all events.
+    for key in BTreeMap::from_iter(keys.values().map(|key| (text_key(view, key), key))).into_values() {
         let which = which(view, stream, key, after);
         through_all = matches!(which, EventScan::All);
         unsafe {

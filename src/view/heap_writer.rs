@@ -53,6 +53,7 @@ struct Column {
 pub struct Layout {
     columns: Vec<Column>,
     keys: usize,
+    index: Oid,
     /// The equality functions of the key's columns.
     equal: Vec<Oid>,
 }
@@ -86,8 +87,9 @@ impl Layout {
                 columns.push(Column { place, kind, input, parameter });
             }
             let keys = view.view.key.0.len();
-            let index = pg_sys::index_open(crate::pg::relation::primary_key(relation)?, pg_sys::AccessShareLock as i32);
-            let equal = (0..keys).map(|at| {
+            let Some(oid) = crate::catalog::key_index(&view.view.key, view.relation)? else { return Ok(None) };
+            let index = pg_sys::index_open(oid, pg_sys::AccessShareLock as i32);
+            let equal = (0..keys.max(1)).map(|at| {
                 let (family, kind) = (*(*index).rd_opfamily.add(at), *(*index).rd_opcintype.add(at));
                 let equal = pg_sys::BTEqualStrategyNumber as i16;
                 pg_sys::get_opcode(pg_sys::get_opfamily_member(family, kind, kind, equal))
@@ -97,7 +99,7 @@ impl Layout {
             if equal.contains(&Oid::INVALID) {
                 return Ok(None);
             }
-            Ok(Some(Layout { columns, keys, equal }))
+            Ok(Some(Layout { columns, keys, index: oid, equal }))
         }
     }
 }
@@ -116,7 +118,7 @@ unsafe fn attribute(table: Oid, name: &str) -> Option<(usize, Oid)> {
 /// Writes the rows that have values, and deletes those that have none. Returns false, having done nothing, if the table
 /// has another index or a row trigger, which a direct write would bypass.
 pub fn write(view: &ViewTable, layout: &Layout, rows: &[&NewRow]) -> Result<bool> {
-    let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation)? };
+    let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation, Some(layout.index))? };
     if !table.table.is_plain {
         return Ok(false);
     }
@@ -140,7 +142,7 @@ pub fn write(view: &ViewTable, layout: &Layout, rows: &[&NewRow]) -> Result<bool
 /// Waits until nobody else holds the rows of `keys`, without locking them. Call this before locking the keys' states:
 /// otherwise a user who locks a row before appending would wait for the state, and its holder for the row.
 pub fn await_free<'a>(view: &ViewTable, layout: &Layout, keys: impl Iterator<Item = &'a [Value]>) -> Result<()> {
-    let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation)? };
+    let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation, Some(layout.index))? };
     let mut memory = PgMemoryContexts::new("gundb rows");
     // Events without a key have no row.
     for key in keys.filter(|key| key.len() == layout.keys) {
@@ -159,7 +161,7 @@ pub struct KeyRow<'a>(Table<'a>);
 impl<'a> KeyRow<'a> {
     /// Like [`await_free`] for one key. Returns None if the row must be written by a statement.
     pub fn await_free(view: &ViewTable, layout: &'a Layout, key: &[Value]) -> Result<Option<KeyRow<'a>>> {
-        let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation)? };
+        let mut table = Table { layout, table: PrimaryKeyTable::open(view.relation, Some(layout.index))? };
         if !table.table.is_plain || key.len() != layout.keys {
             return Ok(None);
         }
@@ -167,9 +169,14 @@ impl<'a> KeyRow<'a> {
         unsafe { table.await_free(key).map(|()| Some(KeyRow(table))) }
     }
 
+    /// Returns true if the row was found, and nobody has changed it since.
+    pub fn is_current(&self) -> Result<bool> {
+        self.0.table.is_row_current()
+    }
+
     /// Like [`write`] for the row of that key.
     pub fn write(mut self, row: &NewRow) -> Result<()> {
-        let is_found = self.0.table.is_row_current()?;
+        let is_found = self.is_current()?;
         // SAFETY: the table is open, and no scan is.
         unsafe {
             self.0.put(row, is_found)?;
@@ -187,30 +194,32 @@ struct Table<'a> {
 impl Table<'_> {
     /// Waits until nobody else holds the row of a key, if there is one.
     unsafe fn await_free(&mut self, key: &[Value]) -> Result<()> {
-        let columns = self.layout.columns.iter().zip(key);
-        unsafe {
-            let key = columns
-                .map(|(column, datum)| read_datum(column, Some(datum)).map(|datum| datum.unwrap_or(Datum::null())));
-            if self.find(&key.collect::<Result<Vec<_>>>()?)? { self.table.await_free() } else { Ok(()) }
+        unsafe { if self.find(&self.entry(key)?)? { self.table.await_free() } else { Ok(()) } }
+    }
+
+    /// Returns the values that the index has for a key.
+    unsafe fn entry(&self, key: &[Value]) -> Result<Vec<Option<Datum>>> {
+        if key.is_empty() {
+            return Ok(vec![Some(true.into())]);
         }
+        self.layout.columns.iter().zip(key).map(|(column, value)| unsafe { read_datum(column, Some(value)) }).collect()
     }
 
     /// Inserts, replaces or deletes the row of a key. `is_found`: the slot has its current row already.
     unsafe fn put(&mut self, row: &NewRow, is_found: bool) -> Result<()> {
         let Layout { columns, keys, .. } = self.layout;
-        let keyed = row.key.iter().map(Some);
         unsafe {
             let descriptor = (*self.table.relation).rd_att;
             let natts = (*descriptor).natts as usize;
             let (mut values, mut nulls) = (vec![Datum::null(); natts], vec![true; natts]);
             let mut replaces = vec![false; natts];
-            for (column, datum) in columns.iter().zip(keyed) {
-                put_into(column, read_datum(column, datum)?, &mut values, &mut nulls, &mut replaces);
+            let key = self.entry(&row.key)?;
+            for (column, datum) in columns[..*keys].iter().zip(&key) {
+                put_into(column, *datum, &mut values, &mut nulls, &mut replaces);
             }
             for (column, value) in columns[*keys..].iter().zip(row.values.iter().flatten()) {
                 put_into(column, read(column, value)?, &mut values, &mut nulls, &mut replaces);
             }
-            let key = columns[..*keys].iter().map(|column| values[column.place]).collect::<Vec<_>>();
             let found = is_found || self.find(&key)?;
             if found {
                 self.refuse_unseen()?;
@@ -243,11 +252,19 @@ impl Table<'_> {
     }
 
     /// Loads the current row of a key into the slot. Returns whether there is one.
-    unsafe fn find(&mut self, key: &[Datum]) -> Result<bool> {
+    unsafe fn find(&mut self, key: &[Option<Datum>]) -> Result<bool> {
         unsafe {
             let index = self.table.index;
-            let equals = |(at, (value, function)): (usize, (&Datum, &Oid))| {
-                let mut equals = scan_key(at, pg_sys::BTEqualStrategyNumber as u16, function.to_u32(), *value);
+            let equals = |(at, (value, function)): (usize, (&Option<Datum>, &Oid))| {
+                let mut equals = scan_key(
+                    at,
+                    pg_sys::BTEqualStrategyNumber as u16,
+                    function.to_u32(),
+                    value.unwrap_or(Datum::null()),
+                );
+                if value.is_none() {
+                    equals.sk_flags = (pg_sys::SK_ISNULL | pg_sys::SK_SEARCHNULL) as i32;
+                }
                 equals.sk_collation = *(*index).rd_indcollation.add(at);
                 equals
             };
@@ -297,7 +314,14 @@ unsafe fn read(column: &Column, value: &FoldValue) -> Result<Option<Datum>> {
 
 unsafe fn read_datum(column: &Column, datum: Option<&Value>) -> Result<Option<Datum>> {
     let Some(datum) = datum else { return Ok(None) };
+    /// PostgreSQL counts from the year 2000.
+    const DAYS_BEFORE: i32 = 10_957;
     match (column.kind, datum) {
+        (_, Value::Null) => Ok(None),
+        (pg_sys::DATEOID, Value::Date(day)) => Ok(Some(Datum::from(day.get() - DAYS_BEFORE))),
+        (pg_sys::TIMESTAMPTZOID, Value::Timestamptz(time)) | (pg_sys::TIMESTAMPOID, Value::Timestamp(time)) => {
+            Ok(Some(Datum::from(time.get() - i64::from(DAYS_BEFORE) * 86_400_000_000)))
+        }
         (pg_sys::TEXTOID, Value::Text(text)) => Ok(Some(varlena(text.as_bytes()))),
         (pg_sys::INT8OID, Value::Bigint(number)) => Ok(Some(Datum::from(*number))),
         (pg_sys::BOOLOID, Value::Boolean(is)) => Ok(Some(Datum::from(*is))),

@@ -17,6 +17,7 @@ use crate::view::fast_path;
 use crate::view::fold::{Counted, Origin, Source, encoded, held_events, held_events_of, is_noted};
 use crate::view::key_locks::{self, BatchContext, LockedKey};
 use crate::view::left_out;
+use crate::view::notes::Notes;
 use crate::view::reducer_merge;
 use crate::view::reverts::{AffectedKey, Lookup, Reverts};
 use crate::view::states::{Busy, States};
@@ -62,6 +63,7 @@ pub struct FoldedKey {
     pub values: Option<Vec<FoldValue>>,
     /// True if there was a row before.
     pub existed: bool,
+    pub notes: Notes,
 }
 
 /// The results of folding several keys.
@@ -224,13 +226,13 @@ unsafe fn fold_locked(source: Source, keys: BTreeMap<Vec<u8>, LockedKey>) -> Res
     let FoldedKeys { keys, left_out, mut in_doubt, contested } = unsafe { fold_keys(source, keys.collect())? };
     in_doubt.append(&mut doubtful);
     let mut merged = Merged { changed: Vec::new(), left_out, in_doubt, contested, growth: 0 };
-    for FoldedKey { bytes, key, stored, state, values, existed } in keys {
-        if state == stored {
+    for FoldedKey { bytes, key, stored, state, values, existed, notes } in keys {
+        if state == stored && !notes.clears_members() {
             continue;
         }
         merged.growth += i64::from(values.is_some()) - i64::from(existed);
         let row = (existed || values.is_some()).then_some(NewRow { key, values });
-        merged.changed.push(Changed { key: bytes, state, row });
+        merged.changed.push(Changed { key: bytes, state, row, notes });
     }
     Ok(merged)
 }
@@ -248,12 +250,13 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
     let contexts = contexts(stream.id);
     let folder = view.folder(&contexts);
     for KeyEvents { bytes, key, stored, reduced, events, are_all } in keys {
-        let before = if stored.is_empty() {
+        let mut before = if stored.is_empty() {
             RowState::empty(&view.shape)
         } else {
             RowState::decode(&stored).map_err(|error| internal(format!("a view's state is damaged: {error}")))?
         };
-        let (existed, is_noted) = (before.exists(), is_noted(view));
+        let notes = Notes::before(view, &bytes, &mut before, (!are_all).then_some(&events))?;
+        let (existed, is_noted) = (view.view.has_row(&before), is_noted(view));
         let mut is_contested = is_noted && (are_all || before.is_contested_by(&events, &contexts));
         let Folded { state, values, left_out } = match are_all {
             true => folder.fold(events),
@@ -265,13 +268,13 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
         };
         contexts.check()?;
         // The order of writes was judged with those that are left out.
-        if values.is_some() && (is_contested || is_noted && !left_out.is_empty()) {
+        if state.exists() && (is_contested || is_noted && !left_out.is_empty()) {
             all.contested.push(key_text(&key));
         }
         let left_out = left_out.into_iter().map(|(mark, reason)| (mark, reason, "22003".into()));
         all.leave_out(stream, &key, left_out);
-        let state = encoded(view, &state);
-        all.keys.push(FoldedKey { bytes, key, stored, state, values, existed });
+        let (notes, state) = (notes.after(view, &state), encoded(view, &state));
+        all.keys.push(FoldedKey { bytes, key, stored, state, values, existed, notes });
     }
     Ok(all)
 }

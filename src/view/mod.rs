@@ -26,6 +26,7 @@
 //! | `left_out` | warnings about events that a view leaves out |
 //! | `ignored` | notes of ignored events, for health |
 //! | `states` | the stored state of each key: locked, read, written |
+//! | `notes` | members of `count(DISTINCT)`, and rows that cannot be computed |
 //! | `primary_key_table` | tables with one row per key, accessed without plans |
 //! | `fast_path` | fast path for events of one key |
 //! | `build` | a whole view, built from its events; checks and retries |
@@ -37,6 +38,7 @@
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
 //! | `define` | SQL functions for views in SQL, and for shared views |
+//! | `query` | a query under this site's names, time zones and collation |
 //! | `shared` | this site's views for the shared definitions |
 //! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns and their `begin` |
 //! | `upcast` | SQL functions for upcasts, and rebuilds of the views that they affect |
@@ -75,9 +77,11 @@ pub mod left_out;
 pub mod lock;
 mod maintain;
 mod merge;
+mod notes;
 pub mod online_build;
 mod primary_key_table;
 mod progress;
+pub mod query;
 pub mod rebuild;
 mod reducer;
 mod reducer_merge;

@@ -22,7 +22,7 @@ use crate::view::merge::{self, FoldedKey};
 use crate::view::states::States;
 use crate::view::table::ViewTable;
 use crate::view::write::{NewRow, write};
-use crate::view::{lock, maintain};
+use crate::view::{lock, maintain, query};
 use gundb_core::view::Batch;
 use gundb_core::{Clock, Dot};
 use pgrx::pg_sys::{self, Oid};
@@ -63,6 +63,7 @@ impl OnlineBuild {
 
     /// Folds everything that the stream holds now.
     pub fn fill(&mut self) -> Result<()> {
+        query::refuse_before_update(&self.view.view)?;
         crate::pg::advisory::lock_contents(self.stream, pg_sys::ShareLock)?;
         let OnlineBuild { view, writes_rows, left_out, .. } = &*self;
         let mut count = 0;
@@ -76,6 +77,7 @@ impl OnlineBuild {
                         let keys = chunk.iter().map(|built| built.bytes.as_slice()).collect::<Vec<_>>();
                         let states = chunk.iter().map(|built| built.state.clone()).collect::<Vec<_>>();
                         catalog::insert_states(view.number, &keys, &states)?;
+                        chunk.iter().try_for_each(|built| built.notes.store(view.number, &built.bytes, true))?;
                         count += chunk.iter().filter(|built| built.values.is_some()).count() as i64;
                         if *writes_rows {
                             let row = |built: &FoldedKey| {

@@ -4,8 +4,8 @@
 //! Rows are read as of now rather than through the transaction's snapshot, and without predicate locks. A replaced row
 //! that stays on its page needs no index entry, so index data is prepared only when an entry is written.
 //!
-//! Must hold: the columns of the primary key are never NULL; rows are written here only if
-//! [`PrimaryKeyTable::is_plain`]; the caller increments the command counter after writing.
+//! Must hold: rows are written here only if [`PrimaryKeyTable::is_plain`]; the caller increments the command
+//! counter after writing.
 //!
 //! Unsafe: PostgreSQL's access methods.
 
@@ -119,12 +119,16 @@ fn of_now() -> pg_sys::SnapshotData {
 }
 
 impl PrimaryKeyTable {
-    pub fn open(table: Oid) -> Result<PrimaryKeyTable> {
+    /// Opens a table with its primary key, or with a unique index that stands for one.
+    pub fn open(table: Oid, index: Option<Oid>) -> Result<PrimaryKeyTable> {
         // SAFETY: what is opened is closed when the value drops.
         unsafe {
             let relation = pg_sys::table_open(table, pg_sys::RowExclusiveLock as i32);
-            let key = relation::primary_key(relation)?;
-            // Looking up the primary key has loaded the list of indexes; taking another lock may discard it.
+            if !(*relation).rd_indexvalid {
+                pg_sys::list_free(pg_sys::RelationGetIndexList(relation));
+            }
+            let key = index.map_or_else(|| relation::primary_key(relation), Ok)?;
+            // Taking another lock may discard the list of indexes.
             let is_plain = (*(*relation).rd_indexlist).length == 1
                 && (*relation).rd_tableam == GetHeapamTableAmRoutine()
                 && relation::triggers(relation).iter().all(|trigger| trigger.tgtype & FOR_EACH_ROW == 0);
@@ -234,7 +238,7 @@ impl PrimaryKeyTable {
         &mut self,
         mut place: ItemPointerData,
         tuple: pg_sys::HeapTuple,
-        key: &[Datum],
+        key: &[Option<Datum>],
     ) -> Result<bool> {
         let (relation, tid) = (self.relation, &raw mut place);
         let (mut failure, mut lock) = (pg_sys::TM_FailureData::default(), 0);
@@ -267,7 +271,7 @@ impl PrimaryKeyTable {
     ///
     /// # Safety
     /// As for [`PrimaryKeyTable::replace`].
-    pub unsafe fn insert(&mut self, tuple: pg_sys::HeapTuple, key: &[Datum]) -> Result<()> {
+    pub unsafe fn insert(&mut self, tuple: pg_sys::HeapTuple, key: &[Option<Datum>]) -> Result<()> {
         let relation = self.relation;
         // SAFETY: as promised.
         unsafe {
@@ -286,8 +290,9 @@ impl PrimaryKeyTable {
         try_pg(|| unsafe { simple_heap_delete(relation, tid) })
     }
 
-    unsafe fn enter(&mut self, tuple: pg_sys::HeapTuple, key: &[Datum], unchanged: bool) -> Result<()> {
-        const NULLS: [bool; pg_sys::INDEX_MAX_KEYS as usize] = [false; pg_sys::INDEX_MAX_KEYS as usize];
+    unsafe fn enter(&mut self, tuple: pg_sys::HeapTuple, key: &[Option<Datum>], unchanged: bool) -> Result<()> {
+        let (key, nulls): (Vec<_>, Vec<_>) =
+            key.iter().map(|one| (one.unwrap_or(Datum::null()), one.is_none())).unzip();
         let PrimaryKeyTable { relation, index, .. } = *self;
         // SAFETY: the relation and its index are open.
         unsafe {
@@ -296,7 +301,7 @@ impl PrimaryKeyTable {
             }
             let (values, info, tid) = (key.as_ptr(), self.info, &raw mut (*tuple).t_self);
             let check = pg_sys::IndexUniqueCheck::UNIQUE_CHECK_YES;
-            try_pg(|| index_insert(index, values, NULLS.as_ptr(), tid, relation, check, unchanged, info)).map(drop)
+            try_pg(|| index_insert(index, values, nulls.as_ptr(), tid, relation, check, unchanged, info)).map(drop)
         }
     }
 }

@@ -40,7 +40,15 @@ pub unsafe fn fold_keys(source: Source, record: &ReducerRecord, keys: Vec<KeyEve
             all.leave_out(stream, &key, left_out);
             // A key whose ids all belong to other keys is stored like one that never had events.
             let encoded = if state == Reduction::default() { Vec::new() } else { state.encode() };
-            all.keys.push(FoldedKey { bytes, key, stored, state: encoded, values: values_of(&state), existed });
+            all.keys.push(FoldedKey {
+                bytes,
+                key,
+                stored,
+                state: encoded,
+                values: values_of(&state),
+                existed,
+                notes: Default::default(),
+            });
         }
         reducer.done()
     })?;

@@ -61,7 +61,7 @@ pub struct States {
 
 impl States {
     pub fn open(number: i32) -> Result<States> {
-        let table = PrimaryKeyTable::open(catalog::extension()?.view_state)?;
+        let table = PrimaryKeyTable::open(catalog::extension()?.view_state, None)?;
         Ok(States { number, table, places: HashMap::new() })
     }
 
@@ -214,6 +214,7 @@ impl States {
         if states.is_empty() {
             return Ok(());
         }
+        states.iter().try_for_each(|changed| changed.notes.store(self.number, &changed.key, false))?;
         if !self.table.is_plain {
             let states = states.iter().map(|changed| (changed.key.as_slice(), changed.state.as_slice()));
             return catalog::replace_states(self.number, &states.collect::<Vec<_>>());
@@ -236,7 +237,7 @@ impl States {
         unsafe {
             let descriptor = (*self.table.relation).rd_att;
             let tuple = pg_sys::heap_form_tuple(descriptor, values.as_mut_ptr(), nulls.as_mut_ptr());
-            self.table.replace(place, tuple, &values[..STATE])
+            self.table.replace(place, tuple, &values.map(Some)[..STATE])
         }
     }
 }

@@ -175,7 +175,7 @@ impl ViewTable {
             return Ok(reduction::values_of(&reduction::decoded(state)?));
         }
         if state.is_empty() {
-            return Ok(None);
+            return Ok(self.view.values(&RowState::empty(&self.shape)).unwrap_or_default());
         }
         let damaged = |error: String| internal(format!("a view's state is damaged: {error}"));
         let state = RowState::decode(state).map_err(|error| damaged(error.to_string()))?;
@@ -195,6 +195,9 @@ impl ViewTable {
 
     /// Returns whether two views are the same, apart from their tables.
     pub fn is_same(&self, other: &ViewTable) -> bool {
+        if self.view.query.is_some() {
+            return self.record.definition().is_same(&other.record.definition());
+        }
         self.view == other.view
             && self.strict == other.strict
             && self.record.stream == other.record.stream
@@ -207,8 +210,8 @@ pub fn invalid_definition(error: DefinitionError) -> Error {
 }
 
 fn parse(record: &ViewRecord) -> Result<View> {
-    if let Some(query) = stored_query(&record.columns) {
-        return Ok(View::of_query(&query).map_err(|error| invalid_definition(error.into()))?);
+    if stored_query(&record.columns).is_some() {
+        return Ok(record.definition().parse().map_err(invalid_definition)?);
     }
     let wrong = |what: &str, why: String| {
         Error::new(state::INVALID_PARAMETER, format!("invalid {what} of the view: {why}")).hint(example(what))

@@ -8,6 +8,7 @@ use crate::error::{Error, Failure, Result};
 use crate::pg::spi::{Mode, as_table_owner};
 use crate::view::guard;
 use crate::view::heap_writer;
+use crate::view::notes::Notes;
 use crate::view::states::States;
 use crate::view::table::ViewTable;
 use gundb_core::Datum;
@@ -25,6 +26,7 @@ pub struct Changed {
     pub state: Vec<u8>,
     /// The new row; None if there was no row and is none.
     pub row: Option<NewRow>,
+    pub notes: Notes,
 }
 
 /// Writes the rows that have values, and deletes those that have none.
@@ -41,12 +43,11 @@ pub fn write<'a>(view: &ViewTable, rows: impl IntoIterator<Item = &'a NewRow>) -
     }
     let (rows, gone) = rows.into_iter().partition::<Vec<_>, _>(|row| row.values.is_some());
     let statements = view.statements()?;
-    let keys = view.view.key.0.len();
-    let key_column = |rows: &[&NewRow], at: usize| rows.iter().map(|row| Some(row.key[at].to_string())).collect();
+    let keys = |rows: &[&NewRow]| catalog::key_columns(&view.view.key, rows.iter().map(|row| &row.key[..]));
     as_table_owner(view.relation, || {
         guard::writing(view.relation, || {
             if !gone.is_empty() {
-                let columns = (0..keys).map(|at| key_column(&gone, at)).collect::<Vec<_>>();
+                let columns = keys(&gone);
                 catalog::write_rows(&statements.delete, &columns, Mode::Write)?;
                 if let Some(kept) = &statements.kept
                     && catalog::write_rows(kept, &columns, Mode::Write)? > 0
@@ -55,7 +56,7 @@ pub fn write<'a>(view: &ViewTable, rows: impl IntoIterator<Item = &'a NewRow>) -
                 }
             }
             if let [NewRow { key, values: Some(values) }] = rows[..] {
-                let key = key.iter().map(|datum| Some(datum.to_string()));
+                let key = key.iter().map(Datum::sql_text);
                 let row = key.chain(values.iter().map(FoldValue::sql_text)).collect::<Vec<_>>();
                 if catalog::write_row(&statements.put_one, &row)? != 1 {
                     return Err(not_as_meant(view)?);
@@ -64,7 +65,7 @@ pub fn write<'a>(view: &ViewTable, rows: impl IntoIterator<Item = &'a NewRow>) -
                 let values = |at: usize| {
                     rows.iter().map(|row| row.values.as_ref().and_then(|values| values[at].sql_text())).collect()
                 };
-                let keys = (0..keys).map(|at| key_column(&rows, at));
+                let keys = keys(&rows).into_iter();
                 let columns = keys.chain((0..view.view.columns.0.len()).map(values)).collect::<Vec<Vec<_>>>();
                 if catalog::write_rows(&statements.put, &columns, Mode::Write)? != rows.len() {
                     return Err(not_as_meant(view)?);

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.."
 # sites exchange protobuf, so that other programs can read it. zstd: works only in memory; written in C, and widely
 # fuzzed. ring: its random numbers are not used.)
 readonly allowed='blake3 curve25519-dalek data-encoding ed25519-dalek gundb-core gundb-replication gundb-site gundb-trust
-    jsonschema num-bigint prost ring serde serde_json sqlparser strsim thiserror time uuid zeroize zstd'
+    jiff jsonschema num-bigint prost regex ring serde serde_json sqlparser stacker strsim thiserror time uuid zeroize zstd'
 # Crates that must not be indirect dependencies either.
 readonly forbidden='async-std chrono hyper libpq-sys mio pgrx pgrx-pg-sys postgres rand reqwest rustls
     socket2 tempfile tokio tokio-postgres ureq'

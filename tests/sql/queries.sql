@@ -124,7 +124,7 @@ SELECT * FROM log;
 SELECT a.state, a.answer, a.hint FROM unnest(ARRAY[
     '', 'SELECT key, count(*) FROM tickets', 'SELECT key, count(*) FROM nowhere GROUP BY key',
     E'SELECT key,\n       sum(data->>''qty'') FROM tickets GROUP BY key', 'SELECT key FROM tickets GROUP BY key; DROP TABLE tickets',
-    'SELECT key, sum(1) + 1 AS n FROM tickets GROUP BY key', 'SELECT now() AS at FROM tickets GROUP BY 1']) q,
+    'SELECT key, sum(sum(1)) AS n FROM tickets GROUP BY key', 'SELECT now() AS at FROM tickets GROUP BY 1']) q,
     pg_temp.attempt(format('SELECT gundb.define_view(''v'', %L)', q)) a;
 SELECT a.state, a.answer FROM unnest(ARRAY[
     $$SELECT gundb.alter_view('sales', drop => '{total}')$$, $$SELECT gundb.set_view_begin('sales', '{Closed}')$$,

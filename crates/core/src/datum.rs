@@ -10,6 +10,8 @@ use uuid::Uuid;
 
 use crate::bytes::{DecodeError, DecodeProblem, Reader, put_text};
 use crate::decimal::Decimal;
+use crate::float::Float;
+use crate::interval::Interval;
 use crate::json::{Json, Limits};
 use crate::suggest::similar;
 use crate::timestamp::TimeProblem;
@@ -35,6 +37,12 @@ pub enum DatumType {
     Uuid,
     /// JSON, ordered by its canonical text.
     Jsonb,
+    /// Local times, without a zone. Only queries give this type and the next ones.
+    Timestamp,
+    /// Intervals.
+    Interval,
+    /// Finite floats of 64 bits.
+    Float,
 }
 
 /// A value. Values of one type are ordered, and so are the types, as in [`DatumType`].
@@ -56,6 +64,14 @@ pub enum Datum {
     Uuid(Uuid),
     /// A [`DatumType::Jsonb`], as its canonical text.
     Jsonb(String),
+    /// A [`DatumType::Timestamp`], as if it were in UTC.
+    Timestamp(Micros),
+    /// A [`DatumType::Interval`].
+    Interval(Interval),
+    /// A [`DatumType::Float`].
+    Float(Float),
+    /// NULL in a key. It sorts last, as in PostgreSQL.
+    Null,
 }
 
 /// Error for a JSON value that a type cannot hold.
@@ -83,7 +99,12 @@ impl CastError {
     }
 }
 
-const TYPES: [(DatumType, &str); 8] = [
+/// Number of the first types, which folds can have too.
+const TYPES_OF_FOLDS: usize = 8;
+/// Encoding of [`Datum::Null`].
+const NULL: u8 = 0x7f;
+
+const TYPES: [(DatumType, &str); 11] = [
     (DatumType::Numeric, "numeric"),
     (DatumType::Bigint, "bigint"),
     (DatumType::Text, "text"),
@@ -92,12 +113,15 @@ const TYPES: [(DatumType, &str); 8] = [
     (DatumType::Date, "date"),
     (DatumType::Uuid, "uuid"),
     (DatumType::Jsonb, "jsonb"),
+    (DatumType::Timestamp, "timestamp"),
+    (DatumType::Interval, "interval"),
+    (DatumType::Float, "double precision"),
 ];
 
 impl DatumType {
-    /// All types.
+    /// All types that a fold can have.
     pub fn all() -> impl Iterator<Item = DatumType> {
-        TYPES.into_iter().map(|(datum_type, _)| datum_type)
+        TYPES.into_iter().take(TYPES_OF_FOLDS).map(|(datum_type, _)| datum_type)
     }
 
     /// The SQL name.
@@ -116,6 +140,9 @@ impl DatumType {
             DatumType::Date => "a day, as in 2026-11-23",
             DatumType::Uuid => "a uuid",
             DatumType::Jsonb => "JSON",
+            DatumType::Timestamp => "a time, as in 2026-11-23T00:41:07",
+            DatumType::Interval => "an interval, as in 1 day 2 hours",
+            DatumType::Float => "a finite float",
         }
     }
 
@@ -149,6 +176,9 @@ impl DatumType {
             DatumType::Date => text?.parse().ok().map(Datum::Date),
             DatumType::Uuid => text.filter(|text| text.len() == 36)?.parse().ok().map(Datum::Uuid),
             DatumType::Jsonb => Some(Datum::Jsonb(json.to_string())),
+            DatumType::Timestamp => Micros::read_local(text?).map(Datum::Timestamp),
+            DatumType::Interval => Interval::read(text?).map(Datum::Interval),
+            DatumType::Float => text.map_or_else(|| Float::read(&json.to_string()), Float::read).map(Datum::Float),
         }
     }
 }
@@ -175,7 +205,7 @@ pub struct UnknownType {
 fn did_you_mean_or_all(suggestion: &Option<&'static str>) -> String {
     match suggestion {
         Some(_) => did_you_mean(suggestion),
-        None => format!("; the types are {}", TYPES.map(|(_, name)| name).join(", ")),
+        None => format!("; the types are {}", Vec::from_iter(DatumType::all().map(DatumType::name)).join(", ")),
     }
 }
 
@@ -188,10 +218,9 @@ impl FromStr for DatumType {
     type Err = UnknownType;
 
     fn from_str(name: &str) -> Result<DatumType, UnknownType> {
-        let found = TYPES.into_iter().find(|(_, candidate)| *candidate == name);
-        found
-            .map(|(datum_type, _)| datum_type)
-            .ok_or_else(|| UnknownType { name: excerpt(name), suggestion: similar(name, TYPES.map(|(_, name)| name)) })
+        let suggestion = || similar(name, DatumType::all().map(DatumType::name));
+        let found = DatumType::all().find(|candidate| candidate.name() == name);
+        found.ok_or_else(|| UnknownType { name: excerpt(name), suggestion: suggestion() })
     }
 }
 
@@ -207,27 +236,36 @@ pub(crate) fn excerpt(text: &str) -> String {
 }
 
 impl Datum {
-    /// The value's type.
+    /// The value's type; text for NULL.
     pub fn datum_type(&self) -> DatumType {
         match self {
             Datum::Numeric(_) => DatumType::Numeric,
             Datum::Bigint(_) => DatumType::Bigint,
-            Datum::Text(_) => DatumType::Text,
+            Datum::Text(_) | Datum::Null => DatumType::Text,
             Datum::Boolean(_) => DatumType::Boolean,
             Datum::Timestamptz(_) => DatumType::Timestamptz,
             Datum::Date(_) => DatumType::Date,
             Datum::Uuid(_) => DatumType::Uuid,
             Datum::Jsonb(_) => DatumType::Jsonb,
+            Datum::Timestamp(_) => DatumType::Timestamp,
+            Datum::Interval(_) => DatumType::Interval,
+            Datum::Float(_) => DatumType::Float,
         }
+    }
+
+    /// The value as PostgreSQL reads it. None means NULL.
+    pub fn sql_text(&self) -> Option<String> {
+        (*self != Datum::Null).then(|| self.to_string())
     }
 
     /// The value as JSON text: numbers, booleans and JSON as they are, everything else as a string.
     pub fn json_text(&self) -> String {
         match self {
-            Datum::Numeric(_) | Datum::Bigint(_) | Datum::Boolean(_) | Datum::Jsonb(_) => self.to_string(),
-            Datum::Text(_) | Datum::Timestamptz(_) | Datum::Date(_) | Datum::Uuid(_) => {
-                Json::String(self.to_string()).to_string()
+            Datum::Numeric(_) | Datum::Bigint(_) | Datum::Boolean(_) | Datum::Jsonb(_) | Datum::Float(_) => {
+                self.to_string()
             }
+            Datum::Null => "null".to_owned(),
+            _ => Json::String(self.to_string()).to_string(),
         }
     }
 
@@ -240,6 +278,9 @@ impl Datum {
 
     /// Encodes the type as one byte, then the canonical text with its length.
     pub(crate) fn encode(&self, bytes: &mut Vec<u8>) {
+        if matches!(self, Datum::Null) {
+            return bytes.push(NULL);
+        }
         let at = TYPES.iter().position(|(candidate, _)| *candidate == self.datum_type());
         bytes.push(at.unwrap_or_default() as u8);
         put_text(bytes, &self.to_string());
@@ -248,6 +289,9 @@ impl Datum {
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Datum, DecodeError> {
         let offset = reader.offset();
         let found = reader.byte()?;
+        if found == NULL {
+            return Ok(Datum::Null);
+        }
         let (datum_type, _) =
             TYPES.get(usize::from(found)).ok_or(Reader::error_at(offset, DecodeProblem::Kind { found }))?;
         let offset = reader.offset();
@@ -273,6 +317,10 @@ impl fmt::Display for Datum {
             Datum::Timestamptz(value) => value.fmt(f),
             Datum::Date(value) => value.fmt(f),
             Datum::Uuid(value) => value.fmt(f),
+            Datum::Timestamp(value) => f.write_str(value.to_string().trim_end_matches('Z')),
+            Datum::Interval(value) => value.fmt(f),
+            Datum::Float(value) => value.fmt(f),
+            Datum::Null => f.write_str("NULL"),
         }
     }
 }

@@ -113,6 +113,45 @@ impl Decimal {
         }
     }
 
+    /// The quotient, cut off towards zero at digits after the point or, if negative, before it. None if the divisor
+    /// is 0.
+    pub(crate) fn truncated_quotient(&self, divisor: &Decimal, places: i32) -> Option<Decimal> {
+        let (scale, tens) = (places.max(0).unsigned_abs(), power_of_ten(places.min(0).unsigned_abs()));
+        let raised = &self.digits * power_of_ten(scale + divisor.scale);
+        let quotient = raised.checked_div(&(&divisor.digits * power_of_ten(self.scale) * &tens))?;
+        Some(trimmed(quotient * tens, scale))
+    }
+
+    /// The square root of the absolute value, rounded at a scale.
+    pub(crate) fn root(&self, scale: u32) -> Decimal {
+        let raised = &self.digits * power_of_ten(2 * scale + 2) / power_of_ten(self.scale);
+        trimmed(raised.magnitude().sqrt().into(), scale + 1).rounded(scale as i32)
+    }
+
+    /// Scale at which the square root has at least 16 significant digits, as PostgreSQL estimates it.
+    pub(crate) fn root_scale(&self) -> u32 {
+        (15 - 2 * self.first_group().0).max(0) as u32
+    }
+
+    /// The exact value of a finite float.
+    pub(crate) fn of_float(value: f64) -> Decimal {
+        let (exponent, fraction) = ((value.to_bits() >> 52 & 0x7ff) as i32, value.to_bits() & ((1 << 52) - 1));
+        let mantissa = fraction | u64::from(exponent > 0) << 52;
+        let Some(odd) = mantissa.checked_shr(mantissa.trailing_zeros()) else { return Decimal::zero() };
+        let digits = if value < 0.0 { -BigInt::from(odd) } else { BigInt::from(odd) };
+        match exponent.max(1) - 1075 + mantissa.trailing_zeros() as i32 {
+            power @ 0.. => Decimal { digits: digits << power, scale: 0 },
+            power => {
+                Decimal { digits: digits * BigInt::from(5).pow(power.unsigned_abs()), scale: power.unsigned_abs() }
+            }
+        }
+    }
+
+    /// Digits after the point.
+    pub(crate) fn scale(&self) -> u32 {
+        self.scale
+    }
+
     /// Returns true if the number has at most `exponent` digits before the point.
     pub(crate) fn is_below_power_of_ten(&self, exponent: u32) -> bool {
         let exponent = exponent + self.scale;

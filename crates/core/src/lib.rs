@@ -36,6 +36,7 @@
 //! | [`schema`] | JSON Schema of an event's data |
 //! | [`upcast`] | old events in a new form |
 //! | [`decimal`] | exact decimals that can be added |
+//! | [`float`], [`interval`] | PostgreSQL's `double precision` and `interval` |
 //! | [`datum`] | a value of a view's column, and the casts to it |
 //! | [`tracked`] | the events of tracked tables |
 //! | [`timestamp`] | times and days, read as PostgreSQL reads them |
@@ -66,11 +67,13 @@ pub mod dictionary;
 pub mod digest;
 pub mod epochs;
 pub mod event;
+pub mod float;
 pub mod fold;
 pub mod forget;
 pub mod health;
 pub mod hlc;
 pub mod id;
+pub mod interval;
 pub mod json;
 pub mod limits;
 pub mod members;

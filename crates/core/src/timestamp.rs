@@ -12,7 +12,7 @@ use time::{Date, Duration, Month, PrimitiveDateTime, Time};
 use crate::hlc::Hlc;
 
 /// Microseconds since 1970-01-01 UTC, within the years 1 to 9999.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Micros(i64);
 
 /// Days since 1970-01-01, within the years 1 to 9999.
@@ -22,6 +22,7 @@ pub struct Days(i32);
 /// A unit of `date_trunc`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum TimeUnit {
+    Second,
     Minute,
     Hour,
     Day,
@@ -84,6 +85,12 @@ impl Micros {
         self.0
     }
 
+    /// Reads a date or a time as `timestamp` does: as it is written, whatever the offset.
+    pub(crate) fn read_local(text: &str) -> Option<Micros> {
+        let Written { day, time, .. } = Written::read(text).ok()?;
+        time.map_or(Some(day.midnight()), |time| Micros::new(seconds(day, &time, 0) * MICROS_OF_SECOND + time.micros()))
+    }
+
     /// The day in UTC.
     pub(crate) fn day(self) -> Days {
         Days(self.0.div_euclid(MICROS_OF_DAY) as i32)
@@ -96,6 +103,7 @@ impl Micros {
             Date::from_calendar_date(date.year(), month, 1).map_or(0, |first| date.ordinal() - first.ordinal())
         };
         let days = match unit {
+            TimeUnit::Second => return Micros(self.0 - self.0.rem_euclid(MICROS_OF_SECOND)),
             TimeUnit::Minute => return Micros(self.0 - self.0.rem_euclid(60 * MICROS_OF_SECOND)),
             TimeUnit::Hour => return Micros(self.0 - self.0.rem_euclid(3_600 * MICROS_OF_SECOND)),
             TimeUnit::Day => 0,

@@ -7,18 +7,28 @@ use std::path::Path;
 
 use gundb_core::fold::{Contexts, EventPosition, FoldEvent, FoldValue};
 use gundb_core::view::shared::{Content, SharedView, SharedViews, Verdict};
-use gundb_core::view::{Definition, EventView, Folder, Reading, View};
+use gundb_core::view::{Definition, EventView, Folder, Reading, Settings, View};
 use gundb_core::{Json, Limits, SiteId, StreamId};
 use uuid::Uuid;
 
 const DATA: &str = r#"{"at": "2026-03-31T23:30:00-05:00", "a": 1.50, "b": "7", "s": "tea", "f": true, "none": null,
     "lines": [{"sku": "tea", "qty": 2}, {"sku": "cup", "qty": 1}, {"sku": "tea", "qty": 0}, {"qty": 5}]}"#;
 
-/// Returns the rows that a query makes of an event, or why there are none.
+fn fixed(query: &str) -> Result<Definition, gundb_core::view::DefinitionError> {
+    Definition::of_query(query, false)?.fixed(&Settings {
+        stream: None,
+        zone: "CET-1CEST,M3.5.0,M10.5.0/3",
+        zone_file: &|_| None,
+    })
+}
+
+/// Returns the rows that a query makes of an event, or why there are none. The query has rules only if it needs them.
 fn result(query: &str, data: &str) -> String {
-    let view = match View::of_query(query) {
+    let view = match View::of_query(query).or_else(|_| fixed(query)?.parse()) {
         Ok(view) => view,
-        Err(error) => return format!("refused: {error}\n  {}", error.hint),
+        Err(error) => {
+            return format!("refused: {}\n  {}", error.message.replace("invalid query of the view: ", ""), error.hint);
+        }
     };
     let data = Json::parse(data, Limits::default()).unwrap();
     let (hlc, site) = ("2026-11-23T00:41:07.123Z-0005".parse().unwrap(), SiteId(Uuid::from_u128(1)));
@@ -32,7 +42,8 @@ fn result(query: &str, data: &str) -> String {
     };
     let names = || view.key.0.iter().map(|part| &part.name).chain(view.columns.0.iter().map(|column| &column.name));
     let rows = rows.into_iter().map(|row| {
-        let values = folder.fold(vec![FoldEvent::new(mark, row.effect)]).values.unwrap();
+        let folded = folder.fold(vec![FoldEvent::new(mark, row.effect)]);
+        let Some(values) = folded.values else { return view.failure(&folded.state).unwrap_or("hidden".to_owned()) };
         let texts = row.key.iter().map(|datum| datum.json_text()).chain(values.iter().map(FoldValue::json_text));
         names().zip(texts).map(|(name, text)| format!("{name}={text}")).collect::<Vec<_>>().join(" ")
     });
@@ -55,8 +66,8 @@ fn stored_queries_keep_their_meaning_and_others_are_refused_with_a_remedy() {
 
 #[test]
 fn deep_and_long_queries_are_refused_without_exhausting_stack_or_time() {
-    // Unoptimised, the parser takes about 100 kB for a level. The threads of an edge node have 2 MB.
-    let stack_bytes = if cfg!(debug_assertions) { 16 << 20 } else { 2 << 20 };
+    // Half of what the threads of an edge node have.
+    let stack_bytes = 1 << 20;
     std::thread::Builder::new().stack_size(stack_bytes).spawn(refuse_deep_and_long_queries).unwrap().join().unwrap();
 }
 
@@ -77,6 +88,41 @@ fn refuse_deep_and_long_queries() {
     assert!(result(&columns, DATA).starts_with("refused: the query has more than 64 levels"));
     let deepest = format!("SELECT {}1{} AS k FROM s GROUP BY 1", "abs(".repeat(63), ")".repeat(63));
     assert_eq!(result(&deepest, DATA), "k=1");
+
+    // Subqueries add up their levels, and multiply their sizes.
+    let through = |times, column: &str| {
+        let query = (0..times)
+            .fold("SELECT key AS k FROM s".to_owned(), |inner, _| format!("SELECT {column} AS k FROM ({inner}) s"));
+        result(&format!("{query} GROUP BY 1"), DATA)
+    };
+    let deep = format!("{}k{}", "upper(".repeat(47), ")".repeat(47));
+    assert_eq!(through(4, &deep), r#"k="K""#);
+    assert!(through(5, &deep).starts_with("refused: the query has more than 64 levels"));
+    assert!(through(7, &format!("concat(k{})", ", k".repeat(200))).starts_with("refused: the query repeats too many"));
+    for column in ["lpad(k, 2000000000)", "replace(lpad(k, 99999), ' ', lpad(k, 99999))"] {
+        assert!(through(1, column).ends_with("exceeds 16777216 bytes"), "{column}");
+    }
+    assert!(through(1, "k ~ '((.{200}){200}){200}'").starts_with("refused: a view cannot use this pattern"));
+}
+
+#[test]
+fn definition_has_a_later_language_exactly_if_it_needs_rules() {
+    for (query, language) in [
+        ("SELECT type, count(*) FROM s GROUP BY 1", 1),
+        ("SELECT key, count(*) FROM s WHERE key IS NOT NULL GROUP BY 1", 1),
+        ("SELECT coalesce(key, ' ') AS s, (data->>'a')::int AS a FROM s WHERE (data->>'a')::int > 0 GROUP BY 1, 2", 1),
+        ("SELECT key, count(*) FROM s GROUP BY 1", 2),
+        ("SELECT key FROM s WHERE key = 'a' OR type = 'A' GROUP BY 1", 2),
+        ("SELECT hlc::timestamptz::date AS day FROM s GROUP BY 1", 2),
+    ] {
+        let shared = SharedView::new("v", 1, fixed(query).unwrap()).unwrap();
+        assert!(shared.data.contains(&format!("\"language\":{language}")), "{query}");
+        assert_eq!(SharedViews::of([("s", shared.data.as_str())]).current("v"), Some(&shared));
+    }
+    let query = "SELECT key, count(*) FROM s GROUP BY 1";
+    let released = format!(r#"{{"name": "v", "version": 1, "language": 1, "query": "{query}", "strict": false}}"#);
+    let again = SharedView::new("v", 1, fixed(query).unwrap()).unwrap();
+    assert_eq!(SharedViews::of([("s", released.as_str())]).judge(&again), Verdict::Current);
 }
 
 #[test]

@@ -11,6 +11,7 @@
 //! | `event` | effects of an event on each column |
 //! | `specification` | the definition of every fold |
 //! | `plain` | columns that need no contexts: `sum count min max avg lww fww merge list` |
+//! | `collection` | those of them that only queries have |
 //! | `rank` | the order of `by` |
 //! | `causal` | columns that need contexts: `mv set rw_set flag dw_flag map` |
 //! | `conflict` | concurrent writes that lost a `lww` column, and rows changed while somebody else deleted them |
@@ -22,6 +23,7 @@
 //! `docs/folds.md` describes the folds for users.
 
 mod causal;
+mod collection;
 mod conflict;
 mod event;
 mod life;
@@ -69,6 +71,12 @@ pub enum Fold {
     Map = 13,
     Merge = 14,
     List = 15,
+    /// The distinct values. Only queries have this fold and the next ones.
+    Bag = 16,
+    /// The greatest value of each name.
+    Greatest = 17,
+    /// The number of distinct values.
+    Distinct = 18,
 }
 
 /// Error for a name that no fold has.
@@ -125,7 +133,7 @@ pub enum FoldError {
 }
 
 impl Fold {
-    /// All folds.
+    /// All folds that have a name.
     pub fn all() -> impl Iterator<Item = Fold> {
         DICTIONARY.iter().filter_map(|entry| entry.fold)
     }

@@ -2,6 +2,7 @@
 //!
 //! Invariant: taking events one by one gives the same state as merging the states of two disjoint sets of events.
 
+use super::collection::Collection;
 use super::event::{FoldValue, Operation};
 use super::position::{Causality, EventPosition, is_before};
 use super::rank::Rank;
@@ -17,7 +18,10 @@ pub(super) enum Plain {
     /// `count`
     Count(u64),
     /// `sum avg`: the exact sum and the number of values.
-    Sum { sum: Decimal, count: u64 },
+    Sum {
+        sum: Decimal,
+        count: u64,
+    },
     /// `min max`
     Extreme(Option<Datum>),
     /// `lww fww`
@@ -26,6 +30,7 @@ pub(super) enum Plain {
     Merged(Option<Crdt>),
     /// `list`: in order. The values of one event keep the order of its operations.
     List(Vec<Written>),
+    Collection(Collection),
 }
 
 /// The write that has won so far, or an entry of a list.
@@ -68,7 +73,7 @@ impl Plain {
             Fold::Lww | Fold::Fww => Some(Plain::Written(None)),
             Fold::Merge => Some(Plain::Merged(None)),
             Fold::List => Some(Plain::List(Vec::new())),
-            _ => None,
+            _ => Collection::empty(fold).map(Plain::Collection),
         }
     }
 
@@ -80,6 +85,9 @@ impl Plain {
         mark: EventPosition,
         column: usize,
     ) -> Result<(), FoldError> {
+        if let Plain::Collection(collection) = self {
+            return collection.take(operation).ok_or(FoldError::Operation { column });
+        }
         let own = match operation {
             Operation::Count => Plain::Count(1),
             Operation::Give(datum) => match (fold, datum) {
@@ -101,6 +109,7 @@ impl Plain {
     /// Takes back an operation of `count`, `sum` or `avg`. None if the state cannot contain it.
     pub(super) fn subtract(&mut self, operation: &Operation) -> Option<()> {
         let (sum, count, number) = match (self, operation) {
+            (Plain::Collection(collection), _) => return collection.subtract(operation),
             (Plain::Count(count), Operation::Count) => return count.checked_sub(1).map(|less| *count = less),
             (Plain::Sum { sum, count }, Operation::Give(Datum::Numeric(number))) => (sum, count, number.clone()),
             (Plain::Sum { sum, count }, Operation::Give(Datum::Bigint(number))) => (sum, count, Decimal::from(*number)),
@@ -169,6 +178,7 @@ impl Plain {
             Plain::Sum { sum, .. } => Some(Datum::Numeric(checked(sum.clone())?)),
             Plain::Extreme(datum) => datum.clone(),
             Plain::Written(written) => written.as_ref().and_then(|written| written.value.clone()),
+            Plain::Collection(collection) => return Ok(collection.value()),
             Plain::Merged(value) => return Ok(FoldValue::Crdt(value.clone())),
             Plain::List(entries) => Datum::json_array(entries.iter().map(|entry| entry.value.as_ref())),
         };
@@ -182,6 +192,7 @@ impl Plain {
                 put_varint(bytes, *count);
                 put_text(bytes, &sum.to_string());
             }
+            Plain::Collection(collection) => collection.encode(bytes),
             Plain::Extreme(datum) => put_optional(bytes, datum.as_ref()),
             Plain::Written(written) => {
                 bytes.push(u8::from(written.is_some()));
@@ -203,6 +214,7 @@ impl Plain {
         let empty = Plain::empty(fold);
         Ok(Some(match empty {
             None => return Ok(None),
+            Some(Plain::Collection(empty)) => Plain::Collection(empty.decode(reader)?),
             Some(Plain::Count(_)) => Plain::Count(reader.events()?),
             Some(Plain::Sum { .. }) => {
                 let count = reader.events()?;

@@ -4,13 +4,19 @@
 //! Events are merged without a refold as long as none arrives after an event that has seen it, and no delete has seen
 //! some of the events but not all. (A repeated id and a revert need a refold too: see [`Batch`](crate::view::Batch).)
 
+use std::collections::BTreeSet;
+
+use uuid::Uuid;
+
 use super::causal::{Causal, Hit, LaneBounds, Latest};
+use super::collection::{self, Collection};
 use super::event::{Effect, FoldEvent, FoldValue, Operation, placed};
 use super::life::{Life, LifeAction, Verdict};
 use super::plain::Plain;
 use super::position::{Causality, EventPosition, Marks};
 use super::{Fold, FoldError};
 use crate::bytes::{DecodeError, DecodeProblem, Reader, put_varint};
+use crate::datum::Datum;
 
 const VERSION: u8 = 1;
 /// Version of the states of views with `begin`.
@@ -35,7 +41,27 @@ impl Shape {
 
     /// Returns true if rows only count and add, so that their states do not depend on the positions of events.
     pub fn is_additive(&self) -> bool {
-        !self.is_causal() && self.folds.iter().all(|fold| matches!(fold, Fold::Count | Fold::Sum | Fold::Avg))
+        !self.is_causal()
+            && self.folds.iter().all(|fold| matches!(fold, Fold::Count | Fold::Sum | Fold::Avg | Fold::Bag))
+    }
+
+    /// Returns true if rows count distinct values, whose hashes the site must store: the *members* of a key.
+    pub fn has_members(&self) -> bool {
+        self.folds.contains(&Fold::Distinct)
+    }
+
+    /// Returns the members that events give to their key.
+    pub fn members_of(&self, events: &[FoldEvent]) -> BTreeSet<Uuid> {
+        let mut members = BTreeSet::new();
+        for event in &*placed(events) {
+            let Effect::Fold(columns) = &event.effect else { continue };
+            let counting = columns.iter().zip(&self.folds).filter(|(_, fold)| **fold == Fold::Distinct);
+            members.extend(counting.flat_map(|(operations, _)| operations).filter_map(|operation| match operation {
+                Operation::Give(Datum::Uuid(member)) => Some(*member),
+                _ => None,
+            }));
+        }
+        members
     }
 
     /// Returns true if any row depends on contexts.
@@ -297,6 +323,24 @@ impl RowState {
         }
     }
 
+    /// Tells a decoded state of [members](Shape::has_members) that it has counted.
+    pub fn assume(&mut self, known: &BTreeSet<Uuid>) {
+        for column in &mut self.columns {
+            if let ColumnState::Plain(Plain::Collection(Collection::Distinct(_, members))) = &mut column.state {
+                members.0.extend(known);
+            }
+        }
+    }
+
+    /// Returns the members that were assumed or merged since the state was decoded, or was empty.
+    pub fn members(&self) -> BTreeSet<Uuid> {
+        let sets = self.columns.iter().filter_map(|column| match &column.state {
+            ColumnState::Plain(Plain::Collection(Collection::Distinct(_, members))) => Some(&members.0),
+            _ => None,
+        });
+        sets.flatten().copied().collect()
+    }
+
     /// Returns true if the key has a row, that is, a live event.
     pub fn exists(&self) -> bool {
         self.alive > 0
@@ -315,14 +359,16 @@ impl RowState {
 
     /// The row's values, or None if there is no row.
     pub fn values(&self) -> Result<Option<Vec<FoldValue>>, FoldError> {
-        if !self.exists() {
-            return Ok(None);
-        }
+        self.exists().then(|| self.results()).transpose()
+    }
+
+    /// The result of each fold, also without events.
+    pub(crate) fn results(&self) -> Result<Vec<FoldValue>, FoldError> {
         let value = |(at, column): (usize, &Column)| match &column.state {
             ColumnState::Plain(plain) => plain.value(column.fold, at),
             ColumnState::Causal(causal) => Ok(causal.value(column.fold)),
         };
-        self.columns.iter().enumerate().map(value).collect::<Result<_, _>>().map(Some)
+        self.columns.iter().enumerate().map(value).collect()
     }
 
     /// Encodes the state. Equal states have equal bytes.
@@ -364,7 +410,7 @@ impl RowState {
         for _ in 0..reader.count(2)? {
             let offset = reader.offset();
             let found = reader.byte()?;
-            let fold = Fold::all().find(|fold| *fold as u8 == found);
+            let fold = Fold::all().chain(collection::FOLDS).find(|fold| *fold as u8 == found);
             let fold = fold.ok_or(Reader::error_at(offset, DecodeProblem::Kind { found }))?;
             let state = match Plain::decode(fold, &mut reader)? {
                 Some(plain) => ColumnState::Plain(plain),

@@ -244,6 +244,8 @@ fn value(fold: Fold, acts: &[Act<'_>], causality: &impl Causality, column: usize
         Fold::DwFlag => boolean(dw_flag(acts, causality)),
         Fold::Map => Ok(FoldValue::Entries(map(acts, causality))),
         Fold::Merge => merge(acts, column),
+        // PostgreSQL's aggregates specify these.
+        Fold::Bag | Fold::Greatest | Fold::Distinct => Err(FoldError::Operation { column }),
         Fold::List => {
             let mut writes = writes(acts);
             writes.sort_by_key(|write| write.0.clone());

@@ -89,6 +89,7 @@ codes! {
     // Views.
     ViewSuspect = "view_suspect", "A view may lack events";
     ViewOutdated = "view_outdated", "A view does not use the current upcasts";
+    ViewZoneOutdated = "view_zone_outdated", "The rules of a view's time zone have changed";
     SharedViewDiffers = "shared_view_differs", "A shared view differs from its current version";
 
     // Tracked tables.

@@ -37,7 +37,14 @@ pub enum Facts {
     /// Size of this site's vector clock.
     Clocks { lanes: u64, runs: u64 },
     /// Views that may lack events, views that lack upcasts, and shared views with the reason why each differs.
-    Rebuild { suspect: Vec<String>, outdated: Vec<String>, shared: Vec<(String, String)> },
+    Rebuild {
+        suspect: Vec<String>,
+        outdated: Vec<String>,
+        shared: Vec<(String, String)>,
+        /// Views with a time zone whose rules have changed, each with the zone.
+        #[serde(default)]
+        zones: Vec<(String, String)>,
+    },
     /// The backlog of each consumer.
     Consumers(Vec<ConsumerFacts>),
 }
@@ -110,10 +117,11 @@ impl Facts {
                 Finding::of(Check::Copies, problem, "No other copy of this site has been seen.")
             }
             Facts::Clocks { lanes, runs } => Finding::of_one(Check::Clocks, clock_size(lanes, runs)),
-            Facts::Rebuild { ref suspect, ref outdated, ref shared } => {
+            Facts::Rebuild { ref suspect, ref outdated, ref shared, ref zones } => {
                 let problems =
                     [suspect_views(suspect, tool), outdated_views(outdated, tool), shared_views(shared, tool)];
-                Finding::of(Check::Rebuild, problems.into_iter().flatten(), "No view needs to be rebuilt.")
+                let problems = problems.into_iter().flatten().chain(zones.iter().map(outdated_zone));
+                Finding::of(Check::Rebuild, problems, "No view needs to be rebuilt.")
             }
             Facts::Consumers(ref all) => {
                 let well = tool.either(
@@ -125,6 +133,12 @@ impl Facts {
             }
         }
     }
+}
+
+fn outdated_zone((view, zone): &(String, String)) -> Problem {
+    Problem::warning(Code::ViewZoneOutdated, format!("View {view} has other rules for {zone} than this site has now."))
+        .about(view.clone())
+        .advise("Define it again with a higher version. If it is not shared, drop it first.")
 }
 
 fn clock(ahead_ms: u64, ahead_max_ms: u64, tool: Tool) -> Problem {

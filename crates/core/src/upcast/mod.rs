@@ -100,6 +100,11 @@ impl PartialEq for Upcasts {
 }
 
 impl Upcasts {
+    /// Returns true if the stream is the history of a tracked table, which has no upcasts.
+    pub fn is_tracked(&self) -> bool {
+        self.is_tracked
+    }
+
     /// Collects the upcasts from the types and data of a stream's trusted definitions, which must be in total order.
     /// The last one for a type and version counts, and invalid ones are ignored. The stream of a tracked table has
     /// none, even if a site defined one before it knew of the table.

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
+use super::key::Key;
 use super::reading::{Reading, RowEffect};
 use crate::datum::Datum;
 use crate::fold::{Appended, EventPosition, FoldEvent, RefoldReason};
@@ -124,6 +125,13 @@ pub enum Update {
 }
 
 impl Batch {
+    /// Returns a batch for all events of a view. It has the key whose row exists without events, if there is one.
+    pub fn of_all(key: &Key) -> Batch {
+        let mut batch = Batch::default();
+        key.total().map(|total| batch.group(total, Vec::new()));
+        batch
+    }
+
     /// Adds an event.
     pub fn insert(&mut self, event: ReadEvent) {
         self.insert_where(event, |_| true);

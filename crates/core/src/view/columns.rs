@@ -289,6 +289,7 @@ fn properties(fold: Fold) -> &'static [(&'static str, bool)] {
         Fold::Flag | Fold::DwFlag => &[("value", true)],
         Fold::Map => &[("key", true), ("value", true), ("remove", false)],
         Fold::Merge => &[("value", true), ("type", true)],
+        Fold::Bag | Fold::Greatest | Fold::Distinct => &[],
     }
 }
 
@@ -296,9 +297,9 @@ fn properties(fold: Fold) -> &'static [(&'static str, bool)] {
 fn default_type(fold: Fold) -> DatumType {
     match fold {
         Fold::Sum | Fold::Avg | Fold::Min | Fold::Max => DatumType::Numeric,
-        Fold::Count => DatumType::Bigint,
+        Fold::Count | Fold::Distinct => DatumType::Bigint,
         Fold::Flag | Fold::DwFlag => DatumType::Boolean,
-        Fold::Map | Fold::List => DatumType::Jsonb,
+        Fold::Map | Fold::List | Fold::Bag | Fold::Greatest => DatumType::Jsonb,
         Fold::Lww | Fold::Fww | Fold::Mv | Fold::Set | Fold::RwSet | Fold::Merge => DatumType::Text,
     }
 }

@@ -14,7 +14,7 @@ use super::filter::Filter;
 use super::key::{Key, KeyPart, encode_key};
 use super::life::yielded_in;
 use super::path::{Document, EventView, Step};
-use super::query::{self, Query, QueryError};
+use super::query::{self, Query, QueryError, Rules};
 use super::reading::{ReadError, Reading};
 use crate::crdt::{Crdt, CrdtTextError};
 use crate::datum::{CastError, Datum, DatumType};
@@ -44,11 +44,30 @@ pub struct View {
 }
 
 impl View {
-    /// Compiles a `SELECT`.
+    /// Compiles a `SELECT` without [`Rules`], as gundb 0.4 has stored them.
     pub fn of_query(text: &str) -> Result<View, QueryError> {
-        let (query, key, columns) = query::compile(text)?;
+        View::of_compiled(text, Some(&Rules::default()))
+    }
+
+    /// Compiles a `SELECT`. Without rules, the result only describes the query, and must not read events.
+    pub(super) fn of_compiled(text: &str, rules: Option<&Rules>) -> Result<View, QueryError> {
+        let (query, key, columns) = query::compile(text, rules)?;
         let (deletes, begins, query) = (Vec::new(), Vec::new(), Some(Arc::new(query)));
         Ok(View { key, filter: None, types: None, deletes, begins, columns, query })
+    }
+
+    /// Returns the names of the key's and the other columns, in the order of the view's table.
+    pub fn column_names(&self) -> Vec<&str> {
+        let own = self.key.0.iter().map(|part| &*part.name).chain(self.columns.0.iter().map(|column| &*column.name));
+        self.query.as_ref().map_or_else(|| own.collect(), |query| query.column_names().collect())
+    }
+
+    /// Returns the name of the column that a fold of the [shape](View::shape) serves.
+    pub fn fold_name(&self, fold: usize) -> &str {
+        match &self.query {
+            Some(query) => query.folds().nth(fold).map_or("", |(name, _)| name),
+            None => self.columns.0.get(fold).map_or("", |column| &column.name),
+        }
     }
 
     /// Returns true if an event can affect several rows.
@@ -59,14 +78,39 @@ impl View {
     /// Structure of the view's rows.
     pub fn shape(&self) -> Shape {
         Shape {
-            folds: self.columns.0.iter().map(|column| column.fold).collect(),
+            folds: match &self.query {
+                Some(query) => query.folds().map(|(_, fold)| fold).collect(),
+                None => self.columns.0.iter().map(|column| column.fold).collect(),
+            },
             deletes: !self.deletes.is_empty(),
             begins: !self.begins.is_empty(),
         }
     }
 
+    /// Returns true if a query computes the rows from their aggregates, which can hide a row or fail.
+    pub fn has_last_step(&self) -> bool {
+        self.last_step().is_some()
+    }
+
+    fn last_step(&self) -> Option<&Query> {
+        self.query.as_deref().filter(|query| query.has_last_step())
+    }
+
+    /// Returns true if a state gives a row.
+    pub fn has_row(&self, state: &RowState) -> bool {
+        if self.has_last_step() { matches!(self.values(state), Ok(Some(_))) } else { state.exists() }
+    }
+
+    /// Returns the reason why the last step cannot compute the row of a state, such as a division by zero.
+    pub fn failure(&self, state: &RowState) -> Option<String> {
+        self.last_step()?.row(state).ok()?.err()
+    }
+
     /// Returns the row of a state, or None if there is none. Fails if a column cannot hold its value.
     pub fn values(&self, state: &RowState) -> Result<Option<Vec<FoldValue>>, FoldError> {
+        if let Some(query) = self.last_step() {
+            return Ok(query.row(state)?.unwrap_or(None));
+        }
         let values = state.values()?;
         for (at, (column, value)) in self.columns.0.iter().zip(values.iter().flatten()).enumerate() {
             if column.column_type == ColumnType::Datum(DatumType::Bigint)
@@ -202,6 +246,7 @@ impl Column {
                 let dropped = given(&self.remove, event).map(text).transpose()?.flatten();
                 put.into_iter().chain(dropped.map(|key| Operation::Drop { key })).collect()
             }
+            Fold::Bag | Fold::Greatest | Fold::Distinct => Vec::new(),
             Fold::Merge => match value {
                 Some(given) if *given.json != Json::Null => vec![Operation::Merge(self.crdt(&given)?)],
                 _ => Vec::new(),

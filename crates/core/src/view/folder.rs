@@ -154,7 +154,7 @@ impl<C: Causality> Folder<'_, C> {
             FoldError::Range { column, value } => (column, format!("{value} is not a bigint")),
             FoldError::Operation { .. } | FoldError::Columns { .. } => return error.to_string(),
         };
-        let name = self.view.columns.0.get(*column).map_or("", |column| column.name.as_str());
+        let name = self.view.fold_name(*column);
         format!("column {name:?}: {reason}")
     }
 }

@@ -8,6 +8,7 @@ use super::language::{Cursor, LanguageError, LanguageProblem};
 use super::path::{EventView, Path, Root};
 use crate::bytes::{DecodeError, Reader};
 use crate::datum::{CastError, Datum, DatumType};
+use crate::json::Json;
 
 /// A view's key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,12 +23,53 @@ pub struct KeyPart {
     pub datum_type: DatumType,
     /// Name of the column; by default the last name in the path.
     pub name: String,
+    /// True if NULL is a group. Otherwise an event that lacks the value has no key.
+    pub is_nullable: bool,
+}
+
+/// Encoding of the key without parts. No key is empty, so that each has bytes before it.
+const TOTAL: &[u8] = &[0x7e];
+
+impl KeyPart {
+    /// Returns the text by which users name a value. Where `NULL` is a group, the text NULL gets a backslash.
+    pub fn text(&self, value: &Datum) -> String {
+        match value {
+            Datum::Text(text) if self.is_null_or_escaped(text) => format!("\\{text}"),
+            value => value.to_string(),
+        }
+    }
+
+    /// Reads the result of [`KeyPart::text`], or a value in another form that events can have.
+    pub fn read(&self, text: &str) -> Result<Datum, CastError> {
+        let text = if self.is_null_or_escaped(text) { text.strip_prefix('\\') } else { Some(text) };
+        self.of_sql(text)
+    }
+
+    /// Reads the text of a value in the view's table.
+    pub fn of_sql(&self, text: Option<&str>) -> Result<Datum, CastError> {
+        let json = text.map_or(Json::Null, |text| Json::String(text.to_owned()));
+        Ok(self.datum_type.cast(&json)?.unwrap_or(Datum::Null))
+    }
+
+    fn is_null_or_escaped(&self, text: &str) -> bool {
+        self.is_nullable && text.trim_start_matches('\\') == "NULL"
+    }
 }
 
 /// Maximum bytes of a name; PostgreSQL truncates longer ones.
 pub(super) const NAME_BYTES_MAX: usize = 63;
 
 impl Key {
+    /// Returns true if a part can be NULL.
+    pub fn is_nullable(&self) -> bool {
+        self.0.iter().any(|part| part.is_nullable)
+    }
+
+    /// Returns the encoded key of a view without `GROUP BY`, whose one row exists without events.
+    pub fn total(&self) -> Option<Vec<u8>> {
+        self.0.is_empty().then(|| encode_key(&[]))
+    }
+
     /// Returns the position of the part that is the event's own key.
     pub fn event_key(&self) -> Option<usize> {
         let is_it = |path: &Path| path.root == Root::Key;
@@ -86,7 +128,7 @@ impl FromStr for Key {
 
 /// Encodes the values of a key. These bytes identify the state of the row. Equal values have equal bytes.
 pub fn encode_key(values: &[Datum]) -> Vec<u8> {
-    let mut bytes = Vec::new();
+    let mut bytes = if values.is_empty() { TOTAL.to_vec() } else { Vec::new() };
     values.iter().for_each(|value| value.encode(&mut bytes));
     bytes
 }
@@ -95,7 +137,7 @@ pub fn encode_key(values: &[Datum]) -> Vec<u8> {
 pub fn decode_key(bytes: &[u8]) -> Result<Vec<Datum>, DecodeError> {
     let mut reader = Reader::new(bytes)?;
     let mut values = Vec::new();
-    while reader.end().is_err() {
+    while bytes != TOTAL && reader.end().is_err() {
         values.push(Datum::decode(&mut reader)?);
     }
     Ok(values)
@@ -119,5 +161,5 @@ fn part(cursor: &mut Cursor<'_>) -> Result<KeyPart, LanguageError> {
         let name = path.default_name().map(str::to_owned);
         name.ok_or_else(|| cursor.expected("'as' and a name"))?
     };
-    Ok(KeyPart { path: Some(path), datum_type, name })
+    Ok(KeyPart { path: Some(path), datum_type, name, is_nullable: false })
 }

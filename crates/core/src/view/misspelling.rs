@@ -16,7 +16,8 @@ use super::path::{EventView, Path, Root, Step};
 use super::reading::{Reading, RowEffect};
 use super::type_schemas::TypeSchemas;
 use super::undefined_types::OWN_PREFIX;
-use crate::fold::Effect;
+use crate::datum::Datum;
+use crate::fold::{Effect, Operation};
 use crate::tracked::CARRIED;
 use crate::upcast::Upcasts;
 
@@ -165,8 +166,18 @@ fn slip(view: &View, event: &EventView<'_>, reading: &Reading) -> Option<Slip> {
         (Reading::NoKey | Reading::Event { .. }, None) => {
             paths_of_key(view).find_map(|path| misspelt_property(view, event, path))
         }
+        _ if view.query.is_some() && reading.rows().iter().any(has_null) => {
+            paths_of_query(view).find_map(|path| misspelt_property(view, event, path))
+        }
         _ => None,
     }
+}
+
+/// Returns true if a query gives NULL to a row's key, or to a column that takes it as a value.
+fn has_null(row: &RowEffect) -> bool {
+    let is_null = |operation: &Operation| matches!(operation, Operation::Write { value: None, .. });
+    row.key.iter().any(|part| matches!(part, Datum::Null))
+        || matches!(&row.effect, Effect::Fold(columns) if columns.iter().flatten().any(is_null))
 }
 
 fn skip(view: &View, event: &EventView<'_>, reading: &Reading) -> Option<Skip> {

@@ -62,7 +62,7 @@ pub use left_out::not_updated;
 pub use life::BeginError;
 pub use misspelling::Misspellings;
 pub use path::{Document, EventView, Path, Root, Step};
-pub use query::{Query, QueryError};
+pub use query::{Query, QueryError, Rules, Settings, ZoneFile, source_name};
 pub use reading::{ReadError, Reading, RowEffect};
 pub use source::{Definition, DefinitionError, stored_query};
 pub use type_schemas::TypeSchemas;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::query::Rules;
 use super::source::{Definition, DefinitionError};
 use crate::limits::{NAME_BYTES_MAX, is_name};
 
@@ -17,6 +18,8 @@ pub const VIEW_DEFINED: &str = "ViewDefined";
 
 /// Version of the language of queries and columns.
 const LANGUAGE: u64 = 1;
+/// Version of the queries that have rules. Without these, gundb 0.4 would compute other rows.
+const LANGUAGE_WITH_RULES: u64 = 2;
 
 /// One version of a shared view.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +76,9 @@ impl SharedView {
             return invalid(format!("invalid version {version} of a view"), "Versions begin with 1.");
         }
         let body = match definition.query() {
+            Some(query) if definition.filter.is_some() => {
+                json!({ "query": query, "strict": definition.strict, "rules": definition.rules()? })
+            }
             Some(query) => json!({ "query": query, "strict": definition.strict }),
             None => json!({ "view": definition }),
         };
@@ -86,8 +92,9 @@ impl SharedView {
     }
 
     fn with_data(name: &str, version: i32, stream: String, content: Content, mut body: Value) -> SharedView {
+        let language = language_of(&body);
         if let Value::Object(members) = &mut body {
-            let head = [("name", json!(name)), ("version", json!(version)), ("language", json!(LANGUAGE))];
+            let head = [("name", json!(name)), ("version", json!(version)), ("language", json!(language))];
             members.extend(head.map(|(member, value)| (member.to_owned(), value)));
         }
         SharedView { name: name.to_owned(), version, stream, content, data: body.to_string() }
@@ -110,12 +117,19 @@ fn is_view_name(name: &str) -> bool {
     is_name(name) && !name.contains('.')
 }
 
+fn language_of(body: &Value) -> u64 {
+    if body.get("rules").is_some() { LANGUAGE_WITH_RULES } else { LANGUAGE }
+}
+
 fn read_definition(stream: &str, body: &Value) -> Result<Definition, String> {
-    if body.get("language").and_then(Value::as_u64) != Some(LANGUAGE) {
+    if body.get("language").and_then(Value::as_u64) != Some(language_of(body)) {
         return Err("it needs a later release of gundb".to_owned());
     }
     let definition = match (body.get("query").and_then(Value::as_str), body.get("view")) {
-        (Some(query), _) => Definition::of_query(query, body.get("strict") == Some(&Value::Bool(true))),
+        (Some(query), _) => {
+            let rules = body.get("rules").map(Rules::deserialize).transpose().map_err(|why| why.to_string())?;
+            Definition::with_rules(query, &rules.unwrap_or_default(), body.get("strict") == Some(&Value::Bool(true)))
+        }
         (None, view) => {
             let definition = Definition::deserialize(view.unwrap_or(&Value::Null)).map_err(|why| why.to_string())?;
             definition.parse().map(|_| definition)

@@ -1,13 +1,13 @@
 //! The definition of a view as its author wrote it, which sites store and share.
 //!
-//! Invariant: a query is stored in place of the columns, as a JSON string. So whatever stores, dumps or compares
-//! definitions handles queries too.
+//! Invariant: a query is stored in place of the columns, as a JSON string, and its [`Rules`] in place of the filter. So
+//! whatever stores, dumps or compares definitions handles queries too.
 
 use serde::{Deserialize, Serialize};
 
 use super::definition::View;
 use super::example::example;
-use super::query::QueryError;
+use super::query::{QueryError, Rules, Settings};
 use crate::json::{Json, Limits};
 
 /// Definition of a view: the parameters of `gundb.create_view` and `gundb.set_view_begin`, or a query.
@@ -22,7 +22,7 @@ pub struct Definition {
     /// Event types that the view includes. None includes all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub types: Option<Vec<String>>,
-    /// Condition that events must also meet.
+    /// Condition that events must also meet; or the rules of a query, as JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
     /// Event types that delete a row.
@@ -63,16 +63,64 @@ pub fn stored_query(columns: &str) -> Option<String> {
 }
 
 impl Definition {
-    /// Returns the definition of the view that a `SELECT` describes.
+    /// Returns the definition of the view that a `SELECT` describes. The site that takes it [fixes](Definition::fixed)
+    /// its rules.
     pub fn of_query(text: &str, strict: bool) -> Result<Definition, DefinitionError> {
-        let view = View::of_query(text)?;
+        Ok(Definition::of_view(&View::of_compiled(text, None)?, text, &Rules::default(), strict))
+    }
+
+    /// Returns the definition of a query under its rules.
+    pub(super) fn with_rules(text: &str, rules: &Rules, strict: bool) -> Result<Definition, DefinitionError> {
+        Ok(Definition::of_view(&View::of_compiled(text, Some(rules))?, text, rules, strict))
+    }
+
+    fn of_view(view: &View, text: &str, rules: &Rules, strict: bool) -> Definition {
         let key = match view.key.0.as_slice() {
             [part] if view.key.event_key().is_some() && part.name == "key" => "@key".to_owned(),
             parts => parts.iter().map(|part| part.name.as_str()).collect::<Vec<_>>().join(", "),
         };
-        let stream = view.query.map(|query| query.stream().to_owned()).unwrap_or_default();
+        let stream = view.query.as_ref().map(|query| query.stream().to_owned()).unwrap_or_default();
         let columns = Json::String(text.trim().to_owned()).to_string();
-        Ok(Definition { stream, key, columns, strict, ..Definition::default() })
+        let filter = serde_json::to_string(rules).ok().filter(|_| *rules != Rules::default());
+        Definition { stream, key, columns, filter, strict, ..Definition::default() }
+    }
+
+    /// Gives a new query the rules that follow from a site's settings. Any other definition stays as it is.
+    pub fn fixed(self, settings: &Settings<'_>) -> Result<Definition, DefinitionError> {
+        let Some(text) = self.query().filter(|_| self.filter.is_none()) else { return Ok(self) };
+        let view = View::of_compiled(&text, None)?;
+        if Definition::of_view(&view, &text, &Rules::default(), self.strict) != self {
+            return self.parse().map(|_| self);
+        }
+        Definition::with_rules(&text, &view.query.map(|query| query.rules(settings)).unwrap_or_default(), self.strict)
+    }
+
+    /// Like [`Definition::of_query`], for a query that names a tracked table, whose stream has changes instead of rows.
+    /// Refuses it, unless gundb 0.4 accepted its form; then also returns the warning. `history` names the changes.
+    pub fn over_table(
+        text: &str,
+        strict: bool,
+        history: &str,
+    ) -> Result<(Definition, DefinitionError), DefinitionError> {
+        let problem = DefinitionError {
+            message: "the query names a tracked table, and would read its changes instead of its rows".to_owned(),
+            hint: format!(
+                "For the rows, use CREATE VIEW or CREATE MATERIALIZED VIEW. For the changes, select FROM {history}."
+            ),
+        };
+        match View::of_compiled(text, None).ok().and_then(|view| view.query) {
+            Some(query) if query.is_plain() => Ok((Definition::of_query(text, strict)?, problem)),
+            _ => Err(problem),
+        }
+    }
+
+    /// Returns the rules of a query. Other views have none.
+    pub fn rules(&self) -> Result<Rules, DefinitionError> {
+        let text = self.filter.as_deref().filter(|_| self.query().is_some());
+        text.map_or(Ok(Rules::default()), serde_json::from_str).map_err(|why| DefinitionError {
+            message: format!("invalid rules of the view: {why}"),
+            hint: "Update gundb, or define the view again.".to_owned(),
+        })
     }
 
     /// Returns the text of the view's query, if it has one.
@@ -89,10 +137,12 @@ impl Definition {
             }
         }
         if let Some(query) = self.query() {
-            if Definition::of_query(&query, self.strict)? != *self {
+            let rules = self.rules()?;
+            let view = View::of_compiled(&query, Some(&rules))?;
+            if Definition::of_view(&view, &query, &rules, self.strict) != *self {
                 return Err(invalid("columns")("expected an object of columns"));
             }
-            return Ok(View::of_query(&query)?);
+            return Ok(view);
         }
         let view = View {
             key: self.key.parse().map_err(invalid("key"))?,
@@ -108,9 +158,11 @@ impl Definition {
         Ok(view)
     }
 
-    /// Returns true if two definitions differ at most in spelling.
+    /// Returns true if two definitions differ at most in spelling and rules, so that repeating one changes nothing.
     pub fn is_same(&self, other: &Definition) -> bool {
-        let is_alike = || matches!((self.parse(), other.parse()), (Ok(own), Ok(other)) if own == other);
+        let bare =
+            |one: &Definition| one.query().map_or_else(|| one.parse().ok(), |text| View::of_compiled(&text, None).ok());
+        let is_alike = || bare(self).is_some_and(|own| Some(own) == bare(other));
         self == other || (&self.stream, self.strict) == (&other.stream, other.strict) && is_alike()
     }
 }

@@ -98,6 +98,7 @@ fn operations(fold: Fold, chance: &mut Chance, mark: EventPosition) -> Vec<Opera
         Fold::Lww | Fold::Fww => {
             vec![Operation::Write { by: Some(by(chance)), value: value(chance) }]
         }
+        Fold::Bag | Fold::Greatest | Fold::Distinct => unreachable!("only queries have it"),
         Fold::List => (0..3).map(|_| Operation::Write { by: Some(by(chance)), value: value(chance) }).collect(),
         Fold::Mv => vec![Operation::Write { by: None, value: value(chance) }],
         Fold::Set | Fold::RwSet => match chance.below(7) {

@@ -48,6 +48,12 @@ pub enum Event {
     },
 }
 
+fn warn_of_paths(context: &Context, site: &dyn crate::site::Site, stream: &str) {
+    for (name, _) in site.views().unwrap_or_default().iter().filter(|(_, view)| view.stream == stream) {
+        site.path_warnings(name).iter().for_each(|warning| context.warn(warning));
+    }
+}
+
 impl Event {
     pub fn run(self, context: &mut Context) -> Result<()> {
         match self {
@@ -57,6 +63,7 @@ impl Event {
                     schema.map_or_else(|| schema_file.map(|file| text_of(&file)).transpose(), |text| Ok(Some(text)))?;
                 let site = context.site()?;
                 let version = site.define_event(&stream, &kind, schema.as_deref())?;
+                warn_of_paths(context, site.as_ref(), &stream);
                 site.close()?;
                 let line = format!("{kind}, version {version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": version }), line)
@@ -64,9 +71,7 @@ impl Event {
             Event::Upcast { stream, kind, to_version, mapping } => {
                 let site = context.site()?;
                 site.define_upcast(&stream, &kind, to_version, &mapping)?;
-                for (name, _) in site.views().unwrap_or_default().iter().filter(|(_, view)| view.stream == stream) {
-                    site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
-                }
+                warn_of_paths(context, site.as_ref(), &stream);
                 site.close()?;
                 let line = format!("{kind}, upcast to version {to_version}");
                 context.out.tell(json!({ "stream": stream, "type": kind, "version": to_version }), line)

@@ -326,10 +326,11 @@ fn define(
         None => site.create_view(name, definition, progress),
     })?;
     if is_new {
+        find(site.as_ref(), name)?.remarks().iter().for_each(|remark| context.warn(remark));
         warn_of_undefined_types(context, site.as_ref(), name)?;
         warn_of_left_out(context, site.as_ref(), name)?;
         warn_of_window(context, site.as_ref(), name)?;
-        site.reads_twice(name).iter().for_each(|warning| context.warn(warning));
+        site.path_warnings(name).iter().for_each(|warning| context.warn(warning));
     }
     if version.is_some() {
         site.unshared_warning(name)?.iter().for_each(|warning| context.warn(warning));

@@ -183,6 +183,11 @@ impl Site for Edge {
         Edge::withdraw_view(self, name)
     }
 
+    fn path_warnings(&self, name: &str) -> Vec<String> {
+        let Ok(view) = Edge::view(self, name) else { return Vec::new() };
+        view.reads_twice().into_iter().chain(self.unlisted_paths(&view).unwrap_or_default()).collect()
+    }
+
     fn unshared_warning(&self, name: &str) -> Result<Option<String>> {
         let definitions = self.shown().definitions;
         if !definitions.own_views.contains(name) {
@@ -334,6 +339,10 @@ impl Site for Edge {
                     id: Some(self.id_of(&dot)?),
                     ..waits("event", Some(dot), reason)
                 });
+            }
+            for (key, reason) in self.view_failures(&name)? {
+                let key = Some(key).filter(|key| !key.is_empty());
+                all.push(Pending { view: Some(name.clone()), key, ..waits("result", None, reason) });
             }
         }
         for transaction in Edge::pending(self)? {

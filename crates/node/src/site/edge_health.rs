@@ -201,7 +201,12 @@ fn views(edge: &Edge) -> Result<Facts> {
     let shown = edge.shown();
     let outdated = shown.views.0.values().filter(|view| view.is_outdated(&shown.definitions));
     let outdated = outdated.map(|view| view.name.clone()).collect();
-    Ok(Facts::Rebuild { suspect: Vec::new(), outdated, shared: edge.shared_view_problems()?.into_iter().collect() })
+    Ok(Facts::Rebuild {
+        suspect: Vec::new(),
+        outdated,
+        shared: edge.shared_view_problems()?,
+        zones: edge.outdated_zones()?,
+    })
 }
 
 fn forgotten(edge: &Edge, now_ms: u64) -> Result<Finding> {

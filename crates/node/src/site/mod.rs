@@ -154,10 +154,8 @@ pub trait Site {
     fn view_digest(&self, name: &str) -> Result<[u8; 16]>;
     /// Returns the events that a view cannot fold, with the reasons.
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>>;
-    /// Returns warnings of values that a view reads twice, right after the view or an upcast was defined.
-    fn reads_twice(&self, name: &str) -> Vec<String> {
-        self.view(name).map(|view| view.reads_twice()).unwrap_or_default()
-    }
+    /// Returns warnings about the paths that a view reads, right after the view, a type or an upcast was defined.
+    fn path_warnings(&self, name: &str) -> Vec<String>;
 
     /// Exports the events beyond a clock, of some streams or of all, as encoded bundles.
     fn export(

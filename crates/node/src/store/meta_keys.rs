@@ -1,6 +1,6 @@
 //! Keys of the table `meta`.
 
-use data_encoding::BASE64_NOPAD;
+use data_encoding::{BASE64_NOPAD, HEXLOWER};
 use gundb_core::{Dot, LaneKey, StreamId};
 use uuid::Uuid;
 
@@ -134,4 +134,19 @@ pub fn since(stream: StreamId) -> String {
 /// Key of an [entry](gundb_site::versions) with a number of dropped events.
 pub fn dropped(stream: StreamId, entry: i64) -> String {
     format!("dropped {}", BASE64_NOPAD.encode(&[stream.0.as_bytes().as_slice(), &entry.to_be_bytes()].concat()))
+}
+
+/// Start of the keys of the members of a view's key; without a key, of all the view's members.
+pub fn members(view: u32, key: &[u8]) -> String {
+    format!("member {view} {}", HEXLOWER.encode(key))
+}
+
+/// Key that exists if `count(DISTINCT)` has counted a value for a view's key.
+pub fn member(view: u32, key: &[u8], member: &Uuid) -> String {
+    format!("{} {}", members(view, key), BASE64_NOPAD.encode(member.as_bytes()))
+}
+
+/// Key of the note that a row cannot be computed; without a key, the start of all of them.
+pub fn failure(view: u32, key: &[u8]) -> String {
+    format!("failure {view} {}", HEXLOWER.encode(key))
 }

@@ -240,7 +240,7 @@ fn keys_from_events(
         indexed.insert((hash, place));
         Ok(true)
     })?;
-    let mut keys = BTreeSet::new();
+    let mut keys = BTreeSet::from_iter(view.parsed.key.total());
     for (number, head) in snapshot.lanes(Some(view.stream))? {
         snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |place, event| {
             for (key, _) in read(view, &event)?.keys() {
@@ -306,10 +306,5 @@ pub fn key_values(view: &View, text: &str) -> Result<Vec<Datum>> {
     if pieces.len() != parts.len() {
         return Err(wrong(format!("{text:?} does not have {} values", parts.len())));
     }
-    let mut key = Vec::with_capacity(parts.len());
-    for (part, piece) in parts.iter().zip(pieces) {
-        let datum = part.datum_type.cast(&Json::String(piece.to_owned())).map_err(|why| wrong(why.to_string()))?;
-        key.push(datum.ok_or_else(|| wrong(format!("{piece:?} is NULL")))?);
-    }
-    Ok(key)
+    parts.iter().zip(pieces).map(|(part, piece)| part.read(piece).map_err(|why| wrong(why.to_string()))).collect()
 }

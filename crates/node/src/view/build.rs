@@ -18,7 +18,7 @@ use crate::store::writer_state::Views;
 use crate::store::{Edge, meta_keys};
 use crate::view::maintain::{fold_again, note_ignored};
 use crate::view::reading::{read, read_checking};
-use crate::view::{Definition, View, contested, follow_shared, rebuild_outdated, self_check};
+use crate::view::{Definition, View, contested, follow_shared, notes, rebuild_outdated, self_check};
 
 /// Events that are read before their index entries are written.
 const CHUNK_EVENTS: usize = 10_000;
@@ -35,12 +35,14 @@ impl Edge {
             return Err(Error::new(Kind::Invalid, "a view's name must have 1 to 63 bytes, and no control characters"));
         }
         // Reject an invalid definition before calling the writer thread.
-        View::new(name.to_owned(), 0, definition.clone())?;
+        let definition = self.fixed(definition)?;
         let (name, progress) = (name.to_owned(), progress.clone());
         self.writer.call(false, move |writing| {
             writing.state.definitions.stream(&definition.stream)?;
             if let Some(there) = writing.state.views.0.get(&name) {
-                if there.definition == definition {
+                if there.definition == definition
+                    || definition.query().is_some() && there.definition.is_same(&definition)
+                {
                     return Ok(false);
                 }
                 return Err(Error::new(
@@ -78,7 +80,7 @@ impl Edge {
             fold_anew(writing, &view, &progress)?;
             let mut rows = 0;
             writing.tables.each_row(view.group, &mut |_, state| {
-                rows += u64::from(gundb_core::fold::RowState::decode(state)?.exists());
+                rows += u64::from(view.parsed.has_row(&gundb_core::fold::RowState::decode(state)?));
                 Ok(true)
             })?;
             Ok(rows)
@@ -136,6 +138,7 @@ pub fn fold_anew(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: 
 /// Removes all rows, index entries, left-out events and notes of a view.
 fn clear(writing: &mut StoreTransaction<'_, '_>, view: &View) -> Result<()> {
     let group = view.group;
+    notes::clear(writing, view, &[])?;
     writing.tables.row.retain_in((group, [].as_slice())..(group + 1, [].as_slice()), |_, _| false)?;
     writing.tables.left_out.retain_in((group, 0)..=(group, u64::MAX), |_, _| false)?;
     let (first, last) = (keyed_bytes(group, 0, EventAddress(0)), keyed_bytes(group, u64::MAX, EventAddress(u64::MAX)));
@@ -184,6 +187,9 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
     note_ignored(writing, view, ignored)?;
     contested::mark_reviewed(writing, view)?;
     self_check::mark_due(writing, view)?;
+    if let Some(total) = view.parsed.key.total() {
+        return fold_again(writing, view, &total, EventSource::Others);
+    }
     let mut after = None;
     loop {
         let hash = next_hash(writing, view, after)?;

@@ -31,7 +31,7 @@ impl Edge {
         let mut search = |bytes: &[u8]| -> Result<()> {
             let (events, key) = (living(&snapshot, &view, bytes, None)?, shown(&decode_key(bytes)?));
             for one in conflicts(&view.shape.folds, &events, &contexts) {
-                let column = view.parsed.columns.0.get(one.column).map(|column| column.name.clone());
+                let column = Some(view.parsed.fold_name(one.column).to_owned());
                 let (winner, other) = (side(one.winner, one.winner_value)?, side(one.other, one.other_value)?);
                 found.push(Conflict { kind: "lww".to_owned(), key: key.clone(), column, winner, other });
             }

@@ -14,7 +14,7 @@ use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::view::folding::{contexts, is_out, living, refold_judging};
 use crate::view::reading::{read, read_checking, reverts, take_ignored};
-use crate::view::{View, contested};
+use crate::view::{View, contested, notes};
 
 /// Stored events, as core looks them up.
 struct Stored<'a, L> {
@@ -122,10 +122,13 @@ fn merge(
     whose: EventSource,
 ) -> Result<()> {
     let reader = &*writing.tables;
-    let state = match reader.row(view.group, key)? {
+    let mut state = match reader.row(view.group, key)? {
         Some(bytes) => RowState::decode(&bytes)?,
         None => RowState::empty(&view.shape),
     };
+    if view.shape.has_members() {
+        notes::assume(reader, view, key, &mut state, &events)?;
+    }
     let contexts = contexts(reader, view.stream);
     let folder = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts };
     let mut is_contested = view.shape.has_conflicts() && state.is_contested_by(&events, &contexts);
@@ -145,6 +148,9 @@ fn merge(
 
 /// Folds a key from all of its events, and stores its state.
 pub fn fold_again(writing: &mut StoreTransaction<'_, '_>, view: &View, key: &[u8], whose: EventSource) -> Result<()> {
+    if view.shape.has_members() {
+        notes::clear(writing, view, key)?;
+    }
     let (folded, is_contested) = refold_judging(writing.tables, view, key)?;
     if view.shape.has_conflicts() {
         contested::note(writing, view, key, is_contested)?;
@@ -183,7 +189,9 @@ fn put(
     for (mark, reason) in folded.left_out {
         leave_out(writing, view, &mark, &reason, whose)?;
     }
-    if folded.state == RowState::empty(&view.shape) {
+    notes::put(writing, view, key, &folded.state)?;
+    // A view without a key has its row even without events.
+    if folded.state == RowState::empty(&view.shape) && !view.parsed.key.0.is_empty() {
         writing.tables.row.remove((view.group, key))?;
     } else {
         writing.tables.row.insert((view.group, key), folded.state.encode().as_slice())?;

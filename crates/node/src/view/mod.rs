@@ -9,6 +9,8 @@
 //! | `reading` | an event from a view's perspective |
 //! | `folding` | a key's events, and the state folded from them |
 //! | `maintain` | updates when events are stored |
+//! | `notes` | members of `count(DISTINCT)`, and rows that cannot be computed |
+//! | `query` | a query under this store's names and time zones |
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
 //! | `range`, `scan` | selections of rows by their key, with an order and a cursor; the reading of those rows |
@@ -26,6 +28,8 @@ mod conflict;
 pub(crate) mod contested;
 mod folding;
 mod maintain;
+mod notes;
+mod query;
 #[doc(hidden)]
 pub mod range;
 mod reading;

@@ -141,7 +141,7 @@ impl RowOrder {
 
 /// Returns a value of a key, or None if it is NULL.
 pub(crate) fn not_null(value: &Datum) -> Option<&Datum> {
-    (matches!(value, Datum::Text(_) | Datum::Jsonb(_)) || value.json_text() != "null").then_some(value)
+    (*value != Datum::Null).then_some(value)
 }
 
 /// Encodes a key as a JSON array of texts and nulls, in characters that neither an address nor a shell needs quoted.
@@ -196,6 +196,7 @@ fn named_values(view: &View, text: &str) -> Result<Vec<(usize, Datum)>> {
         let found = view.parsed.key.0.iter().enumerate().find(|(_, part)| part.name == *name);
         let (at, part) = found.ok_or_else(|| invalid_key(view, format!("it has no column \"{name}\"")))?;
         let value = part.datum_type.cast(value).map_err(|why| invalid_key(view, format!("{name}: {why}")))?;
+        let value = value.or(part.is_nullable.then_some(Datum::Null));
         values.push((at, value.ok_or_else(|| invalid_key(view, format!("{name}: a key cannot be null")))?));
     }
     values.sort();

@@ -42,7 +42,7 @@ impl Edge {
             (Some(clock), key) => self.past_rows(view, clock, key)?.into_iter().filter(is_selected).for_each(take),
             (None, key @ Some(_)) => self.current_rows(view, key)?.into_iter().filter(is_selected).for_each(take),
             (None, None) => {
-                let prefix = encode_key(&range.prefix);
+                let prefix = if range.prefix.is_empty() { Vec::new() } else { encode_key(&range.prefix) };
                 let takes_all = range.from.is_empty() && range.before.is_empty() && range.cursor.is_none();
                 self.snapshot()?.each_row_after(view.group, Some(&prefix), &mut |key, state| {
                     let is_within = key.starts_with(&prefix);

@@ -18,8 +18,7 @@ use crate::view::{Definition, invalid};
 impl Edge {
     /// Defines a version of a shared view, and builds it. Returns false if it has this version or a later one.
     pub fn define_view(&self, name: &str, version: i32, definition: Definition) -> Result<bool> {
-        definition.parse().map_err(invalid)?;
-        let new = SharedView::new(name, version, definition).map_err(invalid)?;
+        let new = SharedView::new(name, version, self.fixed(definition)?).map_err(invalid)?;
         self.writer.call(false, move |writing| {
             let (name, definitions) = (&new.name, writing.state.definitions.clone());
             definitions.users_stream(&new.stream)?;

@@ -11,7 +11,7 @@ pub fn digest(rows: &[Row]) -> [u8; 16] {
     sorted.sort_by(|a, b| a.key.cmp(&b.key));
     let mut digest = RowsDigest::new();
     for row in sorted {
-        let key = row.key.iter().map(|datum| Some(printed(datum)));
+        let key = row.key.iter().map(|datum| (*datum != Datum::Null).then(|| printed(datum)));
         let texts: Vec<Option<String>> = key.chain(row.values.iter().map(value)).collect();
         digest.add(&texts.iter().map(Option::as_deref).collect::<Vec<_>>());
     }
@@ -45,7 +45,7 @@ fn printed(datum: &Datum) -> String {
     let text = datum.to_string();
     match datum {
         // 2026-11-23T00:41:07.5Z is printed as 2026-11-23 00:41:07.5+00
-        Datum::Timestamptz(_) => text.replace('T', " ").replace('Z', "+00"),
+        Datum::Timestamptz(_) | Datum::Timestamp(_) => text.replace('T', " ").replace('Z', "+00"),
         _ => text,
     }
 }

@@ -1,10 +1,10 @@
-//! Random events, and random queries of the subset. Parentheses stand only where PostgreSQL's precedence needs them.
+//! Random events, and random expressions. Parentheses stand only where PostgreSQL's precedence needs them.
 
 use fastrand::Rng;
 
 /// Levels of precedence, from the lowest.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
-enum Level {
+pub enum Level {
     Or,
     And,
     Not,
@@ -20,11 +20,11 @@ enum Level {
     Atom,
 }
 
-struct Term(String, Level);
+pub struct Term(pub String, pub Level);
 
 impl Term {
     /// The text as an operand that must bind at least as tightly as `level`.
-    fn at(self, level: Level) -> String {
+    pub fn at(self, level: Level) -> String {
         if self.1 >= level { self.0 } else { format!("({})", self.0) }
     }
 }
@@ -34,7 +34,7 @@ fn atom(text: impl Into<String>) -> Term {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Kind {
+pub enum Kind {
     Numeric,
     Integer,
     Text,
@@ -43,21 +43,27 @@ enum Kind {
     Time,
     Json,
     Uuid,
-}
-
-/// A query for gundb, and the same for PostgreSQL: with ties broken, and `avg` as the manual defines it.
-pub struct Query {
-    pub text: String,
-    pub oracle: String,
+    Float,
+    Timestamp,
+    Interval,
 }
 
 pub struct Generator {
     pub random: Rng,
-    element: Option<&'static str>,
-    has_ordinality: bool,
+    pub element: Option<&'static str>,
+    pub has_ordinality: bool,
 }
 
-const TIMES: [&str; 8] = [
+const TIMES: [&str; 16] = [
+    // Around changes of summer time, as moments and as local times.
+    "2026-10-25T01:00:00Z",
+    "2026-10-25T02:30:00+01:00",
+    "2026-03-08T02:30:00-08:00",
+    "2026-11-01T01:30:00-07:00",
+    "2018-11-04T00:10:00-03:00",
+    "2018-02-17T23:30:00-03:00",
+    "2026-04-05T01:45:00+10:30",
+    "2051-03-25T02:30:00+01:00",
     "2026-03-01T23:30:00-05:00",
     "2026-03-29T02:30:00+01:00",
     "2025-12-31T23:59:59.999999Z",
@@ -74,7 +80,7 @@ impl Generator {
         Generator { random, element: None, has_ordinality: false }
     }
 
-    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
+    pub fn pick<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.random.usize(..all.len())]
     }
 
@@ -178,22 +184,30 @@ impl Generator {
             (Kind::Json, 0) => return atom(self.document()),
             (Kind::Json, 1) => return Term(format!("{}->'o'->'s'", self.document()), Level::Other),
             (Kind::Json, _) => return self.property("->", &["o", "a", "s", "lines", "none"]),
+            (Kind::Float, 0) => (self.property("->", &["a"]), "float"),
+            (Kind::Float, _) => (self.property("->>", &["a", "b", "c", "i"]), "double precision"),
+            (Kind::Timestamp, _) => (self.property("->>", &["at"]), "timestamp"),
+            (Kind::Interval, _) => return atom(self.filled("<interval>", 0)),
             (Kind::Uuid, _) => return atom(self.pick(&["id", "site"])),
         };
         self.cast(term, to)
     }
 
-    fn any_kind(&mut self) -> Kind {
-        use Kind::*;
-        self.pick(&[Numeric, Numeric, Integer, Text, Text, Boolean, Date, Time, Uuid])
+    pub fn any_kind(&mut self) -> Kind {
+        if self.random.u8(..12) == 0 { Kind::Interval } else { self.key_kind() }
     }
 
-    fn number(&mut self, depth: u8) -> Term {
+    pub fn key_kind(&mut self) -> Kind {
+        use Kind::*;
+        self.pick(&[Numeric, Numeric, Integer, Text, Text, Boolean, Date, Time, Uuid, Float, Timestamp])
+    }
+
+    pub fn number(&mut self, depth: u8) -> Term {
         let kind = self.pick(&[Kind::Numeric, Kind::Numeric, Kind::Integer]);
         self.term(kind, depth)
     }
 
-    fn term(&mut self, kind: Kind, depth: u8) -> Term {
+    pub fn term(&mut self, kind: Kind, depth: u8) -> Term {
         let Some(depth) = depth.checked_sub(1).filter(|_| self.random.u8(..4) > 0) else { return self.leaf(kind) };
         let same = |this: &mut Generator| this.term(kind, depth);
         match self.random.u8(..16) {
@@ -204,6 +218,7 @@ impl Generator {
                 atom(format!("CASE WHEN {} THEN {} {otherwise}END", self.term(Kind::Boolean, depth).0, same(self).0))
             }
             3 => atom(format!("CASE type WHEN 'A' THEN {} WHEN 'B' THEN {} END", same(self).0, same(self).0)),
+            4..10 => self.of_template(kind, depth),
             _ => match kind {
                 Kind::Numeric | Kind::Integer => self.arithmetic(kind, depth),
                 Kind::Text => self.text(depth),
@@ -213,7 +228,7 @@ impl Generator {
                     let step = self.pick(&["0", "1", "(-1)", "3", "'s'", "'a'", "(data->>'i')::int", "key"]);
                     Term(format!("{} -> {step}", same(self).at(Level::Other)), Level::Other)
                 }
-                Kind::Uuid => self.leaf(kind),
+                _ => self.of_template(kind, depth),
             },
         }
     }
@@ -268,7 +283,7 @@ impl Generator {
     }
 
     /// Returns an operand that can be ordered.
-    fn ordered(&mut self, kind: Kind, depth: u8) -> Term {
+    pub fn ordered(&mut self, kind: Kind, depth: u8) -> Term {
         let term = self.term(kind, depth);
         if kind == Kind::Text {
             Term(format!("{} COLLATE \"C\"", term.at(Level::Collate)), Level::Collate)
@@ -316,94 +331,6 @@ impl Generator {
             (_, 0) => Term(format!("date_trunc('{any_unit}', {in_utc}) AT TIME ZONE 'UTC'"), Level::Zone),
             _ => atom(format!("date_trunc('{any_unit}', {}, 'UTC')", self.term(kind, depth).0)),
         }
-    }
-
-    /// Returns an aggregate for gundb, and for PostgreSQL.
-    fn aggregate(&mut self) -> (String, String) {
-        let filter = if self.random.u8(..4) == 0 {
-            format!(" FILTER (WHERE {})", self.term(Kind::Boolean, 2).0)
-        } else {
-            String::new()
-        };
-        let can_order = self.element.is_none() || self.has_ordinality;
-        let call = match self.random.u8(..if can_order { 12 } else { 8 }) {
-            0 => "count(*)".to_owned(),
-            1 => {
-                let kind = self.pick(&[Kind::Json, Kind::Text, Kind::Numeric]);
-                format!("count({})", self.term(kind, 2).0)
-            }
-            2..5 => format!("sum({})", self.number(3).0),
-            5 => {
-                let value = self.number(2).0;
-                let oracle = format!("trim_scale(sum({value}){filter}) / nullif(count({value}){filter}, 0)");
-                return (format!("avg({value}){filter}"), oracle);
-            }
-            6 => {
-                let kind = self.pick(&[Kind::Numeric, Kind::Integer, Kind::Text, Kind::Date, Kind::Time]);
-                format!("{}({})", self.pick(&["min", "max"]), self.ordered(kind, 2).0)
-            }
-            7 => format!("{}({})", self.pick(&["bool_and", "bool_or"]), self.term(Kind::Boolean, 3).0),
-            _ => {
-                let name = self.pick(&["gundb.first", "gundb.last", "jsonb_agg"]);
-                let kind = Some(self.any_kind()).filter(|kind| *kind != Kind::Time || name != "jsonb_agg");
-                let kind = kind.filter(|_| self.random.u8(..4) > 0).unwrap_or(Kind::Json);
-                let value = self.term(kind, 3).0;
-                let by = self.pick(&[
-                    "hlc",
-                    "hlc",
-                    "coalesce((data->>'i')::int, 0)",
-                    "coalesce((data->>'at')::date, '2020-01-01')",
-                ]);
-                let by = match self.element {
-                    Some(element) if self.random.bool() => format!("coalesce(({element}->>'i')::numeric / 4, 0)"),
-                    _ => by.to_owned(),
-                };
-                let ties = if self.has_ordinality { ", hlc, n" } else { ", hlc" };
-                let call = |ties| format!("{name}({value} ORDER BY {by}{ties}){filter}");
-                return (call(self.pick(&["", ties])), call(ties));
-            }
-        };
-        (format!("{call}{filter}"), format!("{call}{filter}"))
-    }
-
-    pub fn query(&mut self) -> Query {
-        let (from, element) = self.pick(&[
-            ("", None),
-            ("", None),
-            ("", None),
-            (", jsonb_array_elements(data->'lines') AS line", Some("line")),
-            (" CROSS JOIN LATERAL jsonb_array_elements(data -> 'lines') l", Some("l.value")),
-            (", jsonb_array_elements(data->'lines') WITH ORDINALITY AS l (line, n)", Some("line")),
-            (", LATERAL jsonb_array_elements(events.data->'lines') WITH ORDINALITY l (line, n)", Some("l.line")),
-        ]);
-        (self.element, self.has_ordinality) = (element, from.contains("ORDINALITY"));
-        let (mut own, mut groups) = (Vec::new(), Vec::new());
-        for number in 1..=self.random.u8(1..3) {
-            let kind = self.any_kind();
-            let key = if self.random.bool() {
-                self.term(kind, 2).0
-            } else {
-                self.pick(&["key", "type", "data->>'s'"]).into()
-            };
-            own.push(format!("{key} AS k{number}"));
-            groups.push(match self.random.u8(..3) {
-                0 if key.contains("data") => key,
-                1 => format!("k{number}"),
-                _ => number.to_string(),
-            });
-        }
-        let mut oracle = own.clone();
-        for number in 0..self.random.u8(..4) {
-            let aggregates = self.aggregate();
-            own.push(format!("{} AS v{number}", aggregates.0));
-            oracle.push(format!("{} AS v{number}", aggregates.1));
-        }
-        let condition =
-            if self.random.u8(..3) == 0 { format!(" WHERE {}", self.term(Kind::Boolean, 3).0) } else { String::new() };
-        let query = |items: Vec<String>| {
-            format!("SELECT {} FROM events{from}{condition} GROUP BY {}", items.join(", "), groups.join(", "))
-        };
-        Query { text: query(own), oracle: query(oracle) }
     }
 }
 

@@ -17,7 +17,7 @@ const STATES: &str =
     "SELECT coalesce(string_agg(concat_ws(' ', name, version, state), ', '), '') FROM gundb.shared_views()";
 const HEALTH: &str = "SELECT message FROM gundb.check_health('rebuild')";
 
-async fn until(site: &Session, query: &str, expected: &str) {
+pub async fn until(site: &Session, query: &str, expected: &str) {
     let begun = Instant::now();
     while !site.try_value(query).await.is_ok_and(|value| value.contains(expected)) {
         assert!(begun.elapsed() < PATIENCE, "{query} gives {}, not {expected}", site.value(query).await);
@@ -25,7 +25,7 @@ async fn until(site: &Session, query: &str, expected: &str) {
     }
 }
 
-async fn assert_same(site: &Session, edge: &Edge, view: &str) {
+pub async fn assert_same(site: &Session, edge: &Edge, view: &str) {
     let digest: String = edge.view_digest(view).expect("a digest").map(|byte| format!("{byte:02x}")).concat();
     assert_eq!(digest, site.value(&format!("SELECT gundb.view_digest('{view}')")).await.replace('-', ""));
     assert_eq!(edge.check_view(view).expect("a check"), []);

@@ -1,75 +1,54 @@
 //! Aggregates: each is a fold, with expressions for what a row gives to it.
 
-use sqlparser::ast::{self, OrderBySort};
-use sqlparser::tokenizer::Location;
+use uuid::Uuid;
 
-use super::compile::Compiler;
 use super::expression::{Expression, Input};
-use super::function::{AGGREGATES, arguments};
-use super::syntax::{Result, bare, position, qualified_name, refuse};
-use super::types::{Typed, comparable};
+use super::order::Order;
+use super::types::Typed;
 use super::value::{Type, Value};
-use crate::datum::{Datum, DatumType};
+use crate::chain::hash;
+use crate::datum::Datum;
 use crate::fold::{Fold, Operation};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Aggregate {
     pub fold: Fold,
-    pub datum_type: DatumType,
-    filter: Option<Expression>,
-    /// None for `count(*)`.
-    value: Option<Expression>,
-    /// Value that is compared before the total order.
-    by: Option<Expression>,
+    /// Type of the result.
+    pub kind: Type,
+    pub filter: Option<Expression>,
+    pub value: Expression,
+    /// The name of a member, for `jsonb_object_agg`.
+    pub name: Option<Expression>,
+    pub order: Order,
+    /// True if NULL is a value like any other.
+    pub keeps_null: bool,
 }
 
 impl Aggregate {
-    /// Compiles an item of the select list. None if it is not an aggregate.
-    pub fn compile(compiler: Compiler<'_>, expr: &ast::Expr) -> Result<Option<Aggregate>> {
-        let ast::Expr::Function(call) = bare(expr) else { return Ok(None) };
-        let (name, at) = qualified_name(&call.name)?;
-        let Some((_, fold)) = AGGREGATES.into_iter().find(|(aggregate, _)| *aggregate == name) else { return Ok(None) };
-        let (arguments, order) = arguments(call, at)?;
-        let value = match arguments.as_slice() {
-            [None] if fold == Fold::Count && order.is_empty() => None,
-            [Some(argument)] => Some(compiler.compile(argument)?),
-            _ => return refuse(at, format!("{name} takes one argument"), format!("Write {name}(value).")),
-        };
-        let datum_type = value.as_ref().map_or(Ok(DatumType::Bigint), |value| result_type(&name, fold, value))?;
-        let by = match (matches!(fold, Fold::Lww | Fold::Fww | Fold::List), order.is_empty()) {
-            (true, true) => {
-                return refuse(at, format!("{name} needs an order"), format!("Write {name}(value ORDER BY hlc)."));
-            }
-            (false, false) => return refuse(at, format!("{name} takes no order"), "Remove ORDER BY."),
-            _ => order_by(compiler, order, at)?,
-        };
-        let filter = call.filter.as_deref().map(|filter| compiler.condition(filter)).transpose()?;
-        let [filter, value, by] = [filter, value, by].map(|typed| typed.map(|typed| typed.expression));
-        Ok(Some(Aggregate { fold, datum_type, filter, value, by }))
+    /// Returns a fold of all values that are not NULL, with a result of their type.
+    pub fn of(fold: Fold, value: Typed) -> Aggregate {
+        let Typed { expression: value, kind, .. } = value;
+        Aggregate { fold, kind, filter: None, value, name: None, order: Order::Total, keeps_null: false }
     }
 
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
-        [&self.filter, &self.value, &self.by].into_iter().flatten()
+        self.filter.iter().chain([&self.value]).chain(&self.name).chain(self.order.expressions())
     }
 
-    /// Adds the operation of a row to those of the event's earlier rows with the same key.
-    pub fn add(&self, input: Input<'_>, operations: &mut Vec<Operation>) -> std::result::Result<(), String> {
+    /// Adds the operation of a row to those of the event's earlier rows with the same key. `slot` is the aggregate's
+    /// place in the query.
+    pub fn add(&self, input: Input<'_>, slot: usize, operations: &mut Vec<Operation>) -> Result<(), String> {
         if !self.filter.as_ref().map_or(Ok(true), |filter| filter.is_true(input))? {
             return Ok(());
         }
-        let value = self.value.as_ref().map_or(Ok(Value::Boolean(true)), |value| value.evaluate(input))?;
+        let value = self.value.evaluate(input)?;
         input.spend(value.size() + size_of::<u64>())?;
-        let datum = match self.fold {
-            Fold::List => Some(Datum::Jsonb(value.into_json_text())),
-            _ => value.into_datum(),
+        let value = match (self.fold, value) {
+            (_, Value::Null) if !self.keeps_null => return Ok(()),
+            (Fold::List | Fold::Greatest, value) => Some(Datum::Jsonb(value.into_json_text())),
+            (_, value) => value.into_datum(),
         };
-        let Some(datum) = datum else { return Ok(()) };
-        let by = match self.by.as_ref().map(|by| by.evaluate(input)).transpose()?.map(Value::into_datum) {
-            // Nobody can correct a forgotten event, and the other columns may need what is left of it.
-            Some(None) if input.event.is_some_and(|event| event.is_shortened()) => return Ok(()),
-            Some(None) => return Err("ORDER BY is NULL".to_owned()),
-            by => by.flatten(),
-        };
+        let Some(by) = self.order.rank(input)? else { return Ok(()) };
         // An event writes `first` and `last` once, so that its elements have no conflict with each other.
         if let (Fold::Lww | Fold::Fww, Some(Operation::Write { by: earlier, .. })) = (self.fold, operations.first()) {
             if (by >= *earlier) != (self.fold == Fold::Lww) {
@@ -77,70 +56,25 @@ impl Aggregate {
             }
             operations.clear();
         }
-        operations.push(match self.fold {
-            Fold::Count => Operation::Count,
-            Fold::Lww | Fold::Fww | Fold::List => Operation::Write { by, value: Some(datum) },
-            _ => Operation::Give(datum),
+        let datum = |value: Option<Datum>| value.unwrap_or(Datum::Null);
+        operations.push(match (self.fold, &self.name) {
+            (Fold::Count, _) => Operation::Count,
+            (Fold::Lww | Fold::Fww | Fold::List, _) => Operation::Write { by, value },
+            (Fold::Distinct, _) => Operation::Give(member(slot, &datum(value))),
+            (_, Some(name)) => match name.evaluate(input)?.into_datum() {
+                // The rank comes first, so the last value is the greatest.
+                Some(key) => Operation::Put { key, value: Datum::Text(format!("{} {}", datum(by), datum(value))) },
+                None if input.event.is_some_and(|event| event.is_shortened()) => return Ok(()),
+                None => return Err("the name of a member is NULL".to_owned()),
+            },
+            _ => Operation::Give(datum(value)),
         });
         Ok(())
     }
 }
 
-fn result_type(name: &str, fold: Fold, value: &Typed) -> Result<DatumType> {
-    match (fold, value.kind) {
-        (Fold::Count, _) => Ok(DatumType::Bigint),
-        (_, Type::Unknown) => value.mismatch("a value with a type"),
-        (Fold::Sum, Type::Integer) => Ok(DatumType::Bigint),
-        (Fold::Sum | Fold::Avg, kind) if kind.is_number() => Ok(DatumType::Numeric),
-        (Fold::Sum | Fold::Avg, _) => value.mismatch("a number"),
-        (Fold::Min | Fold::Max, kind) if name.starts_with("bool") => {
-            if kind == Type::Boolean {
-                Ok(DatumType::Boolean)
-            } else {
-                value.mismatch("boolean")
-            }
-        }
-        (Fold::Min | Fold::Max, Type::Boolean | Type::Uuid | Type::Jsonb) => {
-            value.mismatch("a number, text, date or time")
-        }
-        (Fold::Min | Fold::Max, _) => comparable(vec![value.clone(), value.clone()], true).and(value.stored()),
-        (Fold::List, Type::Timestamptz | Type::Timestamp | Type::LocalMidnight) => {
-            refuse(value.at, "the JSON of a time depends on the time zone", "List the time as the event has it.")
-        }
-        (Fold::List, _) => Ok(DatumType::Jsonb),
-        _ => value.stored(),
-    }
-}
-
-/// Compiles `ORDER BY value, hlc, ordinality`, of which any part may be missing: ties are broken that way in any case.
-fn order_by(compiler: Compiler<'_>, order: &[ast::OrderByExpr], at: Location) -> Result<Option<Typed>> {
-    let (mut by, mut has_hlc) = (None, false);
-    for (place, ast::OrderByExpr { expr, options, with_fill }) in order.iter().enumerate() {
-        let at = position(expr).unwrap_or(at);
-        if !matches!(options.sort, None | Some(OrderBySort::Asc))
-            || options.nulls_first.is_some()
-            || with_fill.is_some()
-        {
-            let hint = "Exchange gundb.first and gundb.last, or negate the number.";
-            return refuse(at, "an aggregate can only be ordered ascending", hint);
-        }
-        if compiler.scope.is_hlc(expr) {
-            has_hlc = true;
-            continue;
-        }
-        let value = compiler.compile(expr)?;
-        if place == 0 {
-            if !value.kind.is_number() && !matches!(value.kind, Type::Date | Type::Timestamptz | Type::Timestamp) {
-                return value.mismatch("hlc, a number, a date or a time");
-            }
-            by = Some(value);
-        } else if !has_hlc || value.expression != Expression::Ordinality {
-            return refuse(
-                at,
-                "an aggregate can be ordered by one value",
-                "Ties go by hlc, then by the place in the array.",
-            );
-        }
-    }
-    Ok(by)
+/// Returns the hash by which `count(DISTINCT)` knows a value.
+fn member(slot: usize, value: &Datum) -> Datum {
+    let hash = hash(&[&(slot as u64).to_be_bytes(), value.to_string().as_bytes()]);
+    Datum::Uuid(Uuid::from_bytes(hash.first_chunk().copied().unwrap_or_default()))
 }

@@ -1,35 +1,69 @@
 //! Turns the syntax of an expression into a typed expression, by PostgreSQL's rules.
 
-use std::cmp::Ordering;
-
 use sqlparser::ast::{
-    self, BinaryOperator, CastKind, DataType, ExactNumberInfo, Expr, InTarget, TimezoneInfo, UnaryOperator,
+    self, AccessExpr, BinaryOperator, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, InTarget, SelectItem,
+    SelectItemQualifiedWildcardKind, Subscript, TrimWhereField, UnaryOperator,
 };
 use sqlparser::tokenizer::Location;
 
-use super::expression::{Expression, Operator};
-use super::function;
-use super::numeric::{DIGITS_MAX, Numeric};
-use super::operator::{Binary, Unary};
+use super::aggregation::{self, Aggregates, FIRST_OF_ARRAY};
+use super::clauses::UNITE_VIEWS;
+use super::expression::Operator;
+use super::infix::at_path;
+use super::literal::{self, cast, literal, number, target};
+use super::operator::Unary;
 use super::scope::Scope;
-use super::syntax::{DEPTH_MAX, Result, SEE_MANUAL, bare, position, qualified_name, refuse, too_deep};
+use super::syntax::{
+    DEPTH_MAX, JOIN_VIEWS, Result, SEE_MANUAL, bare, default_name, name, position, qualified_name, refuse, too_deep,
+};
 use super::types::{Typed, comparable, unify};
 use super::value::{Type, Value};
-use crate::json::{Json, Limits};
-use crate::view::path::Step;
+use super::{function, pattern};
 
 /// Compiles expressions at one level of nesting.
 #[derive(Clone, Copy)]
 pub(super) struct Compiler<'a> {
     pub scope: &'a Scope,
+    /// None where no aggregate may stand.
+    pub aggregates: Option<&'a Aggregates>,
+    /// True if the trailing zeros of a number can show in the result: in a text, or in the digits of a quotient.
+    pub needs_scale: bool,
     depth: usize,
     /// Position of the surrounding expression or clause.
-    at: Location,
+    pub at: Location,
 }
 
 impl<'a> Compiler<'a> {
     pub fn new(scope: &'a Scope, at: Location) -> Compiler<'a> {
-        Compiler { scope, depth: 0, at }
+        Compiler { scope, aggregates: None, needs_scale: false, depth: 0, at }
+    }
+
+    pub fn with_aggregates(self, aggregates: &'a Aggregates) -> Compiler<'a> {
+        Compiler { aggregates: Some(aggregates), ..self }
+    }
+
+    pub fn with_scale(self) -> Compiler<'a> {
+        Compiler { needs_scale: true, ..self }
+    }
+
+    /// Compiles the columns of a `SELECT`. A name may be empty.
+    pub fn select_list(self, list: &[SelectItem]) -> Result<Vec<(String, Typed)>> {
+        let mut columns = Vec::new();
+        for item in list {
+            match item {
+                SelectItem::UnnamedExpr(expr) => columns.push((default_name(expr)?, self.or_stamp(expr)?.settled()?)),
+                SelectItem::ExprWithAlias { expr, alias } => {
+                    columns.push((name(alias)?, self.or_stamp(expr)?.settled()?))
+                }
+                SelectItem::Wildcard(star) => columns.extend(self.scope.all(None, star.wildcard_token.0.span.start)?),
+                SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(table), _) => {
+                    let (table, at) = qualified_name(table)?;
+                    columns.extend(self.scope.all(Some(&table), at)?);
+                }
+                _ => return refuse(self.at, "cannot read the select list", "List the columns."),
+            }
+        }
+        Ok(columns)
     }
 
     pub fn condition(self, expr: &Expr) -> Result<Typed> {
@@ -37,28 +71,44 @@ impl<'a> Compiler<'a> {
     }
 
     pub fn compile(self, expr: &Expr) -> Result<Typed> {
+        match self.or_stamp(expr)? {
+            Typed { kind: Type::Stamp, at, .. } => {
+                refuse(at, "hlc can only be cast, or be in ORDER BY", "Write hlc::timestamptz.")
+            }
+            typed => Ok(typed),
+        }
+    }
+
+    /// Compiles an expression that may also be the column `hlc`.
+    pub fn or_stamp(self, expr: &Expr) -> Result<Typed> {
         let at = position(expr).unwrap_or(self.at);
         if self.depth >= DEPTH_MAX {
             return too_deep(at);
         }
-        if self.scope.is_hlc(expr) {
-            return refuse(at, "hlc can only be cast, or be the ORDER BY of an aggregate", "Write hlc::timestamptz.");
-        }
-        Compiler { depth: self.depth + 1, at, ..self }.node(expr)
+        let typed = Compiler { depth: self.depth + 1, at, ..self }.node(expr)?;
+        // Casts and the columns of subqueries add levels to those of the syntax.
+        if typed.expression.height() > 3 * DEPTH_MAX { too_deep(at) } else { Ok(typed) }
     }
 
-    fn all<'e>(self, exprs: impl IntoIterator<Item = &'e Expr>) -> Result<Vec<Typed>> {
+    pub fn all<'e>(self, exprs: impl IntoIterator<Item = &'e Expr>) -> Result<Vec<Typed>> {
         exprs.into_iter().map(|expr| self.compile(expr)).collect()
     }
 
-    fn test(self, operator: Operator, operands: Vec<Typed>, is_negated: bool) -> Result<Typed> {
-        let test = Typed::call(operator, operands, Type::Boolean, self.at)?;
-        if is_negated { test.unary(Unary::Not, Type::Boolean) } else { Ok(test) }
+    /// Compiles the elements of `ARRAY[…]` or `'{…}'`.
+    pub fn array(self, expr: &Expr) -> Result<Vec<Typed>> {
+        match bare(expr) {
+            Expr::Array(array) => self.all(&array.elem),
+            other => literal::array(&self.compile(other)?),
+        }
+    }
+
+    pub fn test(self, operator: Operator, operands: Vec<Typed>, is_negated: bool) -> Result<Typed> {
+        Typed::call(operator, operands, Type::Boolean, self.at)?.negated_if(is_negated)
     }
 
     fn node(self, expr: &Expr) -> Result<Typed> {
         match expr {
-            Expr::Nested(inner) => self.compile(inner),
+            Expr::Nested(inner) => self.or_stamp(inner),
             Expr::Identifier(ident) => self.scope.column(std::slice::from_ref(ident)),
             Expr::CompoundIdentifier(idents) => self.scope.column(idents),
             Expr::Value(value) => literal(&value.value, self.at),
@@ -70,36 +120,134 @@ impl<'a> Compiler<'a> {
             }
             Expr::UnaryOp { op, expr } => self.prefix(op, expr),
             Expr::BinaryOp { left, op, right } => self.infix(left, op, right),
-            Expr::IsNull(inner) => self.test(Operator::IsNull, vec![self.compile(inner)?], false),
-            Expr::IsNotNull(inner) => self.test(Operator::IsNull, vec![self.compile(inner)?], true),
-            Expr::In { expr, target: InTarget::List(list), negated, global: false } if !list.is_empty() => {
-                let operands = self.all([&**expr].into_iter().chain(list))?;
-                self.test(Operator::In, comparable(operands, false)?, *negated)
-            }
-            Expr::Between { expr, negated, low, high } => {
-                self.test(Operator::Between, comparable(self.all([&**expr, low, high])?, true)?, *negated)
-            }
             Expr::Case { operand, conditions, else_result, .. } => {
                 self.case(operand.as_deref(), conditions, else_result.as_deref())
             }
             Expr::Collate { expr, collation } => self.collate(expr, collation),
-            Expr::AtTimeZone { timestamp, time_zone } => {
-                function::at_time_zone(self.compile(timestamp)?, &self.compile(time_zone)?)
-            }
-            Expr::Function(call) => {
-                let (name, at) = qualified_name(&call.name)?;
-                let signature = function::find(&name, at)?;
-                function::call(signature, self.all(function::plain_arguments(call, at)?)?, at)
-            }
-            other => unsupported(other, self.at),
+            Expr::Function(call) => function::compile(self, call),
+            Expr::Interval(interval) => self.interval(interval),
+            Expr::CompoundFieldAccess { root, access_chain } => self.subscripts(root, access_chain),
+            other => self.predicate(other),
         }
     }
 
-    fn cast(self, expr: &Expr, data_type: &DataType) -> Result<Typed> {
-        if self.scope.is_hlc(expr) && matches!(target(data_type, self.at)?, (Type::Timestamptz, _)) {
-            return self.node(bare(expr));
+    fn predicate(self, expr: &Expr) -> Result<Typed> {
+        let is = |tested, truth, is_same| {
+            let truth = Typed::constant(Value::Boolean(truth), Type::Boolean, self.at);
+            self.test(Operator::IsDistinct, vec![self.condition(tested)?, truth], is_same)
+        };
+        let among = |tested, list: Vec<Typed>, is_negated| {
+            self.test(Operator::In, comparable([vec![self.compile(tested)?], list].concat(), false)?, is_negated)
+        };
+        match expr {
+            Expr::IsNull(inner) => self.test(Operator::IsNull, vec![self.compile(inner)?], false),
+            Expr::IsNotNull(inner) => self.test(Operator::IsNull, vec![self.compile(inner)?], true),
+            Expr::IsTrue(inner) => is(inner, true, true),
+            Expr::IsNotTrue(inner) => is(inner, true, false),
+            Expr::IsFalse(inner) => is(inner, false, true),
+            Expr::IsNotFalse(inner) => is(inner, false, false),
+            Expr::IsDistinctFrom(left, right) | Expr::IsNotDistinctFrom(left, right) => {
+                let operands = comparable(self.all([&**left, right])?, false)?;
+                self.test(Operator::IsDistinct, operands, matches!(expr, Expr::IsNotDistinctFrom(..)))
+            }
+            Expr::In { expr, target: InTarget::List(list), negated, global: false } if !list.is_empty() => {
+                among(expr, self.all(list)?, *negated)
+            }
+            Expr::AnyOp { left, compare_op: BinaryOperator::Eq, right, .. } => among(left, self.array(right)?, false),
+            Expr::AllOp { left, compare_op: BinaryOperator::NotEq, right } => among(left, self.array(right)?, true),
+            Expr::Between { expr, negated, low, high } => {
+                self.test(Operator::Between, comparable(self.all([&**expr, low, high])?, true)?, *negated)
+            }
+            Expr::Like { negated, any: false, expr: text, pattern, escape_char }
+            | Expr::ILike { negated, any: false, expr: text, pattern, escape_char } => {
+                let escape = escape_char.as_deref().map(|escape| self.compile(escape)).transpose()?;
+                let ignores_case = matches!(expr, Expr::ILike { .. });
+                pattern::like(self.compile(text)?, self.compile(pattern)?, escape, ignores_case)?.negated_if(*negated)
+            }
+            other => self.with_scale().call_with_keywords(other),
         }
-        cast(self.compile(expr)?, data_type)
+    }
+
+    /// Compiles the functions that have a syntax of their own.
+    fn call_with_keywords(self, expr: &Expr) -> Result<Typed> {
+        const PLAIN: CeilFloorKind = CeilFloorKind::DateTimeField(DateTimeField::NoDateTime);
+        let (name, arguments) = match expr {
+            Expr::AtTimeZone { timestamp, time_zone } => ("timezone", self.all([&**time_zone, timestamp])?),
+            Expr::Extract { field, expr, .. } => {
+                ("extract", vec![Typed::text(field.to_string().trim_matches('\''), self.at), self.compile(expr)?])
+            }
+            Expr::Ceil { expr, field } if *field == PLAIN => ("ceil", vec![self.compile(expr)?]),
+            Expr::Floor { expr, field } if *field == PLAIN => ("floor", vec![self.compile(expr)?]),
+            Expr::Position { expr, r#in } => ("strpos", self.all([&**r#in, expr])?),
+            Expr::Substring { expr, substring_from, substring_for, .. } => {
+                let from = substring_from.as_ref().map_or_else(|| number("1", self.at), |from| self.compile(from))?;
+                if !from.kind.is_number() {
+                    return refuse(
+                        from.at,
+                        "a view cannot use substring with a pattern",
+                        "Use split_part or position.",
+                    );
+                }
+                ("substr", [vec![self.compile(expr)?, from], self.all(substring_for.as_deref())?].concat())
+            }
+            Expr::Trim { trim_where, trim_what, expr, trim_characters } => {
+                let name = match trim_where {
+                    Some(TrimWhereField::Leading) => "ltrim",
+                    Some(TrimWhereField::Trailing) => "rtrim",
+                    _ => "btrim",
+                };
+                (
+                    name,
+                    self.all(
+                        [&**expr].into_iter().chain(trim_what.as_deref()).chain(trim_characters.iter().flatten()),
+                    )?,
+                )
+            }
+            other => return unsupported(other, self.at),
+        };
+        function::call(name, arguments, self.at)
+    }
+
+    fn cast(self, expr: &Expr, data_type: &DataType) -> Result<Typed> {
+        let needs_scale = self.needs_scale || target(data_type, self.at)?.0 == Type::Text;
+        cast(Compiler { needs_scale, ..self }.or_stamp(expr)?, data_type)
+    }
+
+    fn interval(self, interval: &ast::Interval) -> Result<Typed> {
+        let value = self.compile(&interval.value)?;
+        let precision = interval.leading_precision.or(interval.fractional_seconds_precision);
+        match (
+            value.literal().filter(|_| precision.is_none() && interval.last_field.is_none()),
+            &interval.leading_field,
+        ) {
+            (Some(_), None) => value.cast(Type::Interval),
+            (Some(count), Some(unit)) if count.parse::<i32>().is_ok() => {
+                Typed::text(&format!("{count} {unit}"), self.at).cast(Type::Interval)
+            }
+            _ => refuse(self.at, "cannot read the interval", "Write interval '15 minutes'."),
+        }
+    }
+
+    fn subscripts(self, root: &Expr, chain: &[AccessExpr]) -> Result<Typed> {
+        let (column, chain) = match (root, chain) {
+            (Expr::Identifier(table), [AccessExpr::Dot(Expr::Identifier(column)), rest @ ..]) => {
+                (Some(self.scope.column(&[table.clone(), column.clone()])?), rest)
+            }
+            _ => (None, chain),
+        };
+        let steps = chain.iter().map(|access| match access {
+            AccessExpr::Subscript(Subscript::Index { index }) => self.compile(index)?.cast(Type::Text),
+            _ => refuse(self.at, "a view cannot use slices or fields", "Use -> and ->>."),
+        });
+        let steps = steps.collect::<Result<Vec<_>>>()?;
+        match (bare(root), steps.as_slice()) {
+            (Expr::Function(call), [step])
+                if step.literal() == Some("1") && qualified_name(&call.name)?.0 == "array_agg" =>
+            {
+                aggregation::compile(self, FIRST_OF_ARRAY, call, self.at)
+            }
+            _ => at_path(column.map_or_else(|| self.compile(root), Ok)?, steps, false),
+        }
     }
 
     fn prefix(self, op: &UnaryOperator, expr: &Expr) -> Result<Typed> {
@@ -112,51 +260,11 @@ impl<'a> Compiler<'a> {
         let kind = operand.kind;
         match op {
             UnaryOperator::Not => operand.coerce(Type::Boolean)?.unary(Unary::Not, Type::Boolean),
+            UnaryOperator::Minus if kind == Type::Interval => operand.through("-"),
             UnaryOperator::Minus | UnaryOperator::Plus if !kind.is_number() => operand.mismatch("a number"),
             UnaryOperator::Minus => operand.unary(Unary::Negate(kind), kind),
             UnaryOperator::Plus => Ok(operand),
             other => refuse(self.at, format!("a view cannot use the operator {other}"), SEE_MANUAL),
-        }
-    }
-
-    fn infix(self, left: &Expr, op: &BinaryOperator, right: &Expr) -> Result<Typed> {
-        if let Some((order, is)) = comparison(op) {
-            if matches!(left, Expr::BinaryOp { op, .. } if comparison(op).is_some()) {
-                return refuse(self.at, "comparisons cannot be chained", "Use AND, or parentheses.");
-            }
-            let operands = comparable(self.all([left, right])?, order != Ordering::Equal)?;
-            return self.test(Operator::Binary(Binary::Compare(order, is)), operands, false);
-        }
-        let arithmetic = match op {
-            BinaryOperator::And => {
-                return self.test(Operator::And, vec![self.condition(left)?, self.condition(right)?], false);
-            }
-            BinaryOperator::Or => {
-                return self.test(Operator::Or, vec![self.condition(left)?, self.condition(right)?], false);
-            }
-            BinaryOperator::Arrow => return member(self.compile(left)?, self.compile(right)?),
-            BinaryOperator::LongArrow => {
-                let (document, step) = (self.compile(left)?, self.compile(right)?);
-                let is_bytewise = step.is_bytewise;
-                return Ok(Typed { is_bytewise, ..member(document, step)?.unary(Unary::Unquote, Type::Text)? });
-            }
-            BinaryOperator::StringConcat => return concatenation(self.all([left, right])?, self.at),
-            BinaryOperator::Plus => Binary::Add,
-            BinaryOperator::Minus => Binary::Subtract,
-            BinaryOperator::Multiply => Binary::Multiply,
-            BinaryOperator::Divide => Binary::Divide,
-            other => {
-                let hint = match other.to_string().ends_with('-') {
-                    true => "Put a space before the minus sign.",
-                    false => "The operators are -> ->> + - * / || and the comparisons.",
-                };
-                return refuse(self.at, format!("a view cannot use the operator {other}"), hint);
-            }
-        };
-        let (operands, kind) = unify(self.all([left, right])?)?;
-        match operands.first() {
-            Some(first) if !kind.is_number() => first.mismatch("a number"),
-            _ => Typed::call(Operator::Binary(arithmetic(kind)), operands, kind, self.at),
         }
     }
 
@@ -188,123 +296,16 @@ impl<'a> Compiler<'a> {
     }
 }
 
-fn comparison(op: &BinaryOperator) -> Option<(Ordering, bool)> {
-    Some(match op {
-        BinaryOperator::Eq => (Ordering::Equal, true),
-        BinaryOperator::NotEq => (Ordering::Equal, false),
-        BinaryOperator::Lt => (Ordering::Less, true),
-        BinaryOperator::GtEq => (Ordering::Less, false),
-        BinaryOperator::Gt => (Ordering::Greater, true),
-        BinaryOperator::LtEq => (Ordering::Greater, false),
-        _ => return None,
-    })
-}
-
-fn literal(value: &ast::Value, at: Location) -> Result<Typed> {
-    let (value, kind) = match value {
-        ast::Value::Number(digits, false) => return number(digits, at),
-        ast::Value::SingleQuotedString(text) => (Value::Text(text.clone().into()), Type::Unknown),
-        ast::Value::Boolean(value) => (Value::Boolean(*value), Type::Boolean),
-        ast::Value::Null => (Value::Null, Type::Unknown),
-        _ => return refuse(at, "a view cannot use this kind of literal", "Write texts in single quotes: 'it''s'."),
-    };
-    Ok(Typed::new(Expression::Constant(value), kind, at))
-}
-
-fn number(text: &str, at: Location) -> Result<Typed> {
-    let (value, kind) = match text.parse::<i64>() {
-        Ok(value) => (Value::Integer(value), if i32::try_from(value).is_ok() { Type::Integer } else { Type::Bigint }),
-        Err(_) => {
-            let parsed = Json::parse(text, Limits { depth: 0, bytes: 2 * DIGITS_MAX as usize });
-            let number = if let Ok(Json::Number(number)) = parsed { Numeric::of(&number).ok() } else { None };
-            let hint = format!("Write it with digits on both sides of the point, as in 0.5, and at most {DIGITS_MAX}.");
-            let Some(number) = number else { return refuse(at, "cannot read the number", hint) };
-            (Value::Numeric(number), Type::Numeric)
-        }
-    };
-    Ok(Typed::new(Expression::Constant(value), kind, at))
-}
-
-/// Returns the type of a cast, and the precision and scale of a `numeric`.
-fn target(data_type: &DataType, at: Location) -> Result<(Type, Option<(u64, i64)>)> {
-    let kind = match data_type {
-        DataType::Numeric(limits) | DataType::Decimal(limits) => {
-            let limits = match *limits {
-                ExactNumberInfo::None => None,
-                ExactNumberInfo::Precision(precision) => Some((precision, 0)),
-                ExactNumberInfo::PrecisionAndScale(precision, scale) => Some((precision, scale)),
-            };
-            return Ok((Type::Numeric, limits));
-        }
-        DataType::Int(None) | DataType::Int4(None) | DataType::Integer(None) => Type::Integer,
-        DataType::BigInt(None) | DataType::Int8(None) => Type::Bigint,
-        DataType::Text => Type::Text,
-        DataType::Bool | DataType::Boolean => Type::Boolean,
-        DataType::Date => Type::Date,
-        DataType::Timestamp(None, TimezoneInfo::Tz | TimezoneInfo::WithTimeZone) => Type::Timestamptz,
-        DataType::Uuid => Type::Uuid,
-        DataType::JSONB => Type::Jsonb,
-        _ => {
-            let hint = "The types are numeric, int, bigint, text, boolean, date, timestamptz, uuid and jsonb. Sums of \
-                        floats would depend on the order of events, so use numeric.";
-            return refuse(at, "a view cannot cast to this type", hint);
-        }
-    };
-    Ok((kind, None))
-}
-
-fn cast(operand: Typed, data_type: &DataType) -> Result<Typed> {
-    let at = operand.at;
-    let (kind, limits) = target(data_type, at)?;
-    let result = operand.cast(kind)?;
-    let Some((precision, scale)) = limits else { return Ok(result) };
-    match (u32::try_from(precision), u32::try_from(scale)) {
-        (Ok(precision @ 1..=DIGITS_MAX), Ok(scale)) if scale <= precision => {
-            result.unary(Unary::Fit { precision, scale }, kind)
-        }
-        _ => refuse(at, "invalid numeric(p, s)", format!("p is from 1 to {DIGITS_MAX}, and s from 0 to p.")),
-    }
-}
-
-/// Compiles `->`. Names after `data` or `meta` become one path, so that only the value is decoded, and upcasts apply.
-fn member(mut document: Typed, step: Typed) -> Result<Typed> {
-    if document.kind != Type::Jsonb {
-        let hint = "Use -> for every step but the last, and put the operands of || in parentheses.";
-        return refuse(document.at, format!("-> and ->> need jsonb, found {}", document.kind.name()), hint);
-    }
-    let step = if step.kind == Type::Integer { step } else { step.coerce(Type::Text)? };
-    if let (Expression::Path(path), Some(name)) = (&mut document.expression, step.literal()) {
-        path.steps.push(Step::Name(name.to_owned()));
-        return Ok(document);
-    }
-    let at = document.at;
-    Typed::call(Operator::Binary(Binary::Member), vec![document, step], Type::Jsonb, at)
-}
-
-fn concatenation(operands: Vec<Typed>, at: Location) -> Result<Typed> {
-    if let Some(json) = operands.iter().find(|operand| operand.kind == Type::Jsonb) {
-        return refuse(json.at, "|| needs text, found jsonb", "Use parentheses: (data->>'a') || (data->>'b').");
-    }
-    if !operands.iter().any(|operand| matches!(operand.kind, Type::Text | Type::Unknown)) {
-        return refuse(at, "|| needs text", "Cast an operand to text.");
-    }
-    let texts = operands.into_iter().map(|operand| operand.cast(Type::Text)).collect::<Result<_>>()?;
-    Typed::call(Operator::Binary(Binary::Concatenate), texts, Type::Text, at)
-}
-
 fn unsupported<T>(expr: &Expr, at: Location) -> Result<T> {
     let (what, hint) = match expr {
         Expr::Subquery(_) | Expr::Exists { .. } | Expr::In { target: InTarget::Subquery(_), .. } => {
-            ("a subquery", "Define a second view, and join the two in an ordinary query.")
+            ("a subquery", JOIN_VIEWS)
         }
-        Expr::Like { .. } | Expr::ILike { .. } | Expr::SimilarTo { .. } => ("patterns", "Compare with = or IN."),
-        Expr::AnyOp { .. } | Expr::AllOp { .. } => ("ANY or ALL", "Use IN with a list."),
-        Expr::Extract { .. } => ("extract", "Group by date_trunc('month', day)::date, and extract when you read."),
-        Expr::IsTrue(_) | Expr::IsFalse(_) | Expr::IsNotTrue(_) | Expr::IsNotFalse(_) => {
-            ("IS TRUE or IS FALSE", "Use coalesce(condition, false).")
-        }
-        Expr::IsDistinctFrom(..) | Expr::IsNotDistinctFrom(..) => ("IS DISTINCT FROM", "Use coalesce, or IS NULL."),
-        Expr::CompoundFieldAccess { .. } => ("subscripts", "Use -> and ->>."),
+        Expr::Like { .. } | Expr::ILike { .. } | Expr::SimilarTo { .. } => ("this kind of pattern", "Use LIKE or ~."),
+        Expr::AnyOp { .. } | Expr::AllOp { .. } => ("this kind of ANY or ALL", "Use AND or OR."),
+        Expr::Rollup(_) | Expr::Cube(_) | Expr::GroupingSets(_) => ("grouping sets", UNITE_VIEWS),
+        Expr::Tuple(_) => ("rows as values", "Remove the parentheses, or join the values with concat_ws."),
+        Expr::Array(_) => ("arrays as values", "Use jsonb_build_array."),
         _ => ("this kind of expression", SEE_MANUAL),
     };
     refuse(at, format!("a view cannot use {what}"), hint)

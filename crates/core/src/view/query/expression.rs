@@ -7,14 +7,16 @@ use std::borrow::Cow;
 use std::cell::Cell;
 use std::cmp::Ordering;
 
+use super::library::Function;
 use super::operator::{Binary, Unary};
+use super::rules::Zones;
 use super::value::Value;
 use crate::datum::Micros;
 use crate::json::Json;
 use crate::view::path::{EventView, Path, Root};
 
 /// Maximum bytes of all values that are computed for an event.
-const VALUE_BYTES_MAX: usize = 16 << 20;
+pub(super) const VALUE_BYTES_MAX: usize = 16 << 20;
 
 type Result<T> = std::result::Result<T, String>;
 
@@ -27,6 +29,10 @@ pub(super) enum Expression {
     Element,
     /// The element's number, from 1.
     Ordinality,
+    /// The result of an aggregate, in the last step.
+    Slot(usize),
+    /// One of the query's [`Zones`].
+    Zone(String),
     Call(Operator, Vec<Expression>),
 }
 
@@ -34,7 +40,11 @@ pub(super) enum Expression {
 pub(super) enum Operator {
     Unary(Unary),
     Binary(Binary),
+    Function(&'static Function),
     IsNull,
+    IsDistinct,
+    /// `least` or `greatest`
+    Extreme(Ordering),
     And,
     Or,
     /// Operands: the value, then the list.
@@ -52,18 +62,32 @@ pub(super) enum Operator {
 /// Input of an expression.
 #[derive(Clone, Copy)]
 pub(super) struct Input<'a> {
-    /// None while constants are folded.
+    /// None while constants are folded, and in the last step.
     pub event: Option<&'a EventView<'a>>,
     /// The element with its number.
     pub element: Option<(usize, &'a Json)>,
-    /// Bytes of the values computed for the event so far.
-    pub spent: &'a Cell<usize>,
+    pub context: &'a Context<'a>,
+}
+
+/// The part of the input that all rows of an event share.
+pub(super) struct Context<'a> {
+    pub zones: &'a Zones,
+    pub slots: &'a [Value<'a>],
+    /// Bytes of the values computed so far.
+    pub spent: Cell<usize>,
+}
+
+impl Context<'_> {
+    pub fn new(zones: &Zones) -> Context<'_> {
+        Context { zones, slots: &[], spent: Cell::new(0) }
+    }
 }
 
 impl Input<'_> {
     pub fn spend(&self, bytes: usize) -> Result<()> {
-        self.spent.set(self.spent.get() + bytes);
-        if self.spent.get() > VALUE_BYTES_MAX {
+        let spent = &self.context.spent;
+        spent.set(spent.get() + bytes);
+        if spent.get() > VALUE_BYTES_MAX {
             return Err(format!("the values computed for the event exceed {VALUE_BYTES_MAX} bytes"));
         }
         Ok(())
@@ -74,6 +98,10 @@ impl Expression {
     pub fn evaluate<'a>(&'a self, input: Input<'a>) -> Result<Value<'a>> {
         let value = match self {
             Expression::Constant(value) => return Ok(value.borrowed()),
+            Expression::Slot(slot) => return Ok(input.context.slots.get(*slot).map_or(Value::Null, Value::borrowed)),
+            Expression::Zone(name) => {
+                Value::Zone(input.context.zones.get(name).ok_or("a time zone is missing")?.clone())
+            }
             Expression::Element => {
                 return Ok(input.element.map_or(Value::Null, |(_, json)| Value::Json(Cow::Borrowed(json))));
             }
@@ -97,10 +125,29 @@ impl Expression {
         }
     }
 
+    pub fn contains(&self, is_wanted: impl Fn(&Expression) -> bool) -> bool {
+        let mut is_found = false;
+        self.walk(&mut |part| is_found |= is_wanted(part));
+        is_found
+    }
+
     pub fn uses_element(&self) -> bool {
-        let mut uses = false;
-        self.walk(&mut |part| uses |= matches!(part, Expression::Element | Expression::Ordinality));
-        uses
+        self.contains(|part| matches!(part, Expression::Element | Expression::Ordinality))
+    }
+
+    pub fn height(&self) -> usize {
+        let Expression::Call(_, operands) = self else { return 1 };
+        1 + operands.iter().map(Expression::height).max().unwrap_or(0)
+    }
+
+    /// Returns a measure of the expression's memory: its parts, with long constants and paths as several.
+    pub fn weight(&self) -> usize {
+        1 + match self {
+            Expression::Constant(value) => value.size() / 64,
+            Expression::Path(path) => path.to_string().len() / 16,
+            Expression::Call(_, operands) => operands.iter().map(Expression::weight).sum(),
+            _ => 0,
+        }
     }
 }
 
@@ -124,6 +171,20 @@ fn call<'a>(operator: Operator, operands: &'a [Expression], input: Input<'a>) ->
         Operator::Unary(unary) => unary.apply(evaluate(first)?),
         Operator::Binary(binary) => binary.apply(evaluate(first)?, nth(1)?),
         Operator::IsNull => Ok(Value::Boolean(evaluate(first)? == Value::Null)),
+        Operator::Function(function) => {
+            let arguments = operands.iter().map(evaluate).collect::<Result<Vec<_>>>()?;
+            // Elements and aggregates cost nothing to name, but a function may copy them.
+            arguments.iter().try_for_each(|argument| input.spend(argument.size()))?;
+            function.apply(&arguments)
+        }
+        Operator::IsDistinct => {
+            let (first, second) = (evaluate(first)?, nth(1)?);
+            Ok(Value::Boolean(first.compare(&second).map_or_else(|| first != second, Ordering::is_ne)))
+        }
+        Operator::Extreme(side) => operands.iter().try_fold(Value::Null, |best, operand| {
+            let value = evaluate(operand)?;
+            Ok(if best == Value::Null || value.compare(&best) == Some(side) { value } else { best })
+        }),
         Operator::And => decide(false, operands.iter().map(|operand| evaluate(operand).map(truth))),
         Operator::Or => decide(true, operands.iter().map(|operand| evaluate(operand).map(truth))),
         Operator::In => {

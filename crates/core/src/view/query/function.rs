@@ -1,177 +1,199 @@
-//! The functions of expressions, and the syntax of calls.
+//! Calls of functions. Those whose types or arguments need rules of their own are compiled here, the others by the
+//! [library](super::library).
+
+use std::cmp::Ordering;
 
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
 use sqlparser::tokenizer::Location;
 
+use super::clauses::WINDOW_OVER_VIEW;
+use super::compile::Compiler;
 use super::expression::{Expression, Operator};
+use super::infix::{arithmetic, at_path};
 use super::numeric::DIGITS_MAX;
 use super::operator::Unary;
-use super::syntax::{Result, SEE_MANUAL, refuse};
+use super::rules::is_utc;
+use super::syntax::{Result, SEE_MANUAL, qualified_name, refuse};
 use super::types::{Typed, comparable, unify};
 use super::value::{Type, Value};
+use super::{aggregation, library};
 use crate::datum::excerpt;
-use crate::fold::Fold;
+use crate::suggest::similar;
 use crate::timestamp::TimeUnit;
 
-/// Each function with its arguments.
-const FUNCTIONS: [(&str, &str); 5] = [
-    ("coalesce", "coalesce(value, …)"),
-    ("nullif", "nullif(value, other)"),
-    ("abs", "abs(number)"),
-    ("round", "round(numeric) or round(numeric, 2)"),
-    ("date_trunc", "date_trunc('month', day)::date or date_trunc('hour', time, 'UTC')"),
+/// The functions that the library does not have.
+const OWN: [&str; 11] = [
+    "abs",
+    "ceiling",
+    "coalesce",
+    "date",
+    "greatest",
+    "jsonb_extract_path",
+    "jsonb_extract_path_text",
+    "least",
+    "mod",
+    "nullif",
+    "timezone",
 ];
 
-/// Each aggregate with its fold.
-pub(super) const AGGREGATES: [(&str, Fold); 10] = [
-    ("count", Fold::Count),
-    ("sum", Fold::Sum),
-    ("avg", Fold::Avg),
-    ("min", Fold::Min),
-    ("max", Fold::Max),
-    ("bool_and", Fold::Min),
-    ("bool_or", Fold::Max),
-    ("gundb.first", Fold::Fww),
-    ("gundb.last", Fold::Lww),
-    ("jsonb_agg", Fold::List),
-];
-
-/// Returns the name and usage of a function.
-pub(super) fn find(name: &str, at: Location) -> Result<(&'static str, &'static str)> {
-    if let Some(found) = FUNCTIONS.into_iter().find(|(function, _)| *function == name) {
-        return Ok(found);
-    }
-    if AGGREGATES.iter().any(|(aggregate, _)| *aggregate == name) {
-        let hint = "Compute inside the aggregate, as in sum(a - b), or add a generated column to the view's table.";
-        return refuse(at, format!("the aggregate {name} must be a whole column of the view"), hint);
-    }
-    let hint = match name {
-        "now" | "current_date" | "current_timestamp" | "clock_timestamp" => {
-            "A row must be the same at every site and time. The time of an event is hlc::timestamptz."
-        }
-        "first" | "last" => "Write gundb.first or gundb.last.",
-        "array_agg" | "string_agg" | "json_agg" => "Use jsonb_agg(value ORDER BY hlc).",
-        _ => {
-            "The functions are coalesce, nullif, abs, round and date_trunc; the aggregates count, sum, avg, min, max, \
-              bool_and, bool_or, gundb.first, gundb.last and jsonb_agg."
-        }
-    };
-    refuse(at, format!("a view cannot use the function {}", excerpt(name)), hint)
+/// The arguments of a call. The caller looks at FILTER.
+pub(super) struct Arguments<'a> {
+    /// None stands for `*`.
+    pub values: Vec<Option<&'a ast::Expr>>,
+    pub order: &'a [ast::OrderByExpr],
+    pub is_distinct: bool,
 }
 
-/// Returns the arguments of a call, of which None is `*`, and its ORDER BY. The caller looks at FILTER.
-pub(super) fn arguments(call: &ast::Function, at: Location) -> Result<(Vec<Option<&ast::Expr>>, &[ast::OrderByExpr])> {
-    let ast::Function { name: _, filter: _, uses_odbc_syntax, parameters, args, within_group, null_treatment, over } =
-        call;
-    if over.is_some() {
-        return refuse(at, "a view cannot use window functions", "Use them in an ordinary query on the view.");
-    }
-    let unusual = || refuse(at, "a view cannot use this form of call", SEE_MANUAL);
-    let FunctionArguments::List(ast::FunctionArgumentList { duplicate_treatment, args, clauses }) = args else {
-        return unusual();
-    };
-    if *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) {
-        return refuse(at, "a view cannot use DISTINCT", "Add the value to GROUP BY, and count the view's rows.");
-    }
-    if *uses_odbc_syntax
-        || *parameters != FunctionArguments::None
-        || !within_group.is_empty()
-        || null_treatment.is_some()
-    {
-        return unusual();
-    }
-    let mut found = Vec::new();
-    for argument in args {
-        found.push(match argument {
-            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr),
-            FunctionArg::Unnamed(FunctionArgExpr::Wildcard) => None,
-            _ => return unusual(),
+impl Arguments<'_> {
+    pub fn of(call: &ast::Function, at: Location) -> Result<Arguments<'_>> {
+        let ast::Function {
+            name: _,
+            filter: _,
+            uses_odbc_syntax,
+            parameters,
+            args,
+            within_group,
+            null_treatment,
+            over,
+        } = call;
+        let unusual = || refuse(at, "a view cannot use this form of call", SEE_MANUAL);
+        let FunctionArguments::List(ast::FunctionArgumentList { duplicate_treatment, args, clauses }) = args else {
+            return unusual();
+        };
+        let has_clause = !within_group.is_empty() || null_treatment.is_some() || over.is_some();
+        if *uses_odbc_syntax || *parameters != FunctionArguments::None || has_clause {
+            return unusual();
+        }
+        let values = args.iter().map(|argument| match argument {
+            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(Some(expr)),
+            FunctionArg::Unnamed(FunctionArgExpr::Wildcard) => Some(None),
+            _ => None,
         });
-    }
-    match clauses.as_slice() {
-        [] => Ok((found, &[])),
-        [ast::FunctionArgumentClause::OrderBy(order)] => Ok((found, order)),
-        _ => unusual(),
-    }
-}
-
-/// Returns the arguments of a function that is not an aggregate.
-pub(super) fn plain_arguments(call: &ast::Function, at: Location) -> Result<Vec<&ast::Expr>> {
-    let (arguments, order) = arguments(call, at)?;
-    match arguments.into_iter().collect() {
-        Some(arguments) if order.is_empty() && call.filter.is_none() => Ok(arguments),
-        _ => refuse(at, "only aggregates take *, ORDER BY and FILTER", "Remove it."),
+        let is_distinct = *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct);
+        match (values.collect(), clauses.as_slice()) {
+            (Some(values), []) => Ok(Arguments { values, order: &[], is_distinct }),
+            (Some(values), [ast::FunctionArgumentClause::OrderBy(order)]) => {
+                Ok(Arguments { values, order, is_distinct })
+            }
+            _ => unusual(),
+        }
     }
 }
 
-pub(super) fn call((name, usage): (&str, &str), arguments: Vec<Typed>, at: Location) -> Result<Typed> {
-    let misused = || refuse(at, format!("invalid arguments of {name}"), format!("Write {usage}."));
+pub(super) fn compile(compiler: Compiler<'_>, function: &ast::Function) -> Result<Typed> {
+    let (name, at) = qualified_name(&function.name)?;
+    let name = name.strip_prefix("pg_catalog.").unwrap_or(&name);
+    if function.over.is_some() {
+        return refuse(at, "a view cannot use window functions", WINDOW_OVER_VIEW);
+    }
+    if aggregation::NAMES.contains(&name) {
+        return aggregation::compile(compiler, name, function, at);
+    }
+    if !library::names().chain(OWN).any(|known| known == name) {
+        return refuse(at, format!("a view cannot use the function {}", excerpt(name)), instead_of(name));
+    }
+    let Arguments { values, order, is_distinct } = Arguments::of(function, at)?;
+    let is_plain = order.is_empty() && !is_distinct && function.filter.is_none();
+    let Some(values) = values.into_iter().collect::<Option<Vec<_>>>().filter(|_| is_plain) else {
+        return refuse(at, "only aggregates take *, DISTINCT, ORDER BY and FILTER", "Remove it.");
+    };
+    let compiler = if name == "round" || OWN.contains(&name) { compiler } else { compiler.with_scale() };
+    call(name, compiler.all(values)?, at)
+}
+
+fn instead_of(name: &str) -> String {
+    let hint = match name {
+        "now" | "current_date" | "current_timestamp" | "localtimestamp" | "clock_timestamp" => {
+            "A row must be the same at every time. Group by day, and choose the days in an ordinary view: CREATE VIEW \
+             report AS SELECT * FROM a WHERE day > current_date - 7."
+        }
+        "percentile_cont" | "percentile_disc" | "mode" | "median" => {
+            "Define a view of the values, and leave the rest to an ordinary one: CREATE VIEW report AS SELECT \
+             percentile_cont(0.5) WITHIN GROUP (ORDER BY value) FROM a."
+        }
+        "first" | "last" | "any_value" => "Write gundb.first(value ORDER BY hlc), or gundb.last.",
+        "time_bucket" => "Write date_bin('15 minutes', time, '2000-01-03T00:00Z').",
+        "age" => "Subtract the times.",
+        "make_interval" => "Multiply: n * interval '1 minute'.",
+        "to_date" | "to_number" => "Cast the text, or use make_date with substr.",
+        "power" | "pow" => "Multiply, or use sqrt.",
+        "regexp_replace" | "regexp_match" | "regexp_substr" => "Use split_part, replace, translate or substr.",
+        "jsonb_array_elements"
+        | "jsonb_array_elements_text"
+        | "jsonb_each"
+        | "jsonb_each_text"
+        | "jsonb_object_keys" => "Call it in FROM, after the stream.",
+        _ => match similar(name, library::names().chain(OWN).chain(aggregation::NAMES)) {
+            Some(known) if name.len() > 4 => return format!("Did you mean {known}? {SEE_MANUAL}"),
+            _ => SEE_MANUAL,
+        },
+    };
+    hint.to_owned()
+}
+
+pub(super) fn call(name: &str, arguments: Vec<Typed>, at: Location) -> Result<Typed> {
     match (name, arguments.as_slice()) {
         ("coalesce", [_, ..]) => {
             let (operands, kind) = unify(arguments)?;
             Typed::call(Operator::Coalesce, operands, kind, at)
         }
+        ("least" | "greatest", [_, ..]) => {
+            let (operands, kind) = unify(comparable(arguments, true)?)?;
+            let side = if name == "least" { Ordering::Less } else { Ordering::Greater };
+            Typed::call(Operator::Extreme(side), operands, kind, at)
+        }
         ("nullif", [first, _]) => {
             let own = first.kind;
-            let operands = comparable(arguments, false)?;
-            let common = operands.first().map_or(own, |first| first.kind);
-            // PostgreSQL compares an integer with a bigint without converting it.
+            let (operands, common) = unify(arguments)?;
+            // PostgreSQL compares integers of two sizes, and times of two types, without converting them.
             let kind = if (own, common) == (Type::Integer, Type::Bigint) { own } else { common };
-            Typed::call(Operator::NullIf, operands, kind, at)
+            let result = Typed::call(Operator::NullIf, operands, kind, at)?;
+            if matches!(own, Type::Date | Type::Timestamp) { result.cast(own) } else { Ok(result) }
         }
         ("abs", [number]) if number.kind.is_number() => number.clone().unary(Unary::Abs(number.kind), number.kind),
-        // PostgreSQL would round an integer as a float.
+        ("abs", [other]) => other.mismatch("a number"),
         ("round", [number]) if number.kind == Type::Numeric => number.clone().unary(Unary::Round(0), Type::Numeric),
         (
             "round",
             [number, Typed { expression: Expression::Constant(Value::Integer(places)), kind: Type::Integer, .. }],
-        ) if number.kind.is_number() && places.unsigned_abs() <= u64::from(DIGITS_MAX) => {
+        ) if number.kind.is_exact_number() && places.unsigned_abs() <= u64::from(DIGITS_MAX) => {
             number.clone().cast(Type::Numeric)?.unary(Unary::Round(*places as i32), Type::Numeric)
         }
-        ("date_trunc", [unit, time, zone @ ..]) => {
-            let unit = time_unit(unit)?;
-            let kind = match (time.kind, zone) {
-                (Type::Date, []) if unit >= TimeUnit::Day => Type::LocalMidnight,
-                (Type::Timestamp, []) => Type::Timestamp,
-                (Type::Timestamptz, [zone]) => utc(zone).map(|()| Type::Timestamptz)?,
-                (Type::Timestamptz, []) => {
-                    return refuse(at, "date_trunc of a time depends on the time zone", format!("Write {usage}."));
-                }
-                _ => return misused(),
-            };
-            time.clone().unary(Unary::Truncate(unit), kind)
+        ("mod", [_, _]) => arithmetic("%", arguments, at),
+        ("ceiling", _) => library::call("ceil", arguments, at),
+        ("date", [time]) => time.clone().cast(Type::Date),
+        ("date_trunc", [unit, time, zone @ ..]) => match (unit.literal().and_then(library::time_unit), time.kind, zone)
+        {
+            (Some(unit), Type::Date, []) if unit >= TimeUnit::Day => {
+                time.clone().unary(Unary::Truncate(unit), Type::LocalMidnight)
+            }
+            (Some(unit), Type::Timestamp, []) => time.clone().unary(Unary::Truncate(unit), time.kind),
+            (Some(unit), Type::Timestamptz, [zone]) if zone.literal().is_some_and(is_utc) => {
+                time.clone().unary(Unary::Truncate(unit), time.kind)
+            }
+            _ => library::call(name, arguments, at),
+        },
+        ("timezone", [zone, time]) => match (time.kind, zone.literal().is_some_and(is_utc)) {
+            (Type::Timestamptz, true) => Ok(Typed { kind: Type::Timestamp, ..time.clone() }),
+            (Type::Timestamp, true) => Ok(Typed { kind: Type::Timestamptz, ..time.clone() }),
+            (kind, _) if kind.widens_to(Type::Timestamptz) => {
+                library::call("_at_zone", vec![time.clone(), zone.clone()], at)
+            }
+            _ => time.mismatch("timestamptz"),
+        },
+        ("jsonb_extract_path" | "jsonb_extract_path_text", [document, steps @ ..]) => {
+            at_path(document.clone(), steps.to_vec(), name.ends_with("text"))
         }
-        _ => misused(),
-    }
-}
-
-fn time_unit(unit: &Typed) -> Result<TimeUnit> {
-    Ok(match unit.literal().unwrap_or_default().to_ascii_lowercase().as_str() {
-        "minute" => TimeUnit::Minute,
-        "hour" => TimeUnit::Hour,
-        "day" => TimeUnit::Day,
-        "week" => TimeUnit::Week,
-        "month" => TimeUnit::Month,
-        "quarter" => TimeUnit::Quarter,
-        "year" => TimeUnit::Year,
-        _ => return refuse(unit.at, "invalid unit", "The units are minute, hour, day, week, month, quarter and year."),
-    })
-}
-
-fn utc(zone: &Typed) -> Result<()> {
-    if zone.literal().is_some_and(|zone| zone.eq_ignore_ascii_case("utc")) {
-        return Ok(());
-    }
-    let hint = "Use 'UTC'. For the local day, cast the time that the event's author wrote: (data->>'at')::date.";
-    refuse(zone.at, "the rules of time zones may differ between sites", hint)
-}
-
-/// Compiles `AT TIME ZONE`, which in UTC only changes the type.
-pub(super) fn at_time_zone(time: Typed, zone: &Typed) -> Result<Typed> {
-    utc(zone)?;
-    match time.kind {
-        Type::Timestamptz => Ok(Typed { kind: Type::Timestamp, ..time }),
-        Type::Timestamp => Ok(Typed { kind: Type::Timestamptz, ..time }),
-        _ => time.mismatch("timestamptz"),
+        ("lower" | "upper", [text]) if text.is_bytewise => text.clone().through(&format!("_ascii_{name}")),
+        _ => {
+            let prepared = arguments.into_iter().enumerate().map(|(place, argument)| match name {
+                "concat" | "concat_ws" if argument.kind == Type::Boolean => Ok(argument),
+                "concat" | "concat_ws" => argument.cast(Type::Text),
+                "jsonb_build_object" if place % 2 == 0 => argument.json_name(),
+                "jsonb_build_object" | "jsonb_build_array" | "to_jsonb" => argument.for_json(),
+                _ => Ok(argument),
+            });
+            library::call(name, prepared.collect::<Result<_>>()?, at)
+        }
     }
 }

@@ -15,7 +15,7 @@ pub(super) const DIGITS_MAX: u32 = 1_000;
 pub(super) struct Numeric {
     pub value: Decimal,
     /// Digits shown after the point.
-    scale: u32,
+    pub scale: u32,
 }
 
 type Result<T> = std::result::Result<T, String>;
@@ -25,7 +25,12 @@ fn too_long() -> String {
 }
 
 impl Numeric {
-    fn new(value: Decimal, scale: u32) -> Result<Numeric> {
+    /// Returns a number of any length, such as a sum, with at least so many digits after the point.
+    pub fn unlimited(value: Decimal, scale: u32) -> Numeric {
+        Numeric { scale: scale.max(value.scale()), value }
+    }
+
+    pub fn new(value: Decimal, scale: u32) -> Result<Numeric> {
         let fits = DIGITS_MAX.checked_sub(scale).is_some_and(|digits| value.is_below_power_of_ten(digits));
         if fits { Ok(Numeric { value, scale }) } else { Err(too_long()) }
     }
@@ -54,6 +59,11 @@ impl Numeric {
     pub fn divided(&self, divisor: &Numeric) -> Result<Numeric> {
         let scale = self.value.quotient_scale(&divisor.value).max(self.scale).max(divisor.scale);
         Numeric::new(self.value.divided(&divisor.value, scale).ok_or("division by zero")?, scale)
+    }
+
+    pub fn remainder(&self, divisor: &Numeric) -> Result<Numeric> {
+        let whole = self.value.truncated_quotient(&divisor.value, 0).ok_or("division by zero")?;
+        Numeric::new(self.value.plus(&whole.times(&divisor.value).negated()), self.scale.max(divisor.scale))
     }
 
     /// Rounds half away from zero. Negative places round to tens, hundreds and so on.

@@ -9,6 +9,7 @@ use super::numeric::{DIGITS_MAX, Numeric};
 use super::value::{Type, Value};
 use crate::datum::{CastError, DatumType, excerpt};
 use crate::decimal::Decimal;
+use crate::interval::{DAY, Interval};
 use crate::json::{Json, Limits};
 use crate::timestamp::TimeUnit;
 
@@ -28,6 +29,10 @@ pub(super) enum Unary {
     },
     Truncate(TimeUnit),
     Cast(Type),
+    /// A cast that makes NULL of JSON null.
+    CastJson(Type),
+    /// Marks a text that is sorted by bytes, although the query names no collation.
+    Collate,
     /// The step from `->` to `->>`.
     Unquote,
 }
@@ -38,6 +43,7 @@ pub(super) enum Binary {
     Subtract(Type),
     Multiply(Type),
     Divide(Type),
+    Remainder(Type),
     /// True if the operands have this order, or if they do not and the flag is false.
     Compare(Ordering, bool),
     Concatenate,
@@ -59,6 +65,9 @@ impl Unary {
             (Unary::Abs(_), Value::Numeric(number)) if number.value >= Decimal::zero() => Value::Numeric(number),
             (Unary::Negate(_) | Unary::Abs(_), Value::Numeric(number)) => Value::Numeric(number.negated()),
             (Unary::Round(places), Value::Numeric(number)) => Value::Numeric(number.rounded(places)?),
+            (Unary::Negate(_), Value::Float(value)) => Value::float(-value.get())?,
+            (Unary::Abs(_), Value::Float(value)) => Value::float(value.get().abs())?,
+            (Unary::Collate, text) => text,
             (Unary::Fit { precision, scale }, Value::Numeric(number)) => {
                 let rounded = number.rounded(scale as i32)?;
                 if !rounded.value.is_below_power_of_ten(precision - scale) {
@@ -68,7 +77,7 @@ impl Unary {
             }
             (Unary::Truncate(unit), Value::Time(time)) => Value::Time(time.truncated(unit)),
             (Unary::Truncate(unit), Value::Date(day)) => Value::Date(day.midnight().truncated(unit).day()),
-            (Unary::Cast(to), value) => cast(value, to)?,
+            (Unary::Cast(to) | Unary::CastJson(to), value) => cast(value, to)?,
             (Unary::Unquote, Value::Json(json)) => match json {
                 Cow::Borrowed(Json::String(text)) => Value::Text(Cow::Borrowed(text)),
                 Cow::Owned(Json::String(text)) => Value::Text(Cow::Owned(text)),
@@ -88,12 +97,16 @@ impl Binary {
             (Binary::Add(to), Integer(a), Integer(b)) => integer(a.checked_add(b), to)?,
             (Binary::Subtract(to), Integer(a), Integer(b)) => integer(a.checked_sub(b), to)?,
             (Binary::Multiply(to), Integer(a), Integer(b)) => integer(a.checked_mul(b), to)?,
-            (Binary::Divide(_), Integer(_), Integer(0)) => return Err("division by zero".to_owned()),
+            (Binary::Divide(_) | Binary::Remainder(_), Integer(_), Integer(0)) => {
+                return Err("division by zero".to_owned());
+            }
             (Binary::Divide(to), Integer(a), Integer(b)) => integer(a.checked_div(b), to)?,
             (Binary::Add(_), Numeric(a), Numeric(b)) => Numeric(a.plus(&b)?),
             (Binary::Subtract(_), Numeric(a), Numeric(b)) => Numeric(a.plus(&b.negated())?),
             (Binary::Multiply(_), Numeric(a), Numeric(b)) => Numeric(a.times(&b)?),
             (Binary::Divide(_), Numeric(a), Numeric(b)) => Numeric(a.divided(&b)?),
+            (Binary::Remainder(_), Integer(a), Integer(b)) => Integer(a.wrapping_rem(b)),
+            (Binary::Remainder(_), Numeric(a), Numeric(b)) => Numeric(a.remainder(&b)?),
             (Binary::Compare(order, is), a, b) => Value::Boolean((a.compare(&b) == Some(order)) == is),
             (Binary::Concatenate, Value::Text(a), Value::Text(b)) => Value::Text((a.into_owned() + &b).into()),
             (Binary::Member, Value::Json(Cow::Borrowed(json)), step) => {
@@ -107,7 +120,7 @@ impl Binary {
     }
 }
 
-fn member<'a>(json: &'a Json, step: &Value<'_>) -> Option<&'a Json> {
+pub(super) fn member<'a>(json: &'a Json, step: &Value<'_>) -> Option<&'a Json> {
     let (items, index) = match (json, step) {
         (Json::Object(object), Value::Text(name)) => return object.get(name),
         (Json::Array(items), Value::Integer(index)) => (items.as_slice(), *index),
@@ -138,6 +151,15 @@ fn cast(value: Value<'_>, to: Type) -> Result<Value<'_>> {
             (Json::Bool(value), false) => Value::Boolean(*value),
             (json, _) => return Err(not_of_type(json, to)),
         },
+        (Value::Integer(value), Type::Float) => Value::float(value as f64)?,
+        (Value::Numeric(number), Type::Float) => parse(&number.to_string(), to)?,
+        (Value::Float(value), Type::Numeric) => {
+            let digits = format!("{:.*e}", f64::DIGITS as usize - 1, value.get()).parse();
+            Value::Numeric(Numeric::unlimited(digits.or_else(|_| mistyped())?, 0))
+        }
+        (Value::Float(value), _) => integer(Decimal::of_float(value.get().round_ties_even()).to_i64(), to)?,
+        (Value::Date(day), Type::Timestamp) => Value::Time(day.midnight()),
+        (Value::Time(time), Type::TimeOfDay) => Value::Interval(Interval::of_micros(time.get().rem_euclid(DAY))),
         (Value::Integer(value), Type::Numeric) => Value::Numeric(value.into()),
         (Value::Integer(value), _) => integer(Some(value), to)?,
         (Value::Numeric(number), Type::Numeric) => Value::Numeric(number),
@@ -157,9 +179,15 @@ fn parse<'a>(text: &str, to: Type) -> Result<Value<'a>> {
         let parsed = Json::parse(text, limits).map_err(|_| not_of_type(&json(), to))?;
         return Ok(Value::Json(Cow::Owned(parsed)));
     }
-    if !to.is_number() {
+    if to == Type::TimeOfDay {
+        let time = Interval::of_clock(text).filter(|time| (0..=DAY).contains(&time.micros));
+        return time
+            .map(Value::Interval)
+            .ok_or_else(|| format!("{:?} is not a time of day, as in 14:30", excerpt(text)));
+    }
+    if !to.is_exact_number() {
         let datum = to.stored().unwrap_or(DatumType::Text).cast(&json()).map_err(|error| error.to_string())?;
-        return Ok(datum.map_or(Value::Null, Value::of_datum));
+        return datum.map_or(Ok(Value::Null), |datum| Value::of_datum(datum, to));
     }
     let limits = Limits { depth: 0, bytes: 2 * DIGITS_MAX as usize };
     let number = match Json::parse(text, limits) {

@@ -1,12 +1,14 @@
-//! The `FROM` clause: one stream and at most one array, and the columns that they offer.
+//! The tables of a `FROM` clause, and their columns.
+//!
+//! A column of a subquery stands for its expression, which is copied to each place that names it.
 
-use sqlparser::ast::{
-    self, FunctionArg, FunctionArgExpr, Ident, JoinConstraint, JoinOperator, TableAlias, TableFactor,
-};
+use std::cell::Cell;
+
+use sqlparser::ast::Ident;
 use sqlparser::tokenizer::Location;
 
 use super::expression::Expression;
-use super::syntax::{Result, name, qualified_name, refuse};
+use super::syntax::{Result, START, name, refuse};
 use super::types::Typed;
 use super::value::Type;
 use crate::datum::excerpt;
@@ -20,178 +22,103 @@ const COLUMNS: [(&str, Root, Type); 7] = [
     ("site", Root::Site, Type::Uuid),
     ("data", Root::Data, Type::Jsonb),
     ("meta", Root::Meta, Type::Jsonb),
-    ("hlc", Root::Hlc, Type::Timestamptz),
+    ("hlc", Root::Hlc, Type::Stamp),
 ];
 /// The other columns of a stream's table. In PostgreSQL they hide other things of their names.
 const OTHER_COLUMNS: [&str; 6] = ["lane", "seq", "xact", "epoch", "chain", "salt"];
 
-const ONE_STREAM: &str = "A view reads one stream and at most one array: FROM tickets, \
-                          jsonb_array_elements(data->'lines') AS line. Join views in an ordinary query.";
+/// Maximum [weight](Expression::weight) of the copies in one `SELECT`. Each subquery could multiply them.
+const COPIED_MAX: usize = 20_000;
 
 /// The names that expressions can use.
+#[derive(Default)]
 pub(super) struct Scope {
-    pub stream: String,
-    /// Name or alias of the stream's table.
-    table: String,
-    array: Option<ArrayNames>,
+    pub tables: Vec<Table>,
+    copied: Cell<usize>,
 }
 
-struct ArrayNames {
-    table: String,
-    element: String,
-    ordinality: Option<String>,
+pub(super) struct Table {
+    /// Name or alias.
+    pub name: String,
+    pub columns: Vec<(String, Typed)>,
+    pub origin: Origin,
 }
 
-/// The call of `jsonb_array_elements`.
-pub(super) struct ArrayCall<'a> {
-    pub argument: &'a ast::Expr,
-    names: ArrayNames,
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Stream,
+    Subquery,
+    Function,
+}
+
+impl Table {
+    pub fn of_stream(name: String) -> Table {
+        let column =
+            |(name, root, kind): (&str, _, _)| (name.to_owned(), Typed::new(column_of_event(root), kind, START));
+        Table { name, columns: COLUMNS.map(column).into(), origin: Origin::Stream }
+    }
+}
+
+pub(super) fn column_of_event(root: Root) -> Expression {
+    Expression::Path(Path { negated: false, root, steps: Vec::new() })
 }
 
 impl Scope {
-    /// Reads a `FROM` clause. The array's names are not in the scope yet, since its argument cannot use them.
-    pub fn of(from: &[ast::TableWithJoins], at: Location) -> Result<(Scope, Option<ArrayCall<'_>>)> {
-        let mut factors = Vec::new();
-        for table in from {
-            factors.push(&table.relation);
-            for join in &table.joins {
-                if join.join_operator != JoinOperator::CrossJoin(JoinConstraint::None) || join.global {
-                    return refuse(at, "a view cannot use JOIN", ONE_STREAM);
-                }
-                factors.push(&join.relation);
-            }
-        }
-        let (stream, array) = match factors.as_slice() {
-            [stream] => (stream, None),
-            [stream, array] => (stream, Some(array)),
-            _ => return refuse(at, "FROM must name one stream", ONE_STREAM),
-        };
-        let Some((object, alias, None)) = source(stream) else {
-            return refuse(at, "FROM must name a stream", ONE_STREAM);
-        };
-        let (stream, at) = qualified_name(object)?;
-        let table = match alias {
-            Some(alias) if !alias.columns.is_empty() => {
-                return refuse(at, "cannot rename a stream's columns", ONE_STREAM);
-            }
-            Some(alias) => name(&alias.name)?,
-            None => object.0.last().and_then(|last| last.as_ident()).map(name).transpose()?.unwrap_or_default(),
-        };
-        let array = array.map(|array| array_call(array, &table, at)).transpose()?;
-        Ok((Scope { stream, table, array: None }, array))
-    }
-
-    pub fn with_array(self, call: ArrayCall<'_>) -> Scope {
-        Scope { array: Some(call.names), ..self }
-    }
-
     /// Returns true if a column of `FROM` has this name.
     pub fn has_column(&self, name: &str) -> bool {
-        let of_array = |array: &ArrayNames| array.element == name || array.ordinality.as_deref() == Some(name);
-        is_of_stream(name) || self.array.as_ref().is_some_and(of_array)
+        let is_hidden = |table: &Table| table.origin == Origin::Stream && OTHER_COLUMNS.contains(&name);
+        self.tables.iter().any(|table| is_hidden(table) || table.columns.iter().any(|(column, _)| column == name))
     }
 
-    /// Returns true if an expression is the column `hlc`.
-    pub fn is_hlc(&self, expr: &ast::Expr) -> bool {
-        let idents = match super::syntax::bare(expr) {
-            ast::Expr::Identifier(ident) => std::slice::from_ref(ident),
-            ast::Expr::CompoundIdentifier(idents) => idents,
-            _ => return false,
-        };
-        self.column(idents)
-            .is_ok_and(|column| matches!(column.expression, Expression::Path(path) if path.root == Root::Hlc))
+    fn columns_of(&self, table: Option<&str>) -> impl Iterator<Item = &(String, Typed)> {
+        self.tables.iter().filter(move |one| table.is_none_or(|name| one.name == name)).flat_map(|one| &one.columns)
+    }
+
+    /// Returns the columns of `*` or `table.*`.
+    pub fn all(&self, table: Option<&str>, at: Location) -> Result<Vec<(String, Typed)>> {
+        if self.columns_of(table).next().is_none() {
+            return refuse(at, "FROM has no such table", "List the columns.");
+        }
+        self.columns_of(table).map(|(name, column)| Ok((name.clone(), self.copy(column, at)?))).collect()
     }
 
     /// Returns the column with a name, which may be qualified.
     pub fn column(&self, idents: &[Ident]) -> Result<Typed> {
-        let at = idents.first().map_or(super::syntax::START, |first| first.span.start);
-        let names = idents.iter().map(name).collect::<Result<Vec<_>>>()?;
-        let is = |table: &str, column: &str| names == [column] || names == [table, column];
-        if let Some((_, root, kind)) = COLUMNS.into_iter().find(|(column, ..)| is(&self.table, column)) {
-            return Ok(Typed::new(Expression::Path(Path { negated: false, root, steps: Vec::new() }), kind, at));
-        }
-        if let Some(ArrayNames { table, element, ordinality }) = &self.array {
-            if is(table, element) || ordinality.is_none() && names == [table.as_str()] {
-                return Ok(Typed::new(Expression::Element, Type::Jsonb, at));
+        let at = idents.first().map_or(START, |first| first.span.start);
+        let mut names = idents.iter().map(name).collect::<Result<Vec<_>>>()?;
+        let (whole, last) = (excerpt(&names.join(".")), names.pop().unwrap_or_default());
+        let table = names.last().map(String::as_str);
+        let found = Vec::from_iter(self.columns_of(table).filter(|(column, _)| *column == last));
+        let function = self.tables.iter().find(|one| one.origin == Origin::Function && one.name == last);
+        match (found.as_slice(), function.filter(|_| table.is_none()).map(|one| one.columns.as_slice())) {
+            (&[(_, column)], _) | ([], Some([(_, column)])) => self.copy(column, at),
+            ([_, ..], _) => {
+                refuse(at, format!("the name \"{whole}\" is ambiguous"), "Put its table's alias before it.")
             }
-            if ordinality.as_ref().is_some_and(|ordinality| is(table, ordinality)) {
-                return Ok(Typed::new(Expression::Ordinality, Type::Bigint, at));
+            (_, Some(_)) => {
+                let hint = "Name its columns: WITH ORDINALITY AS lines (line, n).";
+                refuse(at, format!("\"{whole}\" is a row of several columns"), hint)
             }
-            if names == [table.as_str()] {
-                let hint = "Name both columns: WITH ORDINALITY AS lines (line, n).";
-                return refuse(at, format!("\"{table}\" is a row of two columns"), hint);
+            _ => {
+                let columns = Vec::from_iter(self.columns_of(None).map(|(name, _)| name.as_str())).join(", ");
+                let hint =
+                    format!("A property of the event is data->>'{}'. The columns are {columns}.", excerpt(&last));
+                refuse(at, format!("a view has no column \"{whole}\" to read"), hint)
             }
         }
-        let last = excerpt(names.last().map_or("", String::as_str));
-        refuse(
-            at,
-            format!("a view has no column \"{}\" to read", excerpt(&names.join("."))),
-            format!(
-                "A property of the event is data->>'{last}'. The columns are type, key, id, site, data, meta and hlc."
-            ),
-        )
     }
-}
 
-fn is_of_stream(name: &str) -> bool {
-    COLUMNS.iter().any(|(column, ..)| *column == name) || OTHER_COLUMNS.contains(&name)
-}
+    /// Returns a column for one more place in the query.
+    pub fn copy(&self, column: &Typed, at: Location) -> Result<Typed> {
+        self.spend(column.expression.weight(), at).map(|()| Typed { at, ..column.clone() })
+    }
 
-/// The arguments of a function in `FROM`, and true if it has `WITH ORDINALITY`.
-type Arguments<'a> = (&'a [FunctionArg], bool);
-
-/// Returns the name, alias and arguments of a table or function. None for anything else.
-fn source(factor: &TableFactor) -> Option<(&ast::ObjectName, Option<&TableAlias>, Option<Arguments<'_>>)> {
-    let (name, alias, arguments) = match factor {
-        TableFactor::Table {
-            name,
-            alias,
-            args,
-            with_ordinality,
-            with_hints,
-            partitions,
-            index_directives,
-            version: None,
-            json_path: None,
-            sample: None,
-            inheritance: None,
-        } if with_hints.is_empty() && partitions.is_empty() && index_directives.is_empty() => match args {
-            Some(ast::TableFunctionArgs { args, settings: None }) => (name, alias, Some((&args[..], *with_ordinality))),
-            None if !with_ordinality => (name, alias, None),
-            _ => return None,
-        },
-        TableFactor::Function { lateral: _, name, args, with_ordinality, alias } => {
-            (name, alias, Some((&args[..], *with_ordinality)))
+    /// Counts the weight of a copy.
+    pub fn spend(&self, weight: usize, at: Location) -> Result<()> {
+        self.copied.set(self.copied.get() + weight);
+        if self.copied.get() > COPIED_MAX {
+            return refuse(at, "the query repeats too many long expressions", "Split it into several views.");
         }
-        _ => return None,
-    };
-    let is_plain = |alias: &TableAlias| alias.at.is_none() && alias.columns.iter().all(|one| one.data_type.is_none());
-    alias.as_ref().is_none_or(is_plain).then_some((name, alias.as_ref(), arguments))
-}
-
-fn array_call<'a>(factor: &'a TableFactor, stream_table: &str, at: Location) -> Result<ArrayCall<'a>> {
-    const FUNCTION: &str = "jsonb_array_elements";
-    let Some((object, alias, arguments)) = source(factor) else {
-        return refuse(at, "cannot read this FROM", ONE_STREAM);
-    };
-    let (function, at) = qualified_name(object)?;
-    let (FUNCTION, Some(([FunctionArg::Unnamed(FunctionArgExpr::Expr(argument))], is_numbered))) =
-        (&*function, arguments)
-    else {
-        return refuse(at, format!("a view cannot read {} beside its stream", excerpt(&function)), ONE_STREAM);
-    };
-    let table = alias.map_or(Ok(function.clone()), |alias| name(&alias.name))?;
-    let columns = alias.into_iter().flat_map(|alias| &alias.columns).map(|column| name(&column.name));
-    let mut columns = columns.collect::<Result<Vec<_>>>()?.into_iter();
-    let element = columns.next().unwrap_or_else(|| "value".to_owned());
-    let ordinality = is_numbered.then(|| columns.next().unwrap_or_else(|| "ordinality".to_owned()));
-    if columns.next().is_some() {
-        return refuse(at, "the alias names too many columns", "For the element's number, add WITH ORDINALITY.");
+        Ok(())
     }
-    let taken = [&table, &element].into_iter().chain(&ordinality).find(|name| is_of_stream(name));
-    let twice = (table == stream_table).then_some(&table).or(ordinality.as_ref().filter(|name| **name == element));
-    if let Some(name) = taken.or(twice) {
-        return refuse(at, format!("the name \"{}\" is ambiguous", excerpt(name)), "Choose another alias.");
-    }
-    Ok(ArrayCall { argument, names: ArrayNames { table, element, ordinality } })
 }

@@ -1,238 +1,239 @@
-//! Compiles a `SELECT`: its clauses, its key and its columns.
+//! Compiles a `SELECT` into a key, aggregates and a last step.
+//!
+//! | form | key | other columns |
+//! |---|---|---|
+//! | `GROUP BY`, or only aggregates | the groups; none without `GROUP BY` | computed from the aggregates |
+//! | `DISTINCT` | all columns | |
+//! | `DISTINCT ON` | its expressions | those of the first row in the order of `ORDER BY` |
+//! | none of these | the event's id, and the element's number | those of the only row |
+//!
+//! A part of the key that is not selected becomes a further column, since a row is found by its key.
 
-use sqlparser::ast::{self, BinaryOperator, Expr, GroupByExpr, SelectItem, SetExpr};
+use sqlparser::ast::{self, Distinct, Expr, GroupByExpr, OrderByKind};
 use sqlparser::tokenizer::Location;
 
 use super::aggregate::Aggregate;
+use super::aggregation::Aggregates;
 use super::compile::Compiler;
 use super::expression::Expression;
-use super::rows::Query;
-use super::scope::Scope;
-use super::syntax::{DEPTH_MAX, Result, SEE_MANUAL, START, Syntax, bare, name, position, refuse, too_deep};
+use super::from::{OVER_VIEW, Source};
+use super::last_step::{LastStep, Output};
+use super::order::{Order, Term};
+use super::rows::{Outline, Query};
+use super::rules::Rules;
+use super::scope::{Scope, column_of_event};
+use super::syntax::{Result, SEE_MANUAL, START, Syntax, bare, default_name, name, position, refuse};
 use super::types::Typed;
 use super::value::Type;
 use crate::datum::DatumType;
+use crate::fold::Fold;
 use crate::view::columns::{Column, ColumnType, Columns};
 use crate::view::key::{Key, KeyPart, NAME_BYTES_MAX};
+use crate::view::path::Root;
 
 /// Maximum columns of a key, as of an index in PostgreSQL.
 const KEY_PARTS_MAX: usize = 32;
 
+/// Expressions with their names, which may be empty.
+type Named = Vec<(String, Typed)>;
+
 /// Compiles the text of a query. Returns it with the key and the other columns of its view.
-pub(in crate::view) fn compile(text: &str) -> Result<(Query, Key, Columns)> {
-    let syntax = Syntax::parse(text)?;
-    let select = select(&syntax)?;
-    let (mut scope, call) = Scope::of(&select.from, syntax.position_of("from"))?;
-    let mut array = None;
-    if let Some(call) = call {
-        let argument = Compiler::new(&scope, syntax.position_of("from")).compile(call.argument)?;
-        if argument.kind != Type::Jsonb {
-            return refuse(argument.at, "jsonb_array_elements needs jsonb", "Use -> instead of ->>.");
-        }
-        (array, scope) = (Some(argument.expression), scope.with_array(call));
-    }
-    let mut conditions = Vec::new();
-    if let Some(condition) = &select.selection {
-        add_conditions(Compiler::new(&scope, syntax.position_of("where")), condition, 0, &mut conditions)?;
-    }
-    let Items { keys, aggregates } = items(Compiler::new(&scope, START), &select.projection)?;
-    check_groups(&scope, &select.group_by, &keys, syntax.position_of("group"))?;
-    let key = Key(keys.iter().map(|(name, typed)| key_part(name, typed)).collect::<Result<_>>()?);
-    let column = |(name, aggregate): &(String, Aggregate)| {
-        Column::bare(name, aggregate.fold, ColumnType::Datum(aggregate.datum_type))
+pub(in crate::view) fn compile(text: &str, rules: Option<&Rules>) -> Result<(Query, Key, Columns)> {
+    Syntax::with(text, |syntax| {
+        let (mut query, columns) = plan(syntax)?;
+        rules.map_or(Ok(()), |rules| query.follow(rules, syntax))?;
+        let key = query.key();
+        Ok((query, key, columns))
+    })
+}
+
+fn plan(syntax: &Syntax) -> Result<(Query, Columns)> {
+    let (mut source, aggregates) = (Source::default(), Aggregates::default());
+    let (select, scope) = source.read(syntax, &syntax.query, &[])?;
+    let compiler = Compiler::new(&scope, START).with_aggregates(&aggregates);
+    let items = checked(compiler.select_list(&select.projection)?)?;
+    let having = select.having.as_ref().map(|having| compiler.condition(having)).transpose()?;
+    let is_aggregated = having.is_some() || !aggregates.is_empty();
+    let (groups, first) = Select { syntax, select, scope: &scope, items: &items }.groups(is_aggregated, &source)?;
+    let mut outline = Outline {
+        names: items.iter().map(|(name, _)| name.clone()).collect(),
+        selected: items.len(),
+        is_sorted: syntax.query.order_by.is_some() && !matches!(select.distinct, Some(Distinct::On(_))),
+        is_grouped: first.is_none() && !groups.is_empty(),
     };
-    let columns = Columns(aggregates.iter().map(column).collect());
-    let keys = keys.into_iter().map(|(name, typed)| (name, typed.expression)).collect();
-    Ok((Query::new(scope.stream, array, conditions, keys, aggregates), key, columns))
-}
-
-/// Returns the `SELECT`, and refuses all clauses outside the subset. Each field is named, so that the compiler shows
-/// those that a new version of the parser adds.
-fn select(syntax: &Syntax) -> Result<&ast::Select> {
-    let ast::Query {
-        with,
-        body,
-        order_by,
-        limit_clause,
-        fetch,
-        locks,
-        for_clause,
-        settings,
-        format_clause,
-        pipe_operators,
-    } = &*syntax.query;
-    let SetExpr::Select(select) = &**body else {
-        return refuse(START, "a view must be one SELECT", "Combine views in an ordinary query.");
-    };
-    let ast::Select {
-        select_token: _,
-        projection: _,
-        from: _,
-        selection: _,
-        group_by: _,
-        top_before_distinct: _,
-        window_before_qualify: _,
-        optimizer_hints: _,
-        distinct,
-        select_modifiers,
-        top,
-        exclude,
-        into,
-        lateral_views,
-        prewhere,
-        connect_by,
-        cluster_by,
-        distribute_by,
-        sort_by,
-        having,
-        named_window,
-        qualify,
-        value_table_mode,
-        flavor,
-    } = &**select;
-    let when_read = "Use it in an ordinary query on the view.";
-    let clauses = [
-        (with.is_some(), "WITH", "Write its expressions into the SELECT."),
-        (!matches!(distinct, None | Some(ast::Distinct::All)), "DISTINCT", "Use GROUP BY."),
-        (into.is_some(), "INTO", "Remove it."),
-        (having.is_some(), "HAVING", "Use WHERE in an ordinary query on the view."),
-        (!named_window.is_empty(), "WINDOW", when_read),
-        (order_by.is_some(), "ORDER BY", when_read),
-        (limit_clause.is_some(), "LIMIT", when_read),
-        (fetch.is_some(), "FETCH", when_read),
-        (!locks.is_empty() || for_clause.is_some(), "FOR", "Remove the clause."),
-    ];
-    if let Some((_, clause, hint)) = clauses.into_iter().find(|(is_there, ..)| *is_there) {
-        let at = syntax.position_of(clause.split(' ').next().unwrap_or(clause));
-        return refuse(at, format!("a view cannot use {clause}"), hint);
-    }
-    let of_other_dialects = [
-        settings.is_some() || format_clause.is_some() || select_modifiers.is_some() || top.is_some(),
-        exclude.is_some() || prewhere.is_some() || qualify.is_some() || value_table_mode.is_some(),
-        pipe_operators.len() + lateral_views.len() + connect_by.len() > 0,
-        cluster_by.len() + distribute_by.len() + sort_by.len() > 0,
-        *flavor != ast::SelectFlavor::Standard,
-    ];
-    if of_other_dialects.contains(&true) {
-        return refuse(START, "the query has a clause that PostgreSQL does not know", SEE_MANUAL);
-    }
-    Ok(select)
-}
-
-/// Splits a condition at its ANDs.
-fn add_conditions(compiler: Compiler<'_>, expr: &Expr, depth: usize, all: &mut Vec<Expression>) -> Result<()> {
-    match bare(expr) {
-        _ if depth >= DEPTH_MAX => too_deep(position(expr).unwrap_or(START)),
-        Expr::BinaryOp { left, op: BinaryOperator::And, right } => {
-            [left, right].into_iter().try_for_each(|side| add_conditions(compiler, side, depth + 1, all))
+    let (mut keys, others): (Named, Named) = items.into_iter().partition(|(_, item)| contains(&groups, item));
+    for (name, group) in groups {
+        if !contains(&keys, &group) {
+            keys.push((outline.add_column(name), group));
         }
-        _ => compiler.condition(expr).map(|condition| all.push(condition.expression)),
     }
-}
-
-/// The select list, with the names of the columns.
-#[derive(Default)]
-struct Items {
-    keys: Vec<(String, Typed)>,
-    aggregates: Vec<(String, Aggregate)>,
-}
-
-fn items(compiler: Compiler<'_>, list: &[SelectItem]) -> Result<Items> {
-    let (mut items, mut names) = (Items::default(), Vec::new());
-    for item in list {
-        let (expr, alias) = match item {
-            SelectItem::UnnamedExpr(expr) => (expr, default_name(expr)),
-            SelectItem::ExprWithAlias { expr, alias } => (expr, Some(alias)),
-            _ => return refuse(START, "a view cannot select *", "List the key's columns, then aggregates."),
+    if let Some((_, key)) = keys.get(KEY_PARTS_MAX) {
+        return refuse(key.at, format!("a key has at most {KEY_PARTS_MAX} columns"), "Join some with ||.");
+    }
+    let (mut outputs, mut columns) = (Vec::new(), Vec::new());
+    for (name, item) in others {
+        let (datum_type, is_array) = (item.stored()?, matches!(item.kind, Type::Array(_)));
+        let expression = match &first {
+            Some(order) => {
+                scope.spend(order.expressions().map(Expression::weight).sum(), item.at)?;
+                aggregates.add(Aggregate { order: order.clone(), keeps_null: true, ..Aggregate::of(Fold::Fww, item) })
+            }
+            None => over_groups(item.expression, &keys, &aggregates).or_else(|()| ungrouped(&name, item.at))?,
         };
-        let at = position(expr).unwrap_or(START);
-        let name = alias.map(name).transpose()?.unwrap_or_default();
-        match Aggregate::compile(compiler, expr)? {
-            Some(aggregate) => items.aggregates.push((name.clone(), aggregate)),
+        let fold = if is_array { Fold::Mv } else { aggregates.fold_of(&expression).unwrap_or(Fold::Fww) };
+        columns.push(Column::bare(&name, fold, ColumnType::Datum(datum_type)));
+        outputs.push(Output { name, expression, datum_type, is_array });
+    }
+    let having = having.map(|Typed { expression, at, .. }| {
+        over_groups(expression, &keys, &aggregates).or_else(|()| {
+            refuse(
+                at,
+                "HAVING uses a value that is neither in GROUP BY nor an aggregate",
+                "Move the condition to WHERE.",
+            )
+        })
+    });
+    let last_step = LastStep { having: having.transpose()?, outputs };
+    let (aggregates, last_step) = last_step.with(aggregates.into_all(), keys.is_empty());
+    let keys = keys.into_iter().map(key_part).collect::<Result<_>>()?;
+    Ok((Query::new(source, keys, aggregates, last_step, outline), Columns(columns)))
+}
+
+/// Checks the names of the select list.
+fn checked(list: Named) -> Result<Named> {
+    let mut items = Named::new();
+    for (name, item) in list {
+        if name.is_empty() || name.len() > NAME_BYTES_MAX {
+            let problem = format!("the column needs a name of 1 to {NAME_BYTES_MAX} bytes");
+            return refuse(item.at, problem, "Add AS and a name.");
+        }
+        if items.iter().any(|(other, _)| *other == name) {
+            return refuse(item.at, format!("two columns are named \"{name}\""), "Give one another name with AS.");
+        }
+        items.push((name, item));
+    }
+    if items.is_empty() { refuse(START, "a view needs a column", "List the columns after SELECT.") } else { Ok(items) }
+}
+
+fn contains(all: &Named, one: &Typed) -> bool {
+    all.iter().any(|(_, other)| other.expression == one.expression)
+}
+
+/// The outermost `SELECT`, with its list compiled.
+struct Select<'a> {
+    syntax: &'a Syntax,
+    select: &'a ast::Select,
+    scope: &'a Scope,
+    items: &'a Named,
+}
+
+impl Select<'_> {
+    /// Returns the expressions that tell rows apart. If a row is the first of its group, also returns their order.
+    fn groups(&self, is_aggregated: bool, source: &Source) -> Result<(Named, Option<Order>)> {
+        let group_by = match &self.select.group_by {
+            GroupByExpr::Expressions(exprs, modifiers) if modifiers.is_empty() => exprs,
+            _ => return refuse(self.syntax.position_of("group"), "GROUP BY needs a list", "Write GROUP BY 1, 2."),
+        };
+        let distinct = self.select.distinct.as_ref().filter(|distinct| **distinct != Distinct::All);
+        if is_aggregated || !group_by.is_empty() {
+            let groups = group_by.iter().map(|expr| self.find(expr, true)).collect::<Result<Named>>()?;
+            let are_selected = groups.iter().all(|(_, group)| contains(self.items, group));
+            if distinct.is_some_and(|distinct| *distinct != Distinct::Distinct || !are_selected) {
+                return refuse(self.syntax.position_of("distinct"), "a view cannot use DISTINCT on groups", OVER_VIEW);
+            }
+            return Ok((groups, None));
+        }
+        let groups = match distinct {
+            Some(Distinct::On(exprs)) if !exprs.is_empty() => {
+                let groups = exprs.iter().map(|expr| self.find(expr, false)).collect::<Result<_>>()?;
+                return self.order_within(&groups).map(|order| (groups, Some(order)));
+            }
+            Some(_) => self.items.clone(),
             None => {
-                items.keys.push((name.clone(), compiler.compile(expr)?));
-                if !items.aggregates.is_empty() {
-                    let hint = "List the columns of GROUP BY first. For a value of the latest event, write \
-                                gundb.last(value ORDER BY hlc).";
-                    return refuse(at, "a column after an aggregate must be an aggregate too", hint);
+                let id = ("id".to_owned(), Typed::new(column_of_event(Root::Id), Type::Uuid, START));
+                let number = ("ordinality".to_owned(), Typed::new(Expression::Ordinality, Type::Bigint, START));
+                if source.array.is_some() { vec![id, number] } else { vec![id] }
+            }
+        };
+        Ok((groups, Some(Order::Total)))
+    }
+
+    /// Returns the part of `ORDER BY` that picks the row of `DISTINCT ON`.
+    fn order_within(&self, groups: &Named) -> Result<Order> {
+        let exprs = match &self.syntax.query.order_by {
+            None => return Ok(Order::Total),
+            Some(ast::OrderBy { kind: OrderByKind::Expressions(exprs), interpolate: None }) => exprs,
+            Some(_) => return refuse(self.syntax.position_of("order"), "cannot read this ORDER BY", SEE_MANUAL),
+        };
+        let mut terms = Vec::new();
+        for expr in exprs {
+            let (_, value) = self.find(&expr.expr, false)?;
+            if value.kind == Type::Stamp || !contains(groups, &value) {
+                terms.push(Term::of(value, expr)?);
+            }
+        }
+        Ok(Order::Terms(terms))
+    }
+
+    /// Compiles an expression that may be the number or the name of a column of the result. In `GROUP BY`, a column of
+    /// `FROM` hides that name.
+    fn find(&self, expr: &Expr, is_group_by: bool) -> Result<(String, Typed)> {
+        let at = position(expr).unwrap_or(START);
+        let item = match bare(expr) {
+            Expr::Value(value) => {
+                let place = value.to_string().parse::<usize>().ok().and_then(|number| number.checked_sub(1));
+                let Some(item) = place.and_then(|place| self.items.get(place)) else {
+                    return refuse(at, "the select list has no such column", "Count the columns from 1.");
+                };
+                Some(item)
+            }
+            Expr::Identifier(ident) => {
+                let wanted = name(ident)?;
+                self.items.iter().find(|(name, _)| *name == wanted && !(is_group_by && self.scope.has_column(name)))
+            }
+            _ => None,
+        };
+        match item {
+            Some((_, item)) if item.expression.contains(|part| matches!(part, Expression::Slot(_))) => {
+                refuse(at, "cannot group by an aggregate", OVER_VIEW)
+            }
+            Some((name, item)) => Ok((name.clone(), self.scope.copy(item, at)?)),
+            None => {
+                let found = Compiler::new(self.scope, at).or_stamp(expr)?.settled()?;
+                if is_group_by && found.kind == Type::Stamp {
+                    found.mismatch("a value")
+                } else {
+                    Ok((default_name(expr)?, found))
                 }
             }
         }
-        if name.is_empty() || name.len() > NAME_BYTES_MAX {
-            return refuse(at, format!("the column needs a name of 1 to {NAME_BYTES_MAX} bytes"), "Add AS and a name.");
-        }
-        if names.contains(&name) {
-            return refuse(at, format!("two columns are named \"{name}\""), "Give one another name with AS.");
-        }
-        names.push(name);
-    }
-    Ok(items)
-}
-
-/// Returns the name that PostgreSQL gives a column without an alias, if it takes it from a column or function.
-fn default_name(mut expr: &Expr) -> Option<&ast::Ident> {
-    loop {
-        expr = match expr {
-            Expr::Identifier(ident) => return Some(ident),
-            Expr::CompoundIdentifier(idents) => return idents.last(),
-            Expr::Function(call) => return call.name.0.last()?.as_ident(),
-            Expr::Nested(inner) | Expr::Cast { expr: inner, .. } | Expr::Collate { expr: inner, .. } => inner,
-            _ => return None,
-        };
     }
 }
 
-/// Checks that GROUP BY has exactly the columns that are not aggregates.
-fn check_groups(scope: &Scope, group_by: &GroupByExpr, keys: &[(String, Typed)], at: Location) -> Result<()> {
-    let exprs = match group_by {
-        GroupByExpr::Expressions(exprs, modifiers) if !exprs.is_empty() && modifiers.is_empty() => exprs,
-        _ => {
-            let hint = "It gives the view its primary key. For a single row: SELECT 'all' AS scope, … GROUP BY 1.";
-            return refuse(at, "a view needs GROUP BY with a list of columns", hint);
+/// Makes an expression read the parts of the key from aggregates. Fails if it reads anything else of a single row.
+fn over_groups(expression: Expression, keys: &Named, aggregates: &Aggregates) -> std::result::Result<Expression, ()> {
+    match (keys.iter().find(|(_, key)| key.expression == expression), expression) {
+        (_, same @ (Expression::Constant(_) | Expression::Slot(_) | Expression::Zone(_))) => Ok(same),
+        (Some((_, key)), _) => aggregates.any_value(key.clone()).map_err(drop),
+        (None, Expression::Call(operator, operands)) => {
+            let operands = operands.into_iter().map(|operand| over_groups(operand, keys, aggregates));
+            Ok(Expression::Call(operator, operands.collect::<std::result::Result<_, _>>()?))
         }
+        _ => Err(()),
+    }
+}
+
+fn ungrouped<T>(name: &str, at: Location) -> Result<T> {
+    let hint = "Add it to GROUP BY, or take its latest value with gundb.last(value ORDER BY hlc).";
+    refuse(at, format!("column \"{name}\" is neither in GROUP BY nor an aggregate"), hint)
+}
+
+fn key_part((name, typed): (String, Typed)) -> Result<(KeyPart, Expression)> {
+    let datum_type = match typed.stored()? {
+        DatumType::Jsonb => return refuse(typed.at, "a key cannot be of type jsonb", "Use ->> instead of ->."),
+        DatumType::Interval => return refuse(typed.at, "a key cannot be an interval", "Use extract(epoch FROM …)."),
+        other => other,
     };
-    let mut grouped = Vec::new();
-    for expr in exprs {
-        let key = match bare(expr) {
-            Expr::Value(value) => match &value.value {
-                ast::Value::Number(digits, _) => digits.parse::<usize>().ok().and_then(|n| keys.get(n.checked_sub(1)?)),
-                _ => None,
-            },
-            // A column of FROM hides a column of the result.
-            Expr::Identifier(ident) if !scope.has_column(&name(ident)?) => {
-                let wanted = name(ident)?;
-                keys.iter().find(|(name, _)| *name == wanted)
-            }
-            _ => {
-                let wanted = Compiler::new(scope, at).compile(expr)?;
-                keys.iter().find(|(_, key)| key.expression == wanted.expression)
-            }
-        };
-        let Some((_, key)) = key else {
-            let hint = "Select each part of the key, and refer to it by its number: GROUP BY 1, 2.";
-            return refuse(
-                position(expr).unwrap_or(at),
-                "this part of GROUP BY is not a column of the view's key",
-                hint,
-            );
-        };
-        grouped.push(&key.expression);
-    }
-    if let Some((name, key)) = keys.iter().find(|(_, key)| !grouped.contains(&&key.expression)) {
-        let hint = "Add it to GROUP BY, or take its latest value with gundb.last(value ORDER BY hlc).";
-        return refuse(key.at, format!("column \"{name}\" is neither in GROUP BY nor an aggregate"), hint);
-    }
-    match keys.get(KEY_PARTS_MAX) {
-        Some((_, key)) => refuse(key.at, format!("a key has at most {KEY_PARTS_MAX} columns"), "Join some with ||."),
-        None => Ok(()),
-    }
-}
-
-fn key_part(name: &str, typed: &Typed) -> Result<KeyPart> {
-    let datum_type = typed.stored()?;
-    if datum_type == DatumType::Jsonb {
-        return refuse(typed.at, "a key cannot be of type jsonb", "Use ->> instead of ->.");
-    }
     let path = if let Expression::Path(path) = &typed.expression { Some(path.clone()) } else { None };
-    Ok(KeyPart { path, datum_type, name: name.to_owned() })
+    Ok((KeyPart { path, datum_type, name, is_nullable: false }, typed.expression))
 }

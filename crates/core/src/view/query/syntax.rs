@@ -14,8 +14,12 @@ const TEXT_BYTES_MAX: usize = 16 << 10;
 pub(super) const DEPTH_MAX: usize = 64;
 /// Maximum tokens other than literals and commas. The parser's own limit does not count a chain such as `1 + 1 + …`.
 const TOKENS_MAX: usize = 2_000;
-/// Maximum occurrences of SELECT and JOIN. A view needs two; with a few more, the parser still names the construct.
+/// Maximum occurrences of SELECT and JOIN.
 const CLAUSES_MAX: usize = 8;
+/// Maximum patterns, each of which is compiled into an automaton.
+const PATTERNS_MAX: usize = 100;
+/// Bytes of the stack on which a query is parsed and compiled. Unoptimised, the parser takes about 100 kB for a level.
+const STACK_BYTES: usize = if cfg!(debug_assertions) { 32 << 20 } else { 4 << 20 };
 /// Maximum levels of the parser. The query and its clauses take a few too.
 const LEVELS_MAX: usize = DEPTH_MAX + 4;
 const MESSAGE_CHARACTERS_MAX: usize = 160;
@@ -44,6 +48,9 @@ pub(super) fn refuse<T>(at: Location, problem: impl Into<String>, hint: impl Int
 
 pub(super) const SEE_MANUAL: &str = "\"Views in SQL\" in the manual lists what a view can use.";
 
+pub(super) const JOIN_VIEWS: &str = "Define a view of each stream, and join them in an ordinary view: CREATE VIEW report AS \
+                                     SELECT * FROM a JOIN b USING (key).";
+
 pub(super) fn too_deep<T>(at: Location) -> Result<T> {
     refuse(
         at,
@@ -59,7 +66,12 @@ pub(super) struct Syntax {
 }
 
 impl Syntax {
-    pub fn parse(text: &str) -> Result<Syntax> {
+    /// Parses a query and passes it to `f`, on a stack of their own, so that a small one of the caller does no harm.
+    pub fn with<T>(text: &str, f: impl FnOnce(&Syntax) -> Result<T>) -> Result<T> {
+        stacker::grow(STACK_BYTES, || f(&Syntax::parse(text)?))
+    }
+
+    fn parse(text: &str) -> Result<Syntax> {
         let split = "Split it into several views.";
         if text.len() > TEXT_BYTES_MAX {
             return refuse(START, format!("the query is longer than {TEXT_BYTES_MAX} bytes"), split);
@@ -84,6 +96,14 @@ impl Syntax {
             );
         }
         check_nesting(&tokens)?;
+        let is_match = |token: &&TokenWithSpan| match &token.token {
+            Token::Word(word) => matches!(word.keyword, Keyword::LIKE | Keyword::ILIKE),
+            Token::Tilde | Token::TildeAsterisk => true,
+            other => matches!(other, Token::ExclamationMarkTilde | Token::ExclamationMarkTildeAsterisk),
+        };
+        if let Some(token) = tokens.iter().filter(is_match).nth(PATTERNS_MAX) {
+            return refuse(token.span.start, format!("the query has more than {PATTERNS_MAX} patterns"), split);
+        }
         let mut parser =
             Parser::new(&dialect).with_recursion_limit(LEVELS_MAX).with_tokens_with_locations(tokens.clone());
         let query = match parser.parse_query() {
@@ -102,9 +122,13 @@ impl Syntax {
         }
     }
 
-    /// Returns the position of the last occurrence of a keyword.
-    pub fn position_of(&self, keyword: &str) -> Location {
-        let is_it = |token: &&TokenWithSpan| matches!(&token.token, Token::Word(word) if word.value.eq_ignore_ascii_case(keyword));
+    /// Returns the position of the last occurrence of a keyword or a quoted text.
+    pub fn position_of(&self, wanted: &str) -> Location {
+        let is_it = |token: &&TokenWithSpan| match &token.token {
+            Token::Word(word) => word.value.eq_ignore_ascii_case(wanted),
+            Token::SingleQuotedString(text) => text == wanted,
+            _ => false,
+        };
         self.tokens.iter().rfind(is_it).map_or(START, |token| token.span.start)
     }
 }
@@ -124,7 +148,7 @@ fn check_nesting(tokens: &[TokenWithSpan]) -> Result<()> {
             return too_deep(START);
         }
         if clauses > CLAUSES_MAX {
-            return refuse(span.start, "a view cannot use joins or subqueries", "Join views in an ordinary query.");
+            return refuse(span.start, "a view cannot use joins, or so many subqueries", JOIN_VIEWS);
         }
     }
     Ok(())
@@ -181,11 +205,24 @@ pub(super) fn position(mut expr: &Expr) -> Option<Location> {
             Expr::Subquery(query) | Expr::Exists { subquery: query, .. } => {
                 return Some(query.body.as_select()?.select_token.0.span.start);
             }
+            Expr::Interval(interval) => &interval.value,
+            Expr::Array(array) => array.elem.first()?,
+            Expr::Tuple(items) => items.first()?,
+            Expr::Rollup(sets) | Expr::Cube(sets) | Expr::GroupingSets(sets) => sets.iter().flatten().next()?,
             Expr::Nested(first)
             | Expr::IsNull(first)
             | Expr::IsNotNull(first)
             | Expr::IsTrue(first)
             | Expr::IsFalse(first)
+            | Expr::IsNotTrue(first)
+            | Expr::IsNotFalse(first)
+            | Expr::AllOp { left: first, .. }
+            | Expr::SimilarTo { expr: first, .. }
+            | Expr::Ceil { expr: first, .. }
+            | Expr::Floor { expr: first, .. }
+            | Expr::Position { expr: first, .. }
+            | Expr::Trim { expr: first, .. }
+            | Expr::Overlay { expr: first, .. }
             | Expr::IsDistinctFrom(first, _)
             | Expr::IsNotDistinctFrom(first, _)
             | Expr::BinaryOp { left: first, .. }
@@ -203,5 +240,25 @@ pub(super) fn position(mut expr: &Expr) -> Option<Location> {
             | Expr::Collate { expr: first, .. } => first,
             _ => return None,
         };
+    }
+}
+
+/// Returns the name that PostgreSQL gives a column without an alias, if it takes it from a column or function.
+pub(super) fn default_name(mut expr: &Expr) -> Result<String> {
+    loop {
+        let ident = match expr {
+            Expr::Identifier(ident) => Some(ident),
+            Expr::CompoundIdentifier(idents) => idents.last(),
+            Expr::Function(call) => call.name.0.last().and_then(|last| last.as_ident()),
+            Expr::Extract { .. } => return Ok("extract".to_owned()),
+            Expr::Ceil { .. } => return Ok("ceil".to_owned()),
+            Expr::Floor { .. } => return Ok("floor".to_owned()),
+            Expr::Nested(inner) | Expr::Cast { expr: inner, .. } | Expr::Collate { expr: inner, .. } => {
+                expr = inner;
+                continue;
+            }
+            _ => None,
+        };
+        return ident.map_or(Ok(String::new()), name);
     }
 }

@@ -117,7 +117,7 @@ pub(super) fn create_view(
     caller: &Caller,
     request: &wire::CreateViewRequest,
 ) -> Result<wire::CreateViewResponse, Refusal> {
-    let definition = parse_definition(&request.definition).map_err(refusal)?;
+    let definition = parse_definition(&request.definition).and_then(|parsed| edge.fixed(parsed)).map_err(refusal)?;
     caller.check_define(&definition.stream)?;
     let created = edge.create_view(&request.view, definition).map_err(refusal)?;
     Ok(wire::CreateViewResponse { created, warnings: warnings(edge, &request.view).map_err(refusal)? })
@@ -128,7 +128,7 @@ pub(super) fn define_view(
     caller: &Caller,
     request: &wire::DefineViewRequest,
 ) -> Result<wire::CreateViewResponse, Refusal> {
-    let definition = parse_definition(&request.definition).map_err(refusal)?;
+    let definition = parse_definition(&request.definition).and_then(|parsed| edge.fixed(parsed)).map_err(refusal)?;
     caller.check_define(&definition.stream)?;
     check_replace(edge, caller, &request.view)?;
     let created = edge.define_view(&request.view, request.version, definition).map_err(refusal)?;
@@ -188,6 +188,8 @@ fn warnings(edge: &Edge, name: &str) -> Result<Vec<String>, Error> {
         let undefined = undefined_types(&view.definition.stream, view.parsed.event_types(), &defined);
         warnings.extend(undefined.into_iter().map(|(message, hint)| format!("{message}. {hint}")));
     }
+    warnings.extend(view.remarks());
+    warnings.extend(edge.unlisted_paths(&view)?);
     let left_out = edge.view_left_out(name)?;
     if let Some((_, first)) = left_out.first() {
         let count = quantity(left_out.len() as u64, "event");

@@ -283,8 +283,10 @@ impl Site for Database {
     }
 
     /// The server has warned with the definition, of all views at once.
-    fn reads_twice(&self, _: &str) -> Vec<String> {
-        self.connection.warnings().into_iter().filter(|warning| warning.contains("an upcast")).collect()
+    fn path_warnings(&self, _: &str) -> Vec<String> {
+        let is_of_paths =
+            |warning: &String| ["an upcast", "schema", "tracked table"].iter().any(|it| warning.contains(it));
+        self.connection.warnings().into_iter().filter(is_of_paths).collect()
     }
 
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>> {

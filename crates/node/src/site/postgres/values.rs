@@ -14,9 +14,9 @@ pub fn json(text: Option<&str>) -> Result<Json> {
     text.map_or(Ok(Json::Null), |text| Json::parse(text, limits)).map_err(rubbish)
 }
 
-/// Parses a value that is never NULL, such as part of a key.
+/// Parses a part of a key.
 pub fn datum(datum_type: DatumType, json: &Json) -> Result<Datum> {
-    maybe(datum_type, json)?.ok_or_else(|| rubbish("a key is NULL"))
+    Ok(maybe(datum_type, json)?.unwrap_or(Datum::Null))
 }
 
 fn maybe(datum_type: DatumType, json: &Json) -> Result<Option<Datum>> {

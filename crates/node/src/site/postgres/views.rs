@@ -25,9 +25,10 @@ const DEFINITION: &str =
     "v.view::oid::text, v.view::text, v.stream, v.key, v.columns::text, pg_catalog.to_jsonb(v.types)::text,
     v.filter, pg_catalog.to_jsonb(v.delete)::text, (v.reducer IS NOT NULL)::text, v.strict::text, v.begin";
 
-/// The views. An extension before 0.3.2 has no column `begin`; the name then refers to the outer query's NULL.
-const VIEWS: &str = "(SELECT w.* FROM (SELECT NULL::text[] AS begin) fallback, LATERAL (
-    SELECT view, stream, key, columns, types, filter, delete, reducer, strict, pg_catalog.to_jsonb(begin)::text AS begin
+/// The views. An older extension lacks `begin` or `rules`; the name then refers to the outer query's NULL.
+const VIEWS: &str = "(SELECT w.* FROM (SELECT NULL::text[] AS begin, NULL::json AS rules) fallback, LATERAL (
+    SELECT view, stream, key, columns, types, coalesce(filter, rules::text) AS filter, delete, reducer, strict,
+           pg_catalog.to_jsonb(begin)::text AS begin
       FROM gundb.view) w)";
 
 fn definition(row: &Record) -> Result<Definition> {
@@ -206,7 +207,7 @@ impl Known {
 
     /// Returns all changes of a key's row.
     pub fn history(&self, connection: &Connection, key: &str) -> Result<Vec<Change>> {
-        let key = shown(&key_values(&self.view, key)?);
+        key_values(&self.view, key)?;
         let statement = "SELECT h.dot::text, h.hlc::text, h.type, h.id::text, h.\"row\"::text
                            FROM gundb.view_history($1::oid::regclass, $2) h";
         let change = |row: &Record| {
@@ -219,7 +220,7 @@ impl Known {
                 values,
             })
         };
-        connection.rows(statement, &[Value::Text(&self.relation), Value::Text(&key)])?.iter().map(change).collect()
+        connection.rows(statement, &[Value::Text(&self.relation), Value::Text(key)])?.iter().map(change).collect()
     }
 
     /// Parses the values of a row given as a JSON object.

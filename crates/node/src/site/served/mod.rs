@@ -281,6 +281,10 @@ impl Site for Served {
         self.reader().view_digest(name)
     }
 
+    fn path_warnings(&self, name: &str) -> Vec<String> {
+        self.reader().path_warnings(name)
+    }
+
     fn view_left_out(&self, name: &str) -> Result<Vec<(Dot, String)>> {
         self.reader().view_left_out(name)
     }

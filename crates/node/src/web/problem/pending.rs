@@ -41,6 +41,9 @@ impl Kind {
                 "not yet shown by",
                 "gundb tries again every minute. If this stays, alter the table so that it takes the row.",
             ),
+            "result" => {
+                warning("Left out", "row", "left out of", "Correct the query, as with nullif around a divisor.")
+            }
             "event" => warning("Left out", "event", "left out of", "Correct the view and retry, or revert the event."),
             "forget" => warning(
                 "Not forgotten",
@@ -112,7 +115,7 @@ fn problem(first: &Waiting, all: &[&Waiting]) -> Problem {
         (count(all.len() as u64, kind.noun))
         @if let Some(site) = site { " from " (short_name(site)) }
         @if all.len() == 1 { " is " } @else { " are " } (kind.predicate)
-        @if matches!(pending.kind.as_str(), "key" | "row" | "event") { " " (short_name(pending.view.as_deref().unwrap_or("a view"))) }
+        @if matches!(pending.kind.as_str(), "key" | "row" | "event" | "result") { " " (short_name(pending.view.as_deref().unwrap_or("a view"))) }
     };
     let body = html! {
         p { (message(&abridged(&pending.reason), MESSAGE_MAX)) }
