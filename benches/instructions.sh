@@ -2,7 +2,7 @@
 # Instructions per operation of gundb and its rivals on PostgreSQL 15, counted by callgrind. Other load on the machine
 # does not change them. `make bench NAME=instructions` builds a release and calls this.
 #
-#   instructions.sh [ROW ...]   insert view update bulk read query · arrive live relay
+#   instructions.sh [ROW ...]   insert view daily update bulk read query · arrive live relay
 #
 #   BENCH_BEFORE=FILE           the results.tsv of a build without signatures, as a further rival
 #
@@ -12,7 +12,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly all_rows='insert view update bulk read query arrive live relay'
+readonly all_rows='insert view daily update bulk read query arrive live relay'
 rows=" ${*:-$all_rows} "
 for row in $rows; do
     [[ " $all_rows " == *" $row "* ]] || { sed -n '5s/^# *//p' "$0" >&2; exit 2; }
@@ -193,6 +193,7 @@ make_one_site() {
         SELECT gundb.track_schema(tables => '{series, home}', strict => true,
             options => '{"series": {"series": ["on_hand"]}, "home": {"keys": "interleaved", "home": {"by": "id"}}}');
 SQL
+    if wants daily; then prepare -f "$here/daily.sql" -c "INSERT INTO measured $many" -c "INSERT INTO plain_measured $many_plain"; fi
     if wants read; then
         fill_lanes few 8 1
         fill_lanes wide 30 4
@@ -242,6 +243,10 @@ one_site() {
         # Afterwards, each key was last written in this run of the server.
         prepare -c "INSERT INTO viewed $many LIMIT 1000"
         count k-view "INSERT INTO viewed $one"
+    fi
+    if wants daily; then
+        count k-daily-trigger "INSERT INTO plain_measured $one_plain"
+        count k-daily "INSERT INTO measured $one"
     fi
     if wants update; then
         for table in untracked audited tracked home; do count "k-update-$table" "UPDATE $table $change = :id;"; done
@@ -448,7 +453,7 @@ three_sites() {
     for database in author relay behind; do printf '\\q\n' >&"${questions[$database]}"; done
 }
 
-if wants insert view update bulk read query; then one_site; fi
+if wants insert view daily update bulk read query; then one_site; fi
 if wants arrive live; then two_sites; fi
 if wants relay; then three_sites; fi
 python3 "$here/report.py" /dev/null "$out/results.tsv" <(sed 's/^/before-/' "${BENCH_BEFORE:-/dev/null}") |

@@ -150,6 +150,7 @@ ROWS = [
             ("a row of INSERT … SELECT", "bulk", "bulk-simple", "simple table", None),
             ("one INSERT with a view", "view", "view-trigger", "row trigger", 0.95),
             ("… if another site wrote the key last", "view-sites", "view-trigger", "row trigger", 0.95),
+            ("… with a time zone and HAVING", "daily", "daily-trigger", "row trigger", 0.91),
             ("UPDATE of a tracked row", "update-tracked", "update-audited", "audit trigger", 1.15),
             ("UPDATE of a tracked row", "update-tracked", "update-untracked", "untracked", None),
             ("… with a home", "update-home", "update-tracked", "without options", 0.87),
