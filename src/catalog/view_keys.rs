@@ -155,3 +155,11 @@ pub(super) fn key_as_text(part: &KeyPart) -> String {
         _ => format!("{column}::text"),
     }
 }
+
+/// Returns whether a table is in a publication with `REPLICA IDENTITY FULL`.
+pub fn is_published_whole(relation: Oid) -> Result<bool> {
+    let statement = "SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+                       JOIN pg_publication_tables p ON (p.schemaname, p.tablename) = (n.nspname, c.relname)
+                      WHERE c.oid = $1 AND c.relreplident = 'f'";
+    spi::connect(|spi| Ok(!spi.run(statement, &[arg::oid(relation)], Mode::Latest, 1)?.is_empty()))
+}

@@ -88,6 +88,13 @@ pub fn replace(view: &ViewTable, wanted: &ViewTable) -> Result<()> {
     let table = catalog::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
     catalog::refuse_depended(view.relation, &changes.dropped)?;
+    if !changes.dropped.is_empty() && catalog::is_published_whole(view.relation)? {
+        let message = format!("view {} is published, and loses a column", catalog::table_label(view.relation)?);
+        crate::pg::boundary::warning_with_hint(
+            message,
+            "A subscriber finds its rows by all columns. Drop the column there too, and copy the table again.",
+        )?;
+    }
     let mut online = made_anew(table, wanted.record.clone())?;
     // Compare the columns that stay, too: an event that only a dropped column could not fold counts from now on, and
     // one that a new column cannot fold no longer counts.

@@ -138,7 +138,7 @@ fn given_value(part: &KeyPart, text: &str) -> core::result::Result<Datum, String
 /// Parses a key of several columns. A value may contain the separator, so any way of splitting the text will do.
 fn composite(view: &ViewTable, text: &str) -> Result<Wanted> {
     let parts = &view.view.key.0;
-    let pieces = text.split(BETWEEN).collect::<Vec<_>>();
+    let pieces = if parts.is_empty() && text.is_empty() { Vec::new() } else { Vec::from_iter(text.split(BETWEEN)) };
     let names = parts.iter().map(|part| format!("{} {}", part.name, part.datum_type.name())).collect::<Vec<_>>();
     let wrong = |why: String| {
         Error::new(state::INVALID_PARAMETER, format!("invalid key of the view: {why}"))

@@ -9,7 +9,6 @@ use crate::error::Result;
 use crate::pg::call::{Call, ret};
 use crate::state::stream::Stream;
 use crate::view::as_of::{AsOf, Wanted};
-use crate::view::batch::key_text;
 use crate::view::contexts::{Contexts, contexts};
 use crate::view::fold::is_noted;
 use crate::view::online_build::with_stream;
@@ -96,7 +95,7 @@ fn of_each_key(
                 let conflicts = found(&view, stream.id, &events, &contexts);
                 contexts.check()?;
                 for conflict in conflicts {
-                    rows.push(&[vec![Some(ret::text(&key_text(key)))], conflict].concat());
+                    rows.push(&[vec![Some(ret::text(&view.view.key.text(key)))], conflict].concat());
                 }
                 Ok(())
             })

@@ -2,7 +2,6 @@
 
 use crate::catalog::ViewKey;
 use crate::error::Result;
-use crate::view::batch::shown;
 use crate::view::table::ViewTable;
 use gundb_core::fold::{FoldEvent, RowState};
 use gundb_core::view::decode_key;
@@ -59,6 +58,7 @@ impl Notes {
             return Ok(());
         }
         key.clear_failure()?;
-        now.as_ref().map_or(Ok(()), |reason| key.add_failure(&shown(&decode_key(bytes).unwrap_or_default()), reason))
+        let shown = Vec::from_iter(decode_key(bytes).iter().flatten().map(ToString::to_string)).join(", ");
+        now.as_ref().map_or(Ok(()), |reason| key.add_failure(&shown, reason))
     }
 }

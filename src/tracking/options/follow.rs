@@ -30,7 +30,7 @@ pub fn follow(tracked: &Tracked) -> Result<bool> {
     if tracked.options().needs_numbers() { give_numbers(tracked, schema, site) } else { Ok(false) }
 }
 
-/// Tells the other sites which options hold here, unless it has. A site does so as it joins, so its first bundle says it.
+/// Tells the other sites which options hold here, unless they were told. The first bundle after joining has it.
 pub fn confirm(tracked: &Tracked) -> Result<()> {
     let site = run::site()?;
     let (confirmation, last) = (Confirmation::of(tracked.options()), tracked.declarations.confirmations.get(&site));

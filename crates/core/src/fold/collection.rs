@@ -18,13 +18,13 @@ pub(super) const FOLDS: [Fold; 3] = [Fold::Bag, Fold::Greatest, Fold::Distinct];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Collection {
-    /// How often each value was given.
+    /// The number of times that each value was given.
     Bag(BTreeMap<Datum, u64>),
     Greatest(BTreeMap<Datum, Datum>),
     Distinct(u64, Members),
 }
 
-/// Those members that are in memory. States that differ only in these are equal.
+/// The members that are in memory. States that differ only in these are equal.
 #[derive(Debug, Clone, Default, Eq)]
 pub(super) struct Members(pub BTreeSet<Uuid>);
 

@@ -7,6 +7,7 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `kind` | the list of folds |
 //! | `position` | positions of events, and what their authors had seen |
 //! | `event` | effects of an event on each column |
 //! | `specification` | the definition of every fold |
@@ -26,6 +27,7 @@ mod causal;
 mod collection;
 mod conflict;
 mod event;
+mod kind;
 mod life;
 mod plain;
 mod position;
@@ -39,6 +41,7 @@ use std::str::FromStr;
 
 pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts, is_contested};
 pub use event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
+pub use kind::Fold;
 pub use life::{LifeAction, LifeEffect, Replacement};
 pub use position::{Causality, Contexts, EventPosition, LazyContexts};
 // Earlier name.
@@ -50,34 +53,6 @@ pub use row::{Outcome, RefoldReason, RowState, Shape};
 use crate::datum::{did_you_mean, excerpt};
 use crate::dictionary::DICTIONARY;
 use crate::suggest::similar;
-
-/// Way in which a column combines events. The number is part of the encoded state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[repr(u8)]
-#[allow(missing_docs, reason = "the dictionary says what each means")]
-pub enum Fold {
-    Sum = 1,
-    Count = 2,
-    Min = 3,
-    Max = 4,
-    Avg = 5,
-    Lww = 6,
-    Fww = 7,
-    Mv = 8,
-    Set = 9,
-    RwSet = 10,
-    Flag = 11,
-    DwFlag = 12,
-    Map = 13,
-    Merge = 14,
-    List = 15,
-    /// The distinct values. Only queries have this fold and the next ones.
-    Bag = 16,
-    /// The greatest value of each name.
-    Greatest = 17,
-    /// The number of distinct values.
-    Distinct = 18,
-}
 
 /// Error for a name that no fold has.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

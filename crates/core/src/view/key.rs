@@ -60,6 +60,11 @@ impl KeyPart {
 pub(super) const NAME_BYTES_MAX: usize = 63;
 
 impl Key {
+    /// Returns the text by which users name a row.
+    pub fn text(&self, values: &[Datum]) -> String {
+        Vec::from_iter(self.0.iter().zip(values).map(|(part, value)| part.text(value))).join(", ")
+    }
+
     /// Returns true if a part can be NULL.
     pub fn is_nullable(&self) -> bool {
         self.0.iter().any(|part| part.is_nullable)

@@ -2,8 +2,8 @@
 
 use std::num::NonZeroU64;
 
+use gundb_core::Clock;
 use gundb_core::fold::FoldValue;
-use gundb_core::{Clock, Datum};
 use gundb_transport::grpc::wire::ViewRequest;
 use serde_json::{Map, Value, json};
 
@@ -48,7 +48,9 @@ impl Rows {
                 return context.out.line(row.json(view));
             }
             let values = row.values.iter().map(|value| FoldValue::sql_text(value).unwrap_or_default());
-            cells.push(row.key.iter().map(Datum::to_string).chain(values).collect());
+            cells.push(
+                view.parsed.key.0.iter().zip(&row.key).map(|(part, value)| part.text(value)).chain(values).collect(),
+            );
             Ok(())
         };
         let next = range.page(|found| site.view_rows(&view.name, &range, at, found), print)?;

@@ -15,7 +15,7 @@ use crate::site::{ReadEvent, Site};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 use crate::view::range::{RowOrder, RowRange, not_null};
-use crate::view::{Change, Row, View, shown};
+use crate::view::{Change, Row, View};
 
 /// Maximum events that are read by the index of keys. A more frequent key is searched from the stream's end.
 const KEY_EVENTS_MAX: usize = 2_000;
@@ -109,7 +109,14 @@ impl Inspect for Edge {
         let view = Edge::view(self, &table.name)?;
         let range = RowRange { order, limit: Some(skipped.saturating_add(rows_max)), ..RowRange::default() };
         let (total, rows) = self.scan_rows(&view, &range, None, &in_time())?;
-        Ok((total, rows.iter().skip(skipped).take(rows_max).map(|row| (shown(&row.key), cells(row, &view))).collect()))
+        Ok((
+            total,
+            rows.iter()
+                .skip(skipped)
+                .take(rows_max)
+                .map(|row| (view.parsed.key.text(&row.key), cells(row, &view)))
+                .collect(),
+        ))
     }
 
     fn view_state(&self, name: &str) -> Result<ViewState> {

@@ -297,7 +297,11 @@ fn key_of(view: &View, text: &str) -> Result<Vec<u8>> {
 /// Parses a key given by a user, with its values separated by a comma and a space.
 pub fn key_values(view: &View, text: &str) -> Result<Vec<Datum>> {
     let parts = &view.parsed.key.0;
-    let pieces: Vec<&str> = if parts.len() == 1 { vec![text] } else { text.split(BETWEEN).collect() };
+    let pieces: Vec<&str> = match parts.len() {
+        0 if text.is_empty() => Vec::new(),
+        1 => vec![text],
+        _ => text.split(BETWEEN).collect(),
+    };
     let names: Vec<String> = parts.iter().map(|part| format!("{} {}", part.name, part.datum_type.name())).collect();
     let wrong = |why: String| {
         Error::new(Kind::Invalid, format!("invalid key of the view: {why}"))

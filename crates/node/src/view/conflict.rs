@@ -10,7 +10,7 @@ use crate::site::inspect::{Conflict, Side};
 use crate::store::Edge;
 use crate::store::reader::Reader;
 use crate::view::folding::{contexts, living};
-use crate::view::{contested, key_values, shown};
+use crate::view::{contested, key_values};
 
 impl Edge {
     /// Returns the conflicts of one row or of all. `go_on` is called for each row, and its error ends the search.
@@ -29,7 +29,7 @@ impl Edge {
             Ok(Side { id: self.event(&mark.dot(view.stream))?.id, value: value.map(|value| value.to_string()) })
         };
         let mut search = |bytes: &[u8]| -> Result<()> {
-            let (events, key) = (living(&snapshot, &view, bytes, None)?, shown(&decode_key(bytes)?));
+            let (events, key) = (living(&snapshot, &view, bytes, None)?, view.parsed.key.text(&decode_key(bytes)?));
             for one in conflicts(&view.shape.folds, &events, &contexts) {
                 let column = Some(view.parsed.fold_name(one.column).to_owned());
                 let (winner, other) = (side(one.winner, one.winner_value)?, side(one.other, one.other_value)?);

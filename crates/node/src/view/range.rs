@@ -195,6 +195,9 @@ fn named_values(view: &View, text: &str) -> Result<Vec<(usize, Datum)>> {
     for (name, value) in object.entries() {
         let found = view.parsed.key.0.iter().enumerate().find(|(_, part)| part.name == *name);
         let (at, part) = found.ok_or_else(|| invalid_key(view, format!("it has no column \"{name}\"")))?;
+        // An address and the command line have only texts.
+        let is_null = part.datum_type != DatumType::Text && matches!(value, Json::String(text) if text == "NULL");
+        let value = if is_null && part.is_nullable { &Json::Null } else { value };
         let value = part.datum_type.cast(value).map_err(|why| invalid_key(view, format!("{name}: {why}")))?;
         let value = value.or(part.is_nullable.then_some(Datum::Null));
         values.push((at, value.ok_or_else(|| invalid_key(view, format!("{name}: a key cannot be null")))?));

@@ -99,5 +99,6 @@ async fn each_kind_of_site_has_the_rows_of_the_query() {
     until_same(&hub, &[&boat], "the first event that counts").await;
     assert_eq!(boat.edge.view_failures("share").unwrap(), []);
     assert_same(&hub, &boat.edge, "share").await;
+    assert_eq!(boat.edge.view_history("share", "").unwrap().last().unwrap().kind, "Given");
     stop([boat]).await;
 }

@@ -34,7 +34,7 @@ fn templates(kind: Kind) -> &'static str {
              concat_ws(<T>, <I>, <T>, <Z>); jsonb_typeof(<J>); <J> #>> '{s,0}'; data #>> ARRAY['o', 's', '-1', 's'];
              jsonb_extract_path_text(data, 'o', 'a'); to_char(<Z>, '<format>'); to_char(<S>, '<format>');
              to_char(<D>, '<format>'); <Z>::text; <S>::varchar; <V>::text; <Z>::time::text; 'on ' || <D>; (<F> + 0)::text;
-             least(<C>, <T>); <T> || E'\n'"#
+             least(<C>, <T>); hlc::text; <T> || E'\n'"#
         }
         Kind::Boolean => {
             r#"<T> LIKE '%e_'; <T> NOT LIKE '_'; <C> ILIKE 'T%'; <T> || '%' LIKE '%a!%' ESCAPE '!'; <T> ~ '^-?\d+(\.\d{1,2})?$';

@@ -14,9 +14,9 @@ use super::literal::{self, cast, literal, number, target};
 use super::operator::Unary;
 use super::scope::Scope;
 use super::syntax::{
-    DEPTH_MAX, JOIN_VIEWS, Result, SEE_MANUAL, bare, default_name, name, position, qualified_name, refuse, too_deep,
+    DEPTH_MAX, Result, SEE_MANUAL, bare, default_name, name, position, qualified_name, refuse, too_deep,
 };
-use super::types::{Typed, comparable, unify};
+use super::types::{CAST_STAMP, Typed, comparable, unify};
 use super::value::{Type, Value};
 use super::{function, pattern};
 
@@ -72,9 +72,7 @@ impl<'a> Compiler<'a> {
 
     pub fn compile(self, expr: &Expr) -> Result<Typed> {
         match self.or_stamp(expr)? {
-            Typed { kind: Type::Stamp, at, .. } => {
-                refuse(at, "hlc can only be cast, or be in ORDER BY", "Write hlc::timestamptz.")
-            }
+            Typed { kind: Type::Stamp, at, .. } => refuse(at, "hlc can only be cast, or be in ORDER BY", CAST_STAMP),
             typed => Ok(typed),
         }
     }
@@ -298,9 +296,11 @@ impl<'a> Compiler<'a> {
 
 fn unsupported<T>(expr: &Expr, at: Location) -> Result<T> {
     let (what, hint) = match expr {
-        Expr::Subquery(_) | Expr::Exists { .. } | Expr::In { target: InTarget::Subquery(_), .. } => {
-            ("a subquery", JOIN_VIEWS)
-        }
+        Expr::Subquery(_) | Expr::Exists { .. } | Expr::In { target: InTarget::Subquery(_), .. } => (
+            "a subquery",
+            "Within one stream, group and test: HAVING NOT bool_or(type = 'Paid'). Otherwise define two \
+                 views, and combine them in an ordinary one.",
+        ),
         Expr::Like { .. } | Expr::ILike { .. } | Expr::SimilarTo { .. } => ("this kind of pattern", "Use LIKE or ~."),
         Expr::AnyOp { .. } | Expr::AllOp { .. } => ("this kind of ANY or ALL", "Use AND or OR."),
         Expr::Rollup(_) | Expr::Cube(_) | Expr::GroupingSets(_) => ("grouping sets", UNITE_VIEWS),

@@ -25,6 +25,8 @@ pub(super) enum Expression {
     Constant(Value<'static>),
     /// A column of the event, or a value inside `data` or `meta`. `hlc` gives its time.
     Path(Path),
+    /// `hlc::text`, which sorts as the stamp does.
+    Stamp,
     /// The element of the array.
     Element,
     /// The element's number, from 1.
@@ -106,6 +108,7 @@ impl Expression {
                 return Ok(input.element.map_or(Value::Null, |(_, json)| Value::Json(Cow::Borrowed(json))));
             }
             Expression::Ordinality => input.element.map_or(Value::Null, |(number, _)| Value::Integer(number as i64)),
+            Expression::Stamp => input.event.map_or(Value::Null, |event| Value::Text(event.hlc.to_string().into())),
             Expression::Path(path) => input.event.and_then(|event| find(path, event)).unwrap_or(Value::Null),
             Expression::Call(operator, operands) => call(*operator, operands, input)?,
         };

@@ -84,7 +84,9 @@ pub(super) fn compile(compiler: Compiler<'_>, function: &ast::Function) -> Resul
     let (name, at) = qualified_name(&function.name)?;
     let name = name.strip_prefix("pg_catalog.").unwrap_or(&name);
     if function.over.is_some() {
-        return refuse(at, "a view cannot use window functions", WINDOW_OVER_VIEW);
+        let latest = "For the latest row of each key: SELECT DISTINCT ON (key) … ORDER BY key, hlc DESC. Otherwise: ";
+        let hint = format!("{}{WINDOW_OVER_VIEW}", if name == "row_number" { latest } else { "" });
+        return refuse(at, "a view cannot use window functions", hint);
     }
     if aggregation::NAMES.contains(&name) {
         return aggregation::compile(compiler, name, function, at);
@@ -158,6 +160,12 @@ pub(super) fn call(name: &str, arguments: Vec<Typed>, at: Location) -> Result<Ty
             [number, Typed { expression: Expression::Constant(Value::Integer(places)), kind: Type::Integer, .. }],
         ) if number.kind.is_exact_number() && places.unsigned_abs() <= u64::from(DIGITS_MAX) => {
             number.clone().cast(Type::Numeric)?.unary(Unary::Round(*places as i32), Type::Numeric)
+        }
+        // The seconds since 1970 need no zone.
+        ("extract" | "date_part", [field, time @ Typed { kind: Type::Timestamptz, .. }])
+            if field.literal().is_some_and(|field| field.eq_ignore_ascii_case("epoch")) =>
+        {
+            library::call(name, vec![field.clone(), Typed { kind: Type::Timestamp, ..time.clone() }], at)
         }
         ("mod", [_, _]) => arithmetic("%", arguments, at),
         ("ceiling", _) => library::call("ceil", arguments, at),

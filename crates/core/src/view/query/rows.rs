@@ -167,6 +167,9 @@ impl Query {
     pub fn notices(&self, rules: &Rules) -> Vec<String> {
         let added = self.outline.names.get(self.outline.selected..).filter(|names| !names.is_empty());
         let notices = [
+            self.keys
+                .is_empty()
+                .then(|| "the view has one row, so the transactions that change it wait for each other".to_owned()),
             rules.zone.as_ref().map(|zone| format!("the view uses time zone \"{zone}\" at all sites")),
             self.outline.is_sorted.then(|| "a view has no order, so repeat ORDER BY when you read it".to_owned()),
             added.map(|names| format!("to tell its rows apart, the view has further columns: {}", names.join(", "))),

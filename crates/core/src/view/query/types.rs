@@ -13,6 +13,9 @@ use crate::datum::{DatumType, Micros};
 /// Maximum bytes of a computed constant. A longer one is computed for each event, so that a query stays small.
 const CONSTANT_BYTES_MAX: usize = 16 << 10;
 
+pub(super) const CAST_STAMP: &str =
+    "Cast the column itself: hlc::text keeps the order of events, and hlc::timestamptz gives their milliseconds.";
+
 #[derive(Debug, Clone)]
 pub(super) struct Typed {
     pub expression: Expression,
@@ -117,7 +120,8 @@ impl Typed {
             (Timestamptz, Date | Timestamp | TimeOfDay) => return self.through("_at_zone")?.cast(to),
             (Timestamp | Timestamptz, Text) => return self.through("_text"),
             (Jsonb, _) => "Take the value as text, with ->> instead of ->.",
-            (Type::Stamp, _) => "Write hlc::timestamptz.",
+            (Type::Stamp, Text) => return Ok(Typed::new(Expression::Stamp, to, self.at)),
+            (Type::Stamp, _) => CAST_STAMP,
             (Integer | Bigint | Numeric | Float, Timestamp | Timestamptz) => "Use to_timestamp(seconds).",
             _ => "Use CASE to convert the value.",
         };
@@ -185,7 +189,7 @@ impl Typed {
     pub fn mismatch<T>(&self, expected: &str) -> Result<T> {
         let hint = match self.kind {
             Type::Jsonb => "Take the value as text with ->>, and cast it if necessary: (data->>'qty')::numeric.",
-            Type::Stamp => "Write hlc::timestamptz.",
+            Type::Stamp => CAST_STAMP,
             Type::Array(_) => "Use jsonb_agg or string_agg.",
             _ => "Add a cast, as in (data->>'qty')::numeric.",
         };
@@ -194,8 +198,7 @@ impl Typed {
 
     /// Returns the type of a column for the values.
     pub fn stored(&self) -> Result<DatumType> {
-        let hint =
-            if self.kind == Type::Stamp { "List the columns, with hlc::timestamptz." } else { "Cast it to text." };
+        let hint = if self.kind == Type::Stamp { CAST_STAMP } else { "Cast it to text." };
         let problem = format!("a column cannot hold {}", self.kind.name());
         self.kind.stored().map_or_else(|| refuse(self.at, problem, hint), Ok)
     }

@@ -13,7 +13,6 @@ use crate::site::postgres::range::order_by;
 use crate::site::postgres::views::Known;
 use crate::site::postgres::{Database, events, values};
 use crate::view::range::{RowOrder, not_null};
-use crate::view::shown;
 
 /// Returns the columns of a stream's table `e` that [`events::event`] reads. $1 is the stream's name.
 fn event_columns(chars_max: usize) -> String {
@@ -183,7 +182,7 @@ impl Inspect for Database {
                     cells.insert(at, (part.name.clone(), not_null(&value).map(ToString::to_string)));
                     key.push(value);
                 }
-                rows.push((shown(&key), cells));
+                rows.push((view.parsed.key.text(&key), cells));
             }
         }
         Ok((self.connection.value(&format!("SELECT pg_catalog.count(*)::text FROM {name}"), &[])?, rows))

@@ -5,38 +5,25 @@
 //! | file | contents |
 //! |---|---|
 //! | `deleting` | deleting events with all that belongs to them |
+//! | `request` | the request for a retention |
 
 pub(super) mod deleting;
+pub(super) mod request;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use gundb_core::forget::Log;
 use gundb_core::retention::{Final, RetainedLog, RetentionError, Settings, gaps, partial_before};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Hlc, StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
-use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Kind, Result};
 use crate::store::Edge;
 use crate::store::dropped_keys::dropped_of_key;
 use crate::store::forget::Parts;
+use crate::store::retention::request::NewRetention;
 use crate::store::transaction::StoreTransaction;
-
-/// The retention that the owner wants for a stream.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewRetention {
-    pub stream: String,
-    /// Age from which on events are dropped. None keeps all.
-    pub keep: Option<Duration>,
-    /// Name of the keeper. Without one, all members must have acknowledged an event.
-    pub kept_by: Option<String>,
-    /// True if `kept_by` names a peer that is not configured yet. Otherwise it names a configured one, or a known site.
-    pub keeper_is_peer: bool,
-    /// True if the stream's views may show less than they do now.
-    pub shrink_views: bool,
-}
 
 impl From<RetentionError> for Error {
     fn from(error: RetentionError) -> Error {

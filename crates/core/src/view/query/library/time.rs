@@ -1,4 +1,4 @@
-//! Functions and operators of times, dates and intervals. The calendar and the time zones are those of the crate `jiff`.
+//! Functions and operators of times, dates and intervals. Calendar and time zones are those of the crate `jiff`.
 
 use jiff::civil::{self, DateTime};
 use jiff::tz::{Offset, TimeZone};
