@@ -245,7 +245,8 @@ fn a_shared_view_waits_for_its_name_and_health_says_so() {
     let warns = || b.health(&[]).unwrap().iter().any(|finding| finding.message.contains("has its name"));
     assert!(warns() && b.view("v").unwrap().definition == every_fold("s"));
     b.drop_view("v").unwrap();
-    assert!(!warns() && b.view("v").unwrap().definition == shared);
+    assert!(!warns() && b.view("v").unwrap().definition.is_same(&shared));
+    assert_eq!(b.view("v").unwrap().definition, a.view("v").unwrap().definition);
 }
 
 #[test]
