@@ -64,7 +64,7 @@ one_airport() {
 more_views() {
     at "$1" >/dev/null <<SQL
         SET client_min_messages = warning;
-        SELECT gundb.create_view('aircraft', 'flights', '$aircraft');
+        SELECT gundb.create_view('aircraft', 'flights', filter => '@key is not null', columns => '$aircraft');
         SELECT gundb.create_view('numbers', 'flights', '$numbers', key => 'carrier, flight');
         SELECT gundb.create_view('days', 'weather', '$days', key => 'day');
 SQL
@@ -85,8 +85,8 @@ three_airports() {
         until_true "$airport" "SELECT to_regclass('flights') IS NOT NULL AND to_regclass('weather') IS NOT NULL"
         at "$airport" -c "SELECT gundb.create_view('carriers', 'flights', key => 'carrier', columns => '$carriers')" >/dev/null
     done
-    tell "This view shows the status of each aircraft. The report with the latest \"at\" wins, in whatever order reports arrive."
-    show ewr "SELECT gundb.create_view('aircraft', 'flights', '$aircraft');"
+    tell "This view shows the status of each aircraft. The report with the latest \"at\" wins, in whatever order reports arrive. Some cancelled flights have no aircraft."
+    show ewr "SELECT gundb.create_view('aircraft', 'flights', filter => '@key is not null', columns => '$aircraft');"
     for airport in "${airports[@]}"; do more_views "$airport"; done
     until_true ewr "SELECT bool_and(state = 'connected') AND count(*) = 2 FROM gundb.peer_status"
     show ewr "SELECT peer, role, state, push FROM gundb.peer_status;"
