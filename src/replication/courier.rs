@@ -9,10 +9,11 @@ use crate::pg::rewrite;
 use crate::pg::{advisory, boundary, datum};
 use crate::replication::keyring;
 use crate::replication::session::{failure, malformed};
-use crate::replication::store::{Database, repeat_first_name};
-use crate::replication::{buffer, incoming};
+use crate::replication::store::{Database, is_read_only, repeat_first_name};
+use crate::replication::{buffer, incoming, peer};
 use crate::sql_function;
 use crate::state::transaction;
+use crate::tracking::table;
 use gundb_core::bundle::{Frame, From, WireError, decode_bundle, encode_bundle};
 use gundb_core::sync::filter::{Filter, SYSTEM_STREAM};
 use gundb_core::sync::message::Accept;
@@ -44,6 +45,10 @@ sql_function! {
 pub fn export(call: Call, first: usize) -> Result<Export> {
     let filter = call.text_array(first)?.map_or_else(|| Ok(Filter::all()), |patterns| exported(&patterns))?;
     repeat_first_name()?;
+    // The original may have nothing to send before it has heard of the copy.
+    if !is_read_only() && is_lone_copy()? && needs_number()? {
+        peer::begin_peering()?;
+    }
     Export::begin(&Database::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
 }
 
@@ -101,7 +106,9 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
         import(bytes, &by_hand())?
     };
     transaction::with(|t| t.confirms_held = true);
-    end_solitude_of_copy()?;
+    if is_lone_copy()? {
+        peer::begin_peering()?;
+    }
     if let Some(reason) = counts.refused.first() {
         let count = counts.refused.len();
         boundary::notice(format!(
@@ -111,14 +118,21 @@ pub fn import_by_hand(call: Call, bytes: &[u8], sender: Option<Expected>) -> Res
     call.row(&[counts.new, counts.known, counts.pending].map(|count| Some(ret::int8(count as i64))))
 }
 
-/// Counts a bundle as the first peer of a copy with a new identity, which has drawn its original's keys so far.
-fn end_solitude_of_copy() -> Result<()> {
+/// Returns true for a copy with a new identity that still draws its original's keys. A bundle is its first peer.
+fn is_lone_copy() -> Result<bool> {
     let site = catalog::site_if_any()?;
     let is_copy = catalog::own_runs()?.iter().any(|(other, _)| Some(*other) != site);
-    if is_copy && !catalog::tracked_tables()?.is_empty() && !catalog::has_peered()? {
-        crate::replication::peer::begin_peering()?;
+    Ok(is_copy && !catalog::tracked_tables()?.is_empty() && !catalog::has_peered()?)
+}
+
+/// Returns true if a table draws values by the number of this site.
+fn needs_number() -> Result<bool> {
+    for (oid, _) in catalog::tracked_tables()? {
+        if table::find(oid)?.is_some_and(|tracked| tracked.options().needs_numbers()) {
+            return Ok(true);
+        }
     }
-    Ok(())
+    Ok(false)
 }
 
 /// Imports a bundle and all buffered ones that this makes possible. A bundle that arrives too early is buffered.

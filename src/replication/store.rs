@@ -43,7 +43,7 @@ pub fn own_run() -> Result<(SiteId, Run)> {
     Ok((SiteId(Uuid::from_bytes(running.site)), run))
 }
 
-fn is_read_only() -> bool {
+pub fn is_read_only() -> bool {
     // SAFETY: reads a flag.
     unsafe { pg_sys::XactReadOnly }
 }
