@@ -104,7 +104,7 @@ pub fn define(connection: &Connection, name: &str, version: i32, definition: &De
             .value::<String>("SELECT coalesce(pg_catalog.array_agg(s), '{}')::text FROM gundb.shared_views() s", &[])
     };
     let (before, version, strict) = (state()?, version.to_string(), definition.strict.to_string());
-    let existing = Known::look(connection, name)?.filter(|known| known.view.definition == *definition);
+    let existing = Known::look(connection, name)?.filter(|known| known.view.definition.is_same(definition));
     match (existing, definition.query()) {
         (Some(known), _) => {
             let values = [Value::Text(&known.relation), Value::Text(&version)];
