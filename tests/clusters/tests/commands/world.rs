@@ -128,9 +128,15 @@ impl World {
     }
 
     pub async fn problem(&self, code: &str) -> String {
-        self.hub
-            .value(&format!("SELECT coalesce(string_agg(message, ' '), '') FROM gundb.problem WHERE code = '{code}'"))
-            .await
+        let query = format!(
+            "SELECT concat(string_agg(message, ' ') FILTER (WHERE code = '{code}'), chr(9), string_agg(message, ' '))
+               FROM gundb.problem"
+        );
+        let both: String = self.hub.value(&query).await;
+        let (found, all) = both.split_once('\t').unwrap();
+        // A test that fails shows its output.
+        println!("all problems of the hub: {all}");
+        found.to_owned()
     }
 }
 
