@@ -34,7 +34,8 @@ fn templates(kind: Kind) -> &'static str {
              concat_ws(<T>, <I>, <T>, <Z>); jsonb_typeof(<J>); <J> #>> '{s,0}'; data #>> ARRAY['o', 's', '-1', 's'];
              jsonb_extract_path_text(data, 'o', 'a'); to_char(<Z>, '<format>'); to_char(<S>, '<format>');
              to_char(<D>, '<format>'); <Z>::text; <S>::varchar; <V>::text; <Z>::time::text; 'on ' || <D>; (<F> + 0)::text;
-             least(<C>, <T>); hlc::text; <T> || E'\n'"#
+             least(<C>, <T>); hlc::text; data #>> '{o,s,0}'::text[]; data #>> ARRAY['o', 's', <small>]::text[];
+             <T> || E'\n'"#
         }
         Kind::Boolean => {
             r#"<T> LIKE '%e_'; <T> NOT LIKE '_'; <C> ILIKE 'T%'; <T> || '%' LIKE '%a!%' ESCAPE '!'; <T> ~ '^-?\d+(\.\d{1,2})?$';
@@ -42,6 +43,7 @@ fn templates(kind: Kind) -> &'static str {
              <N> IS DISTINCT FROM <I> OR <B>; <T> IS NOT DISTINCT FROM <T>; <J> ? 's'; <J> ? 'tea'; <J> ?| ARRAY['x', 'a'];
              data ?& '{a,s}'; data @> '{"f": true}'; <J> @> '1.5'; <J> <@ <J>; <J> = <J>; data @> '{"o": {"s": [1.5, {}]}}';
              <T> = ANY ('{tea,"cup"}'); <I> <> ALL (ARRAY[1, 2]); <Z> >= '2026-03-29 02:30'; <D> < <Z>; <S> <= <Z>; <D> = <S>;
+             <T> = ANY ((ARRAY['tea'::varchar, <T>])::text[]); <I> <> ALL ('{1,2}'::int[]); data ?| '{a,x}'::text[];
              <Z>::time BETWEEN '01:00' AND '12:30'; <V> > '1 day'; <F> < <N>; date_trunc('month', <D>) = '2026-03-01'"#
         }
         Kind::Date => {

@@ -92,8 +92,20 @@ impl<'a> Compiler<'a> {
         exprs.into_iter().map(|expr| self.compile(expr)).collect()
     }
 
-    /// Compiles the elements of `ARRAY[…]` or `'{…}'`.
+    /// Compiles the elements of `ARRAY[…]` or `'{…}'`, which may have a cast such as `::text[]`.
     pub fn array(self, expr: &Expr) -> Result<Vec<Typed>> {
+        match bare(expr) {
+            Expr::Cast {
+                kind: CastKind::Cast | CastKind::DoubleColon,
+                expr: array,
+                data_type: DataType::Array(ast::ArrayElemTypeDef::SquareBracket(element_type, None)),
+                format: None,
+            } => self.with_scale().elements(array)?.into_iter().map(|element| cast(element, element_type)).collect(),
+            other => self.elements(other),
+        }
+    }
+
+    fn elements(self, expr: &Expr) -> Result<Vec<Typed>> {
         match bare(expr) {
             Expr::Array(array) => self.all(&array.elem),
             other => literal::array(&self.compile(other)?),

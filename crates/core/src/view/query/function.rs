@@ -109,12 +109,18 @@ fn instead_of(name: &str) -> String {
             "A row must be the same at every time. Group by day, and choose the days in an ordinary view: CREATE VIEW \
              report AS SELECT * FROM a WHERE day > current_date - 7."
         }
-        "percentile_cont" | "percentile_disc" | "mode" | "median" => {
+        "percentile_cont" | "percentile_disc" | "mode" | "median" | "percentile_agg" | "approx_percentile" => {
             "Define a view of the values, and leave the rest to an ordinary one: CREATE VIEW report AS SELECT \
              percentile_cont(0.5) WITHIN GROUP (ORDER BY value) FROM a."
         }
-        "first" | "last" | "any_value" => "Write gundb.first(value ORDER BY hlc), or gundb.last.",
-        "time_bucket" => "Write date_bin('15 minutes', time, '2000-01-03T00:00Z').",
+        "first" | "last" | "any_value" => {
+            "Write gundb.first(value ORDER BY hlc), or gundb.last. You can also order by a time."
+        }
+        "time_bucket" => {
+            "Write date_bin('15 minutes', time, '2000-01-03T00:00Z'), or date_trunc('month', time, 'UTC')."
+        }
+        "mean" | "rollup" => "Use avg, or keep sum and count, and combine the rows in an ordinary view.",
+        "string_to_array" => "Take each field with split_part(text, ',', 1).",
         "age" => "Subtract the times.",
         "make_interval" => "Multiply: n * interval '1 minute'.",
         "to_date" | "to_number" => "Cast the text, or use make_date with substr.",
