@@ -45,9 +45,8 @@ sql_function! {
 pub fn export(call: Call, first: usize) -> Result<Export> {
     let filter = call.text_array(first)?.map_or_else(|| Ok(Filter::all()), |patterns| exported(&patterns))?;
     repeat_first_name()?;
-    // The original may have nothing to send before it has heard of the copy.
-    if !is_read_only() && is_lone_copy()? && needs_number()? {
-        peer::begin_peering()?;
+    if is_lone_copy()? {
+        leave_original()?;
     }
     Export::begin(&Database::default(), filter, &call.clock(first + 1)?.unwrap_or_default())
 }
@@ -125,14 +124,25 @@ fn is_lone_copy() -> Result<bool> {
     Ok(is_copy && !catalog::tracked_tables()?.is_empty() && !catalog::has_peered()?)
 }
 
-/// Returns true if a table draws values by the number of this site.
-fn needs_number() -> Result<bool> {
+/// Lets a lone copy that exports ask for a number, since its original may have nothing to send before it has heard of
+/// the copy. Without numbers that would stop its inserts until the answer, so it only warns then.
+fn leave_original() -> Result<()> {
+    let mut needs_number = false;
+    let mut has_sequence = false;
     for (oid, _) in catalog::tracked_tables()? {
-        if table::find(oid)?.is_some_and(|tracked| tracked.options().needs_numbers()) {
-            return Ok(true);
-        }
+        needs_number |= table::find(oid)?.is_some_and(|tracked| tracked.options().needs_numbers());
+        has_sequence = has_sequence || !catalog::sequences_of(oid)?.is_empty();
     }
-    Ok(false)
+    if needs_number && !is_read_only() {
+        return peer::begin_peering();
+    }
+    if !needs_number && !has_sequence {
+        return Ok(());
+    }
+    boundary::warning_with_hint(
+        "this copy still draws the same keys and numbers as its original",
+        "Import a bundle of the original here, or add it as a peer, before both insert into tracked tables.",
+    )
 }
 
 /// Imports a bundle and all buffered ones that this makes possible. A bundle that arrives too early is buffered.

@@ -71,6 +71,24 @@ async fn copied_table_gets_keys_of_its_own_with_its_first_peer() {
     until(&lima, "SELECT count(*) = 3 FROM t").await;
 }
 
+#[tokio::test]
+async fn copy_that_only_exports_is_warned_and_its_original_reports_the_repeated_key() {
+    let server = Cluster::start(&Postgres::fifteen(), &[]);
+    let paris = server.database("paris").await;
+    paris.run("CREATE TABLE t (id serial PRIMARY KEY, name text); SELECT gundb.track_table('t')").await;
+    let copy = server.base_backup(&[]);
+    copy.launch();
+    let lima = copy.connect("paris").await;
+    lima.run("SELECT gundb.new_identity('lima')").await;
+    lima.run("INSERT INTO t (name) VALUES ('ann')").await;
+    paris.run("INSERT INTO t (name) VALUES ('bob')").await;
+    let export = ["-Xd", "paris", "-c", "BEGIN READ ONLY; SELECT FROM gundb.export_bundle()"];
+    let warnings = String::from_utf8(copy.client("psql").args(export).output().expect("psql").stderr).expect("text");
+    assert!(warnings.contains("draws the same keys"), "{warnings}");
+    carry(&lima, &paris).await;
+    until(&paris, "SELECT count(*) = 1 FROM gundb.problem WHERE code = 'overlaps'").await;
+}
+
 const SERIES: &str = r#"SELECT gundb.set_site_name('paris'); CREATE TABLE t (k int PRIMARY KEY, n int);
     INSERT INTO t VALUES (1, 7);
     SELECT gundb.track_schema('public', options => '{"t": {"series": ["n"], "range": 1000}}')"#;
