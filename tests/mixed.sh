@@ -27,10 +27,12 @@ if printf '%s\n' 0.3.3 "$release" | sort --check=quiet --version-sort; then
     export GUNDB_PREVIOUS_HAS_KEYS=1
     set -- "$@" --skip forgotten_events
 fi
-# Releases from 0.4.0 on speak TLS, and take part in cuts.
+# Releases from 0.4.0 on speak TLS, take part in cuts, and have views in SQL.
 if printf '%s\n' 0.4.0 "$release" | sort --check=quiet --version-sort; then
     export GUNDB_PREVIOUS_HAS_TLS=1
     set -- "$@" --skip holds_up_cuts
+else
+    set -- "$@" --skip rows_of_a_query
 fi
 # shellcheck disable=SC2086 # several words
 cargo test ${GUNDB_PACKAGES:--p gundb-clusters} --test clusters -- --ignored "$@"

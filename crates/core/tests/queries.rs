@@ -4,6 +4,7 @@
 //! of one event, or its refusal. `UPDATE_GOLDEN=1` writes the results. That of an accepted query must never change.
 
 use std::path::Path;
+use std::process::Command;
 
 use gundb_core::fold::{Contexts, EventPosition, FoldEvent, FoldValue};
 use gundb_core::view::shared::{Content, SharedView, SharedViews, Verdict};
@@ -69,6 +70,13 @@ fn deep_and_long_queries_are_refused_without_exhausting_stack_or_time() {
     // Half of what the threads of an edge node have.
     let stack_bytes = 1 << 20;
     std::thread::Builder::new().stack_size(stack_bytes).spawn(refuse_deep_and_long_queries).unwrap().join().unwrap();
+}
+
+#[test]
+fn deep_and_long_queries_need_less_than_256_mb() {
+    let capped = "ulimit -d 262144 && exec \"$0\" without_exhausting_stack_or_time";
+    let output = Command::new("sh").args(["-c", capped]).arg(std::env::current_exe().unwrap()).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
 }
 
 fn refuse_deep_and_long_queries() {

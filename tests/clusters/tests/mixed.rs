@@ -321,3 +321,43 @@ async fn old_server_holds_up_cuts_and_gets_no_carried_row() {
         until(site, "SELECT count(*) > 0 FROM gundb.peer_status p WHERE p::text LIKE '%update gundb%'").await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the last release: make test-mixed"]
+async fn old_sites_show_the_same_rows_of_a_query_or_say_that_they_cannot() {
+    const COUNTS: &str = "SELECT key, count(*) AS n FROM moves";
+    let (_cluster, hub, url) = hub(&Postgres::fifteen()).await;
+    hub.run("INSERT INTO moves (type) VALUES ('Moved')").await;
+    let server = Cluster::start(&Postgres::previous(), &[]);
+    let old = server.database("old").await;
+    old.run(&format!("SELECT gundb.add_peer('hub', '{url}')")).await;
+    until(&old, "SELECT to_regclass('moves') IS NOT NULL").await;
+    old.run(&format!("SELECT gundb.define_view('of_old', '{COUNTS} GROUP BY 1')")).await;
+    let queries = [
+        ("plain", format!("{COUNTS} WHERE key IS NOT NULL GROUP BY 1")),
+        ("nulls", format!("{COUNTS} GROUP BY 1")),
+        ("few", format!("{COUNTS} WHERE key IS NOT NULL GROUP BY 1 HAVING count(*) > 1")),
+        ("days", "SELECT hlc::timestamptz::date AS day, count(*) AS n FROM moves GROUP BY 1".to_owned()),
+    ];
+    for (name, query) in &queries {
+        hub.run(&format!("SELECT gundb.define_view('{name}', '{query}')")).await;
+    }
+    until(&hub, "SELECT count(*) = 5 FROM gundb.view").await;
+    until(&old, "SELECT count(*) = 5 AND count(view) = 2 FROM gundb.shared_views()").await;
+    let home = tempfile::tempdir().expect("a directory");
+    let store = home.path().join("device").display().to_string();
+    previously(&store, &["init", "--name", "device"]);
+    previously(&store, &["peer", "add", "hub", &url]);
+    previously(&store, &["sync", "--once"]);
+    for name in ["of_old", "plain"] {
+        let digest = format!("SELECT gundb.view_digest('{name}')");
+        assert_eq!(old.value(&digest).await, hub.value(&digest).await);
+        assert_eq!(previously(&store, &["view", "digest", name]).trim(), hub.value(&digest).await);
+    }
+    let behind = "SELECT name FROM gundb.shared_views() WHERE problem LIKE 'cannot read%' ORDER BY 1";
+    assert_eq!(old.rows(behind).await.concat(), ["days", "few", "nulls"]);
+    until(&old, "SELECT bool_or(status <> 'OK' AND message LIKE '%cannot read version%') FROM gundb.health").await;
+    let health = Command::new(previous_program()).args(["--store", &store, "health"]).output().expect("gundb");
+    assert!(String::from_utf8_lossy(&health.stdout).contains("cannot read version"), "{health:?}");
+    until(&hub, "SELECT bool_or(message LIKE '%of_old%lacks the view''s key%') FROM gundb.problem").await;
+}
