@@ -34,7 +34,10 @@ pub async fn define_event(call: Call) -> Answer {
     call.run(|counter, caller, body| {
         let schema = object::<Type>(body)?.schema.map(|schema| schema.get().to_owned());
         let defined = counter.define_event(caller, wire::DefineEventRequest { stream, r#type: kind, schema })?;
-        text(&json!({ "version": defined.version }))
+        match defined.warnings.as_slice() {
+            [] => text(&json!({ "version": defined.version })),
+            warnings => text(&json!({ "version": defined.version, "warnings": warnings })),
+        }
     })
     .await
 }

@@ -44,6 +44,14 @@ fn rows_are_read_by_range_in_either_order_page_by_page() {
 }
 
 #[test]
+fn new_schema_warns_of_a_path_that_a_view_misspells() {
+    let Till { app, .. } = &Till::start();
+    app.ok("PUT /v1/views/hot", json!({ "query": "SELECT max(data->>'celcius') AS c FROM secrets" }));
+    let defined = app.ok("PUT /v1/streams/secrets/types/Read", json!({"schema": {"properties": {"celsius": {}}}}));
+    assert!(defined["warnings"].to_string().contains("reads celcius"), "{defined}");
+}
+
+#[test]
 fn list_has_the_views_that_the_caller_may_read() {
     let till = Till::start();
     let query = "SELECT key, count(*) AS n FROM secrets GROUP BY key";

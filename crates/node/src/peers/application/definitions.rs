@@ -97,7 +97,11 @@ pub(super) fn define_event(
 ) -> Result<wire::DefineEventResponse, Refusal> {
     caller.check_define(&request.stream)?;
     let version = edge.define_event(&request.stream, &request.r#type, request.schema.as_deref()).map_err(refusal)?;
-    Ok(wire::DefineEventResponse { version })
+    let mut warnings = Vec::new();
+    for view in edge.shown().views.of_stream(StreamId::of_name(&request.stream)) {
+        warnings.extend(edge.unlisted_paths(view).map_err(refusal)?);
+    }
+    Ok(wire::DefineEventResponse { version, warnings })
 }
 
 pub(super) fn define_upcast(
