@@ -2,8 +2,8 @@
 
 use std::num::NonZeroU64;
 
-use gundb_core::Clock;
 use gundb_core::fold::FoldValue;
+use gundb_core::{Clock, Datum};
 use gundb_transport::grpc::wire::ViewRequest;
 use serde_json::{Map, Value, json};
 
@@ -66,9 +66,9 @@ impl Rows {
 
     fn range(self, view: &View) -> Result<RowRange> {
         let request = ViewRequest {
-            key_prefix: object("--where", &self.prefix)?,
-            key_from: object("--from", &self.from)?,
-            key_before: object("--before", &self.before)?,
+            key_prefix: object(view, "--where", &self.prefix)?,
+            key_from: object(view, "--from", &self.from)?,
+            key_before: object(view, "--before", &self.before)?,
             descending: self.desc,
             limit: self.limit.map_or(0, NonZeroU64::get),
             cursor: self.cursor.unwrap_or_default(),
@@ -84,12 +84,18 @@ impl Rows {
 }
 
 /// Turns the values of an option into a JSON object.
-fn object(option: &str, pairs: &[String]) -> Result<String> {
+fn object(view: &View, option: &str, pairs: &[String]) -> Result<String> {
     let mut object = Map::new();
     for pair in pairs {
         let wrong = |why: &str| Error::new(Kind::Usage, format!("invalid {option} \"{pair}\": {why}"));
         let (column, value) = pair.split_once('=').ok_or_else(|| wrong("expected COLUMN=VALUE"))?;
-        if object.insert(column.to_owned(), value.into()).is_some() {
+        let part = view.parsed.key.0.iter().find(|part| part.name == column);
+        let value = match part.and_then(|part| part.read(value).ok()) {
+            Some(Datum::Null) => Value::Null,
+            Some(Datum::Text(text)) => text.into(),
+            _ => value.into(),
+        };
+        if object.insert(column.to_owned(), value).is_some() {
             return Err(wrong("the column is given twice"));
         }
     }
