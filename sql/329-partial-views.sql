@@ -2,6 +2,6 @@
 -- gundb: views that lack old events
 -- ====================================================================================================================
 
-CREATE FUNCTION gundb.partial_before(stream text) RETURNS timestamptz
+CREATE FUNCTION gundb.partial_before(view regclass) RETURNS timestamptz
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_partial_before';
-COMMENT ON FUNCTION gundb.partial_before(text) IS 'Returns the column partial_before of gundb.view for a stream.';
+COMMENT ON FUNCTION gundb.partial_before(regclass) IS 'Returns the column partial_before of gundb.view.';

@@ -11,9 +11,10 @@ CREATE VIEW gundb.view AS
            CASE WHEN d.initial IS NOT NULL THEN gundb.view_reducer(d.relation) END AS reducer, d.initial, c.problem,
            coalesce((SELECT b.types FROM gundb.view_begins() b WHERE b.view = d.number), '{}') AS begin,
            CASE json_typeof(d.columns) WHEN 'string' THEN d.columns #>> '{}' END AS query,
-           gundb.partial_before(d.stream) AS partial_before,
+           gundb.partial_before(d.relation) AS partial_before,
            gundb.view_key_columns(d.relation) AS key_columns,
-           CASE json_typeof(d.columns) WHEN 'string' THEN d.filter::json END AS rules
+           CASE json_typeof(d.columns) WHEN 'string' THEN d.filter::json END AS rules,
+           gundb.view_is_kept(d.relation) AS kept
       FROM gundb.view_definitions() d CROSS JOIN LATERAL gundb.view_counts(d.relation, d.number) c;
 COMMENT ON VIEW gundb.view IS 'Views of this site, with their definitions.';
 
@@ -42,3 +43,4 @@ COMMENT ON COLUMN gundb.view.partial_before IS
     'The view lacks events from before this time, which this site does not keep or never got; NULL if it has all.';
 COMMENT ON COLUMN gundb.view.key_columns IS 'Names of the columns that tell the rows apart.';
 COMMENT ON COLUMN gundb.view.rules IS 'What was fixed with the query: its time zones, and the key''s columns that can be NULL.';
+COMMENT ON COLUMN gundb.view.kept IS 'Whether the view keeps what dropped events gave (gundb.keep_view).';

@@ -32,6 +32,8 @@ COMMENT ON COLUMN gundb.pending.kind IS
     'was refused, because the event contradicts what is stored here or is invalid. unknown: another session locks one '
     'of gundb''s tables, and reason says which session. What waits is tried again at least once a minute.';
 
+-- include 328-kept-views.sql
+
 -- include 329-partial-views.sql
 
 -- replace 330-view-list.sql

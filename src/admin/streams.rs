@@ -11,6 +11,7 @@ use crate::pg::call::ret;
 use crate::pg::scan::Visibility;
 use crate::pg::spi::{self, Mode, as_owner, as_table_owner};
 use crate::pg::yielding::again_after_deadlock;
+use crate::site::Site;
 use crate::state::deferred::DeferredWork;
 use crate::state::{drop_permission, preload, shared, stream, transaction};
 use crate::types::stream_name;
@@ -312,6 +313,9 @@ fn delete_events() -> Result<()> {
         catalog::clear_holes(&stream.name)?;
     }
     for view in catalog::views()? {
+        if view.kept().is_some() {
+            gundb_site::kept::reset(&mut Site, &view.stream)?;
+        }
         catalog::clear_view_states(view.number)?;
         catalog::clear_ignored(view.relation)?;
         crate::view::empty(view.relation)?;
@@ -347,6 +351,7 @@ sql_function! {
                         if keep { catalog::detach_view(&view) } else { catalog::drop_table(view.relation) }
                     })
                 })?;
+                view.kept().map_or(Ok(()), |_| catalog::delete_kept(""))?;
                 catalog::delete_view(&view)?;
             }
             for (table, stream) in catalog::tracked_tables()? {

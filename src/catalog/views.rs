@@ -5,8 +5,10 @@ use crate::catalog::upcasts::{has_view_upcasts, set_view_upcasts};
 use crate::error::{Error, Result, internal, state};
 use crate::pg::datum;
 use crate::pg::spi::{self, Mode, Row, arg, as_owner};
+use gundb_core::upcast::Upcasts;
 use gundb_core::view::Definition;
 use pgrx::pg_sys::{self, Oid};
+use uuid::Uuid;
 
 /// A row of `gundb.view_definition`.
 #[derive(Clone)]
@@ -48,6 +50,16 @@ impl ViewRecord {
             strict,
             reducer: None,
         }
+    }
+
+    /// Returns the id of the view's kept state, if it has one.
+    pub fn kept(&self) -> Option<Uuid> {
+        Upcasts::from_texts(&self.upcasts).kept
+    }
+
+    /// Returns the upcasts with which the view would be built now.
+    pub fn current_upcasts(&self) -> Result<Vec<String>> {
+        Ok(super::upcasts(&self.stream)?.for_view(self.kept()).texts())
     }
 
     /// Returns the definition, without the reducer.

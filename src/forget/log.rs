@@ -19,7 +19,7 @@ use crate::state::{shared, transaction};
 use crate::view::online_build::with_stream;
 use crate::{tracking, view};
 use gundb_core::forget::{self, FORGOTTEN, ForgetError, Log, LogMut, NewEvent, Record, is_order};
-use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::retention::{Hole, KeptState, RetainedLog};
 use gundb_core::sync::filter::system_stream;
 use gundb_core::tracked::Cut;
 use gundb_core::{Clock, Dot, Epoch, Event, Hlc, Json, Limits, SiteId, StreamId};
@@ -170,6 +170,10 @@ impl Log for Database {
 
     fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>> {
         self.reading(|| catalog::forgotten_names(stream, ids))
+    }
+
+    fn kept_states(&self) -> Result<Vec<KeptState>> {
+        self.reading(|| gundb_site::kept::states(catalog::kept_in_snapshot))
     }
 
     fn anchors(&self, stream: StreamId) -> Result<Vec<Dot>> {

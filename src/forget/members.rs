@@ -34,7 +34,16 @@ pub fn situation() -> Result<UpkeepInput> {
 }
 
 pub fn read(log: &Database) -> Result<Members> {
-    ensure_readable(&["definition", "definer", "epoch", "epoch_block", "trust_note", "forget_order", "forget_name"])?;
+    ensure_readable(&[
+        "definition",
+        "definer",
+        "epoch",
+        "epoch_block",
+        "trust_note",
+        "forget_order",
+        "forget_name",
+        "view_kept",
+    ])?;
     let retired = members::retired(log, catalog::is_definer)?;
     let roll = if catalog::keeps_keys()? { keyring::read(gundb_trust::roll)? } else { KnownSites::default() };
     Members::read(log, KnownSites { retired, peers: catalog::peer_software()?, ..roll })

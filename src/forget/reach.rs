@@ -12,6 +12,7 @@ use crate::tracking::forget::{key_of, property_at, tracked_by, values_of_key};
 use crate::tracking::pinned::Settings;
 use crate::tracking::table::Tracked;
 use crate::tracking::untracked;
+use crate::view::table::ViewTable;
 use gundb_core::forget::{self, EVENTS_MAX, ForgetError, Log, Record, Target};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Event, StreamId};
@@ -78,7 +79,7 @@ impl Reach {
         let streams = streams(names)?;
         for stream in &streams {
             tracking::refusal::refuse_stranger(stream.table)?;
-            if is_chosen || !log.events_of_key(stream.stream, key, 1)?.is_empty() {
+            if is_chosen || has_had(&log, stream, key)? {
                 roots.push((table_of_stream(&stream.name)?, stream));
             }
         }
@@ -103,9 +104,7 @@ impl Reach {
         // Other streams may have the person under a former key too. In a tracked table it is another row's.
         for former in core::mem::take(&mut reach.former_keys) {
             for stream in &streams {
-                if catalog::tracked_at(&stream.name)?.is_none()
-                    && !log.events_of_key(stream.stream, &former, 1)?.is_empty()
-                {
+                if catalog::tracked_at(&stream.name)?.is_none() && has_had(&log, stream, &former)? {
                     reach.add_key(&log, stream, stream.table, &former, None)?;
                 }
             }
@@ -312,4 +311,24 @@ fn has_one_source(log: &Database, tables: &[&Tracked], key: &str) -> Result<bool
         }
     }
     Ok(false)
+}
+
+/// Returns true if a stream has events of a key, or has dropped some that a keeper or a kept view may still have.
+fn has_had(log: &Database, stream: &StreamTable, key: &str) -> Result<bool> {
+    if !log.events_of_key(stream.stream, key, 1)?.is_empty() {
+        return Ok(true);
+    }
+    if log.anchors(stream.stream)?.is_empty() {
+        return Ok(false);
+    }
+    let dropped = catalog::dropped_of_key(stream.stream, key)?.ok();
+    for view in ViewTable::of_stream(&stream.name)? {
+        let Some(kept) = view.kept() else { continue };
+        if kept.has_event_key(catalog::kept_in_snapshot, key)?
+            || dropped.is_none() && view.view.key.event_key().is_none()
+        {
+            return Ok(true);
+        }
+    }
+    Ok(dropped > Some(0))
 }

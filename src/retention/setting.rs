@@ -114,7 +114,7 @@ fn lock(name: &str) -> Result<bool> {
     if is_here || !catalog::may_own(catalog::extension()?.event)? {
         advisory::lock_contents(own_stream(name)?, pg_sys::ExclusiveLock)?;
     }
-    Ok(is_here)
+    Site.lock_settings(name).map(|()| is_here)
 }
 
 fn close(log: &Database, stream: &str, after_ms: Option<u64>) -> Result<()> {

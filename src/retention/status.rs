@@ -4,7 +4,7 @@ use crate::catalog::CutFor;
 use crate::error::Result;
 use crate::forget::log::Database;
 use crate::forget::members;
-use crate::log::{clock_at, run};
+use crate::log::run;
 use crate::monitoring::{ensure_readable, finding_row, sees_all};
 use crate::pg::attempt::short_lock_timeout;
 use crate::pg::boundary;
@@ -12,11 +12,12 @@ use crate::pg::call::ret;
 use crate::replication::{flush, gateway, peer};
 use crate::site::{Site, tables};
 use crate::{catalog, sql_function};
-use gundb_core::health::{Finding, Tool};
+use gundb_core::forget::Log;
+use gundb_core::health::{Finding, Problem, Tool};
 use gundb_core::report::Intervals;
 use gundb_core::retention::{self, Blocker, ClosedHistory, Settings};
 use gundb_core::{Hlc, SiteId, StreamId};
-use gundb_site::{Backend, cutting};
+use gundb_site::{Backend, cutting, kept};
 use std::collections::BTreeMap;
 
 sql_function! {
@@ -43,17 +44,6 @@ sql_function! {
             }
         }
         Ok(rows.done())
-    }
-}
-
-sql_function! {
-    /// `partial_before(stream)`
-    fn gundb_partial_before(call) {
-        let stream = call.required(call.text(0), "stream")?;
-        ensure_readable(&["hole", "stream_window"])?;
-        let holes = catalog::holes(Some(StreamId::of_name(stream)))?;
-        let before = retention::partial_before(catalog::window(stream)?, &holes);
-        Ok(before.map_or_else(|| call.null(), |before| ret::int8(clock_at::time_of(before))))
     }
 }
 
@@ -89,8 +79,21 @@ pub fn check() -> Result<Finding> {
     let names = blockers.values().filter_map(|blocker| member_name(blocker.as_ref()).transpose());
     let names = names.collect::<Result<BTreeMap<_, _>>>()?;
     let name_of = |site| names.get(&site).cloned().unwrap_or_default();
-    let of_views = retention::unagreed_views(&log, &settings, |stream| Site.view_names(stream), Tool::Sql)?;
+    let mut of_views = retention::unagreed_views(&log, &settings, |stream| Site.view_names(stream), Tool::Sql)?;
+    of_views.extend(problems_of_kept_views(&log)?);
     Ok(retention::finding(&gaps, &settings, &blockers, of_views, name_of, Tool::Sql))
+}
+
+fn problems_of_kept_views(log: &Database) -> Result<Vec<Problem>> {
+    let _limited = short_lock_timeout();
+    let mut problems = Vec::new();
+    for state in log.kept_states()? {
+        let missed = members::read(log)?.missed_orders();
+        for view in Site.kept_views(&state.stream)?.iter().filter(|view| view.upcasts.kept == Some(state.id)) {
+            problems.extend(kept::problems(log, catalog::kept_in_snapshot, view, &missed, Tool::Sql)?);
+        }
+    }
+    Ok(problems)
 }
 
 sql_function! {
@@ -122,7 +125,7 @@ fn gaps(log: &Database, settings: &Settings) -> Result<Vec<(String, Hlc)>> {
 }
 
 fn open() -> Result<(Database, Settings)> {
-    ensure_readable(&["definition", "definer", "own_run", "hole", "stream_window", "stream_cut"])?;
+    ensure_readable(&["definition", "definer", "own_run", "hole", "stream_window", "stream_cut", "view_kept"])?;
     let log = Database::for_reading()?;
     Settings::read(&log).map(|settings| (log, settings))
 }

@@ -10,7 +10,7 @@
 mod deleting;
 pub mod tables;
 
-use crate::catalog::{self, CutFor, StreamTable};
+use crate::catalog::{self, CutFor, StreamTable, ViewRecord};
 use crate::error::{Error, Failure, Result, state};
 use crate::forget::log::Database;
 use crate::forget::members;
@@ -22,7 +22,9 @@ use crate::replication::durability;
 use crate::replication::keyring::{self, Keys};
 use crate::state::place::{self, Standing, standing};
 use crate::state::shared;
+use crate::view::table::ViewTable;
 use crate::view::upcast::rebuild_outdated;
+use crate::view::{kept, lock};
 use core::ops::Deref;
 use gundb_core::copy_detection::Location;
 use gundb_core::forget::{NewEvent, Request, UpkeepInput};
@@ -33,9 +35,11 @@ use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
 use gundb_core::upcast::Upcasts;
+use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::kept::{LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
@@ -52,9 +56,12 @@ impl From<RetentionError> for Failure {
         let (sqlstate, hint) = match error {
             RetentionError::Definitions => (state::WRONG_OBJECT, None),
             RetentionError::Keep | RetentionError::Itself => (state::INVALID_PARAMETER, error.hint()),
-            RetentionError::Views(_) => {
-                (state::WRONG_STATE, Some("If that is what you want, add shrink_views => true."))
-            }
+            RetentionError::Views(_) => (
+                state::WRONG_STATE,
+                Some(
+                    "If that is what you want, add shrink_views => true. To keep a view's old rows, call gundb.keep_view first.",
+                ),
+            ),
             _ => (state::WRONG_STATE, error.hint()),
         };
         let action =
@@ -71,6 +78,11 @@ pub fn table_of(stream: StreamId) -> Result<StreamTable> {
 
 fn view_tables(stream: &str) -> Result<Vec<pg_sys::Oid>> {
     Ok(catalog::views_of(stream)?.iter().map(|view| view.relation).collect())
+}
+
+/// Returns the views of a stream that show its window.
+fn window_views(stream: &str) -> Result<impl Iterator<Item = ViewRecord>> {
+    Ok(catalog::views_of(stream)?.into_iter().filter(|view| view.kept().is_none()))
 }
 
 impl Backend for Site {
@@ -160,11 +172,11 @@ impl Backend for Site {
     }
 
     fn view_names(&self, stream: &str) -> Result<Vec<String>> {
-        view_tables(stream)?.into_iter().map(catalog::table_label).collect()
+        window_views(stream)?.map(|view| catalog::table_label(view.relation)).collect()
     }
 
     fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
-        let upcasts = catalog::views_of(stream)?.into_iter().map(|view| Upcasts::from_texts(&view.upcasts));
+        let upcasts = window_views(stream)?.map(|view| Upcasts::from_texts(&view.upcasts));
         Ok(upcasts.map(|upcasts| ViewWindow { since: upcasts.since, cut: upcasts.cut }).collect())
     }
 
@@ -178,7 +190,7 @@ impl Backend for Site {
     }
 
     fn rebuild_views(&mut self, stream: &str) -> Result<()> {
-        view_tables(stream)?.into_iter().try_for_each(catalog::rebuild_view)
+        window_views(stream)?.try_for_each(|view| catalog::rebuild_view(view.relation))
     }
 
     fn cut_of_rows(&self, stream: &str) -> Result<Option<Cut>> {
@@ -190,6 +202,49 @@ impl Backend for Site {
         catalog::streams_with_cuts()
     }
 
+    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>> {
+        let views = catalog::views_of(stream)?.into_iter().filter(|view| view.kept().is_some());
+        views.map(|view| ViewTable::read(view)?.local()).collect()
+    }
+
+    fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<()> {
+        kept::rebuild(view, kept)
+    }
+
+    fn lock_appenders(&mut self, stream: &str) -> Result<()> {
+        let (table, mode) = lock::appenders(table_of(StreamId::of_name(stream))?.table);
+        catalog::lock(table, mode)
+    }
+
+    fn unfolded(&self, view: &LocalView) -> Result<Unfolded> {
+        let number = kept::record_of(view)?.number;
+        Ok(Unfolded {
+            left_out: catalog::left_out_dots(number, spi::Mode::Latest)?.into_iter().collect(),
+            refused: catalog::refused_dots(number)?,
+            deferred_keys: catalog::late_keys(number)?,
+        })
+    }
+
+    fn unindex(&mut self, view: &LocalView, events: &[ReadEvent]) -> Result<()> {
+        let number = kept::record_of(view)?.number;
+        let stream = StreamId::of_name(&view.stream);
+        let dots = BTreeSet::from_iter(events.iter().map(|event| event.mark.dot(stream)));
+        let left_out = catalog::left_out_dots(number, spi::Mode::Latest)?;
+        catalog::delete_left_out(number, left_out.iter().filter(|dot| dots.contains(dot)))
+    }
+
+    fn kept_entries(&self, prefix: &str) -> Result<Vec<Vec<u8>>> {
+        catalog::kept_now(prefix)
+    }
+
+    fn put_kept(&mut self, name: &str, value: &[u8]) -> Result<()> {
+        catalog::put_kept(name, value)
+    }
+
+    fn delete_kept(&mut self, prefix: &str) -> Result<()> {
+        catalog::delete_kept(prefix)
+    }
+
     fn delete_missing(&mut self, anchors: &[Dot]) -> Result<()> {
         catalog::delete_holes(anchors, true)
     }
@@ -198,6 +253,10 @@ impl Backend for Site {
         let table = table_of(StreamId::of_name(stream))?.table;
         advisory::lock_contents(table, pg_sys::ExclusiveLock)?;
         catalog::lock(table, pg_sys::RowExclusiveLock)
+    }
+
+    fn lock_settings(&mut self, stream: &str) -> Result<()> {
+        advisory::lock_name("gundb.retention", stream)
     }
 
     fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<()> {

@@ -84,6 +84,9 @@ fn cannot_alter(view: &ViewTable, error: AlterationError) -> Result<Failure> {
 
 /// Gives a view another definition with the same stream and key columns. `wanted` has the view's table and number.
 pub fn replace(view: &ViewTable, wanted: &ViewTable) -> Result<()> {
+    if !view.record.definition().is_same(&wanted.record.definition()) {
+        view.refuse_kept()?;
+    }
     closed::tell_undefined(&view.record.stream, wanted.view.event_types())?;
     let table = catalog::table_of(&view.record.stream)?;
     let changes = ColumnChanges::between(&view.view, &wanted.view);
@@ -95,7 +98,7 @@ pub fn replace(view: &ViewTable, wanted: &ViewTable) -> Result<()> {
             "A subscriber finds its rows by all columns. Drop the column there too, and copy the table again.",
         )?;
     }
-    let mut online = made_anew(table, wanted.record.clone())?;
+    let mut online = made_anew(table, ViewRecord { upcasts: view.record.upcasts.clone(), ..wanted.record.clone() })?;
     // Compare the columns that stay, too: an event that only a dropped column could not fold counts from now on, and
     // one that a new column cannot fold no longer counts.
     let (stands, kept) = view.with_columns_of(wanted);

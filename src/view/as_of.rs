@@ -11,7 +11,7 @@ use crate::pg::scan::{self, EventScan, Visibility};
 use crate::pg::spi::Mode;
 use crate::pg::subtransaction::attempt;
 use crate::state::stream::Stream;
-use crate::view::batch::{BETWEEN, key_text, read};
+use crate::view::batch::{BETWEEN, key_text, read, values_of_key};
 use crate::view::build::{self, Events};
 use crate::view::duplicate_ids;
 use crate::view::fold::{self, Counted, Source};
@@ -96,7 +96,7 @@ impl Wanted {
         Wanted::One { bytes: encode_key(&key), key }
     }
 
-    fn is(&self, bytes: &[u8]) -> bool {
+    pub fn is(&self, bytes: &[u8]) -> bool {
         match self {
             Wanted::One { bytes: wanted, .. } => bytes == wanted,
             Wanted::Composite(text) => decode_key(bytes).is_ok_and(|key| key_text(&key) == *text),
@@ -196,11 +196,16 @@ impl<'a> AsOf<'a> {
         Ok(AsOf { view, stream, clock, left_out })
     }
 
-    /// Fails for a past moment at which the stream had no event that the view still reads.
+    /// Fails for a past moment at which the stream had no event that the view still reads, or lacked a kept one.
     ///
     /// # Safety
     /// `relation` is the stream's open table.
     unsafe fn refuse_before_window(&self, relation: pg_sys::Relation) -> Result<()> {
+        if let Some(state) = self.view.kept().map(|kept| kept.state(catalog::kept_in_snapshot)).transpose()?
+            && let Some(since) = state.refuses(&self.clock, &build::clock_up_to(self.stream, None)?)
+        {
+            return Err(not_kept(&self.stream.name, since).into());
+        }
         let Some(since) = self.view.upcasts.since else { return Ok(()) };
         let mut scan = unsafe { scan::Scan::begin(relation, self.stream.primary_key, Visibility::Snapshot)? };
         let is_read =
@@ -221,7 +226,7 @@ impl<'a> AsOf<'a> {
 
     /// Returns the source that folds read the selected events from.
     pub fn source(&self, relation: pg_sys::Relation) -> Source<'_> {
-        let counted = Counted::Covered { clock: &self.clock, left_out: &self.left_out };
+        let counted = Counted::Covered { clock: &self.clock, left_out: &self.left_out, at: Visibility::Snapshot };
         Source { relation, stream: self.stream, view: self.view, counted }
     }
 
@@ -243,6 +248,9 @@ impl<'a> AsOf<'a> {
         };
         let (mut batch, _, reverts) = unsafe { self.of_key(relation, wanted)? };
         unsafe { reverts.remove_from(&mut batch)? };
+        for bytes in self.view.kept_keys_like(wanted)? {
+            batch.group(bytes.clone(), values_of_key(&bytes)?);
+        }
         for (bytes, Group { key, events, .. }) in batch.groups {
             found(&key, unsafe { self.settled(relation, &bytes, events)? })?;
         }

@@ -1,6 +1,7 @@
 //! Stored events as a view reads them.
 
 use crate::catalog::LeftOut;
+use crate::error::{Result, internal};
 use crate::pg::jsonb::Binary;
 use crate::pg::scan::Stored;
 use crate::view::table::ViewTable;
@@ -18,6 +19,11 @@ pub fn are_full(batches: &[Batch], events: usize) -> bool {
     const KEYS_MAX: usize = 40_000;
     batches.iter().map(|batch| batch.effects.max(events)).sum::<usize>() >= EVENTS_MAX
         || batches.iter().map(|batch| batch.groups.len()).sum::<usize>() >= KEYS_MAX
+}
+
+/// Decodes a stored key.
+pub fn values_of_key(bytes: &[u8]) -> Result<Vec<Datum>> {
+    view::decode_key(bytes).map_err(|why| internal(format!("a view's key is damaged: {why}")))
 }
 
 /// The text of a key: its values, joined.

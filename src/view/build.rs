@@ -10,7 +10,7 @@ use crate::log::heads;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
-use crate::view::batch::{add_where, key_text, left_out_records, read};
+use crate::view::batch::{add_where, key_text, left_out_records, read, values_of_key};
 use crate::view::contexts::contexts;
 use crate::view::fold::{Counted, Origin, Source, encoded};
 use crate::view::maintain::in_turn;
@@ -24,6 +24,7 @@ use crate::view::{duplicate_ids, guard, reduction};
 use gundb_core::fold::{EventPosition, Outcome, RowState};
 use gundb_core::view::{Batch, Group, KeyPart, ReadEvent, as_one, fold_events};
 use gundb_core::{Clock, Datum, Dot, Json};
+use gundb_site::kept::Page;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hasher};
@@ -222,18 +223,18 @@ pub unsafe fn fold_all(
     view: &ViewTable,
     mut part_done: impl FnMut(&[FoldedKey]) -> Result<()>,
 ) -> Result<Besides> {
-    let Events { relation, stream, clock, left_out, .. } = events;
+    let Events { relation, stream, clock, left_out, at } = events;
     let count = clock.iter().map(|head| head.seq).sum::<u64>();
     let authors = clock.iter().map(|head| (head.site, head.lane.run())).collect::<BTreeSet<_>>();
     // If no id can have several dots and contexts do not matter, the events of a key need not be folded together.
-    if view.record.reducer.is_none() && !view.shape.is_causal() && authors.len() <= 1 {
+    if view.record.reducer.is_none() && view.kept().is_none() && !view.shape.is_causal() && authors.len() <= 1 {
         let folded = unsafe { fold_running(events, view, Progress::new(view, count)?)? };
         if let Some((built, besides)) = folded {
             part_done(&built)?;
             return Ok(besides);
         }
     }
-    let source = Source { relation, stream, view, counted: Counted::Covered { clock, left_out } };
+    let source = Source { relation, stream, view, counted: Counted::Covered { clock, left_out, at } };
     let mut not_folded = Vec::new();
     let mut besides = unsafe {
         each_part(events, view, |keys| {
@@ -247,6 +248,7 @@ pub unsafe fn fold_all(
 }
 
 /// Passes all events of each key but the reverted ones to `found`. Keys are split into parts, each with its own scan.
+/// Keys that have only a kept row come last.
 ///
 /// # Safety
 /// As for `fold_all`.
@@ -275,6 +277,7 @@ pub unsafe fn each_part(
         }
     }
     let mut besides = Besides::default();
+    let mut passed = BTreeSet::new();
     for part in 0..parts {
         let mut batch = Batch::of_all(&view.view.key);
         batch.groups.retain(|key, _| part_of(key, parts) == part);
@@ -304,7 +307,13 @@ pub unsafe fn each_part(
                 of_key.events.push(event.clone());
             }
         }
+        passed.extend(keys.keys().filter(|_| view.kept().is_some()).cloned());
         found(keys.into_values().collect())?;
+    }
+    let mut page = Page::default();
+    while let keys @ [_, ..] = &view.kept_keys(&mut page, events.at)?[..] {
+        let without_events = |bytes: &Vec<u8>| Ok(KeyEvents::all(bytes.clone(), values_of_key(bytes)?, Vec::new()));
+        found(keys.iter().filter(|key| !passed.contains(*key)).map(without_events).collect::<Result<_>>()?)?;
     }
     Ok(besides)
 }

@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::pg::scan::{self, EventScan, Stored, Visibility};
 use crate::state::stream::Stream;
 use crate::view::as_of::AsOf;
-use crate::view::batch::read;
+use crate::view::batch::{read, values_of_key};
 use crate::view::build::{clock_of, is_same_state, key_texts};
 use crate::view::check_cursor::{BlockCursor, EVENTS_AT_ONCE, KeyCursor, event_mark};
 use crate::view::difference::{Difference, DifferingValue, Key, Problem, Scope};
@@ -22,6 +22,7 @@ use crate::view::table::ViewTable;
 use gundb_core::self_check::{Contribution, EventMark, Subject, Tally, view_definition};
 use gundb_core::view::{Batch, Group, ReadEvent, encode_key};
 use gundb_core::{Clock, Datum, StreamId};
+use gundb_site::kept::Page;
 use pgrx::pg_sys::{self, Oid};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::ControlFlow;
@@ -34,6 +35,7 @@ pub struct Cursor {
     index: KeyIndex,
     /// The least hash in `index` whose keys were not compared yet.
     next_hash: u64,
+    kept: Page,
 }
 
 /// Returns a view as sites compare it. Nothing tells whether two sites have the same reducer, so its results are not
@@ -67,8 +69,14 @@ pub fn step(view: &ViewTable, cursor: &mut Cursor, scope: Scope, found: &mut Vec
         match scope {
             Scope::Keys(keys) => step.compare_keys(&cursor.index, keys.clone(), found).map(|()| false),
             Scope::All(tally) if !cursor.keys.is_done => step.compare_next(cursor, tally, found).map(|()| true),
+            Scope::All(_) if view.kept().is_some() && !cursor.kept.is_end() => {
+                let keys = view.kept_keys(&mut cursor.kept, Visibility::Snapshot)?;
+                let keys = keys.iter().map(|key| values_of_key(key)).collect::<Result<_>>()?;
+                step.compare_without_events(cursor, keys, found).map(|()| true)
+            }
             Scope::All(_) => {
-                step.compare_without_events(cursor, found)?;
+                let keys = step.keys_of_next_blocks(cursor)?;
+                step.compare_without_events(cursor, keys, found)?;
                 if cursor.blocks.has_more() {
                     return Ok(true);
                 }
@@ -113,24 +121,28 @@ impl Step<'_> {
             }
         }
         keys.extend(events.iter().flat_map(|(event, _)| event.keys()).map(|(_, key)| self.texts(key)));
-        let (now, folded) = (clock_of(self.stream, Visibility::Snapshot)?, self.fold(&events, None)?);
+        let (now, folded) = (clock_of(self.stream, Visibility::Snapshot)?, self.fold(&keys, &events, None)?);
         let contributions = |folded: &[Folded]| folded.iter().map(contribution).collect::<Vec<_>>();
         tally.add(keys.len(), |clock| match *clock == now {
             true => Ok(contributions(&folded)),
-            false => self.fold(&events, Some(clock.clone())).map(|folded| contributions(&folded)),
+            false => self.fold(&keys, &events, Some(clock.clone())).map(|folded| contributions(&folded)),
         })?;
         self.compare(keys, &folded, found)
     }
 
-    /// Compares the rows in the next blocks that have no event at all.
-    fn compare_without_events(&self, cursor: &mut Cursor, found: &mut Vec<Difference>) -> Result<()> {
+    fn keys_of_next_blocks(&self, cursor: &mut Cursor) -> Result<Vec<Vec<Datum>>> {
         let table = self.view.relation;
         // SAFETY: the relation is open while it is used, and the caller has locked it.
         let blocks = unsafe { cursor.blocks.next(pgrx::PgRelation::open(table).as_ptr()) };
+        let value = |text: Option<String>| text.map_or(Datum::Null, Datum::Text);
+        let rows = catalog::view_keys_in(&self.view.view, table, blocks)?;
+        Ok(rows.iter().map(|row| key_texts(self.view, row).into_iter().map(value).collect()).collect())
+    }
+
+    /// Compares those of some keys that have no event at all.
+    fn compare_without_events(&self, cursor: &Cursor, all: Vec<Vec<Datum>>, found: &mut Vec<Difference>) -> Result<()> {
         let mut keys = BTreeSet::new();
-        for row in catalog::view_keys_in(&self.view.view, table, blocks)? {
-            let key = key_texts(self.view, &row).into_iter().map(|text| text.map_or(Datum::Null, Datum::Text));
-            let key = self.texts(&Vec::from_iter(key));
+        for key in all.iter().map(|key| self.texts(key)) {
             let mut is_settled = false;
             if let Some(index) = self.by_key {
                 self.each_of_key(index, &key, |_| {
@@ -144,8 +156,9 @@ impl Step<'_> {
             }
             keys.extend((!is_settled).then_some(key));
         }
-        let total = if self.view.view.key.0.is_empty() { self.fold(&[], None)? } else { Vec::new() };
-        self.compare(keys, &total, found)
+        let may_have_rows = self.view.view.key.0.is_empty() || self.view.kept().is_some();
+        let folded = if may_have_rows { self.fold(&keys, &[], None)? } else { Vec::new() };
+        self.compare(keys, &folded, found)
     }
 
     fn compare_keys(&self, index: &KeyIndex, keys: BTreeSet<Key>, found: &mut Vec<Difference>) -> Result<()> {
@@ -162,7 +175,8 @@ impl Step<'_> {
                 hashes.into_iter().try_for_each(|hash| self.add_events_of_hash(index, hash, &mut events))?;
             }
         }
-        self.compare(keys, &self.fold(&events, None)?, found)
+        let folded = self.fold(&keys, &events, None)?;
+        self.compare(keys, &folded, found)
     }
 
     fn read(&self, event: &Stored) -> Event {
@@ -196,11 +210,14 @@ impl Step<'_> {
     }
 
     /// Folds keys from all of their events, or from those that a clock covers.
-    fn fold(&self, events: &[Event], clock: Option<Clock>) -> Result<Vec<Folded>> {
+    fn fold(&self, keys: &BTreeSet<Key>, events: &[Event], clock: Option<Clock>) -> Result<Vec<Folded>> {
         let Step { relation, stream, view, .. } = *self;
         let past = AsOf::new(view, stream, clock)?;
         let (taken, mut batch) = (past.events(relation), Batch::of_all(&view.view.key));
         events.iter().filter(|(event, _)| taken.take(&event.mark)).for_each(|(event, _)| batch.insert(event.clone()));
+        for bytes in keys.iter().filter(|_| view.kept().is_some()).filter_map(|key| self.encoded(key)) {
+            batch.group(bytes.clone(), values_of_key(&bytes)?);
+        }
         let reverts = Reverts::of_stream(relation, stream, Visibility::Snapshot, move |mark| taken.take(mark))?;
         let marks = events.iter().map(|(event, mark)| (event.mark, *mark)).collect::<HashMap<_, _>>();
         let (mut keys, mut counting) = (Vec::new(), BTreeMap::new());

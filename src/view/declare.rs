@@ -100,7 +100,7 @@ pub fn build_new(place: &QualifiedName, wanted: ViewTable) -> Result<Oid> {
             format!("the view shows only the events of stream \"{}\" that this site keeps", view.record.stream);
         boundary::warning_with_hint(
             message,
-            "See gundb.retention. For totals of all time, use a site that keeps all.",
+            "See gundb.retention. For totals that outlive their events, call gundb.keep_view.",
         )?;
     }
     let record = view.record.clone();
@@ -219,6 +219,7 @@ sql_function! {
 
 /// Drops a view that is locked against changes.
 pub fn drop_view(view: &ViewTable) -> Result<()> {
+    view.refuse_kept()?;
     let table = catalog::table_of(&view.record.stream)?;
     lock::briefly(&[lock::appenders(table), lock::readers(view.relation)], || Ok(()))?;
     // Delete the definition first: an event trigger that fires for the dropped table may append to the stream.

@@ -49,11 +49,15 @@ pub enum Counted<'a> {
     /// All stored events except `but`, and except those that this transaction has appended or applied and not yet
     /// folded into the view: they come later.
     Brought { but: &'a BTreeSet<Dot> },
-    /// The events that a clock covers, except `left_out`.
-    Covered { clock: &'a Clock, left_out: &'a BTreeSet<Dot> },
+    /// The events that a clock covers, except `left_out`. Kept rows are read `at` the same moment as the events.
+    Covered { clock: &'a Clock, left_out: &'a BTreeSet<Dot>, at: Visibility },
 }
 
 impl Counted<'_> {
+    pub fn visibility(self) -> Visibility {
+        if let Counted::Covered { at, .. } = self { at } else { Visibility::Latest }
+    }
+
     /// Returns a predicate that tells whether an event counts.
     pub fn rule<'a>(self, stream: &'a Stream) -> Result<impl Fn(&Dot) -> bool + 'a>
     where
@@ -67,7 +71,7 @@ impl Counted<'_> {
         };
         Ok(move |dot: &Dot| match self {
             Counted::Brought { but } => !is_to_come(dot) && !but.contains(dot),
-            Counted::Covered { clock, left_out } => clock.covers(dot) && !left_out.contains(dot),
+            Counted::Covered { clock, left_out, .. } => clock.covers(dot) && !left_out.contains(dot),
         })
     }
 }

@@ -6,6 +6,7 @@
 use crate::catalog::{self, ReducerRecord, may_read};
 use crate::error::{Failure, Result};
 use crate::pg::call::{Call, ret};
+use crate::pg::scan::Visibility;
 use crate::pg::spi::as_table_owner;
 use crate::state::stream::Stream;
 use crate::view::as_of::{AsOf, Labels, Wanted};
@@ -46,7 +47,7 @@ pub fn of_key(call: Call, relation: Oid, key: &str) -> Result<pg_sys::Datum> {
                 };
                 match &view.record.reducer {
                     Some(reducer) => states_of_reducer(relation, &view, stream, reducer, events, found)?,
-                    None => states_of_row(&view, stream, events, found)?,
+                    None => states_of_row(&view, stream, &bytes, events, found)?,
                 }
             }
             Ok(())
@@ -76,11 +77,12 @@ unsafe fn with_reverts(events: Vec<FoldEvent>, labels: &Labels, reverts: &Revert
 fn states_of_row(
     view: &ViewTable,
     stream: &Stream,
+    key: &[u8],
     events: Vec<PastEvent>,
     mut found: impl FnMut(&PastEvent, Option<&[FoldValue]>) -> Result<()>,
 ) -> Result<()> {
     let (contexts, mut shown) = (contexts(stream.id), None);
-    for (event, values) in view.folder(&contexts).history(events) {
+    for (event, values) in view.folder(&contexts).history_after(view.kept_row(key, Visibility::Snapshot)?, events) {
         contexts.check()?;
         pgrx::check_for_interrupts!();
         if values != shown {

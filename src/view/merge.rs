@@ -259,7 +259,7 @@ pub unsafe fn fold_keys(source: Source, keys: Vec<KeyEvents>) -> Result<FoldedKe
         let (existed, is_noted) = (view.view.has_row(&before), is_noted(view));
         let mut is_contested = is_noted && (are_all || before.is_contested_by(&events, &contexts));
         let Folded { state, values, left_out } = match are_all {
-            true => folder.fold(events),
+            true => folder.fold_onto(view.kept_row(&bytes, source.counted.visibility())?, events),
             false => folder.merge(reduced.unwrap_or(before), events, |_, others| {
                 is_contested = is_noted;
                 let others = others.iter().map(|mark| mark.dot(stream.id)).collect();
@@ -323,7 +323,14 @@ pub unsafe fn settle_reverts(
         return Ok(BTreeMap::new());
     }
     catalog::note_reverts(&stream.name)?;
-    let view::Reverted { keys, keyless } = batch.apply_reverts(&mut Lookup { relation, stream, view, reverts })?;
+    let mut lookup = Lookup { relation, stream, view, reverts };
+    // A build meets reverts whose own transactions note them.
+    if let (Some(kept), Counted::Brought { .. }) = (view.kept(), counted) {
+        for (name, id) in kept.late_reverts(catalog::kept_now, &mut lookup, &batch.reverts)? {
+            catalog::put_kept(&name, id.as_bytes())?;
+        }
+    }
+    let view::Reverted { keys, keyless } = batch.apply_reverts(&mut lookup)?;
     let ended = keyless.iter().map(|mark| mark.dot(stream.id)).filter(|dot| waiting.contains(dot)).collect::<Vec<_>>();
     catalog::delete_left_out(view.number, &ended)?;
     batch.left_out.retain(|event| counts(&event.mark.dot(stream.id)));

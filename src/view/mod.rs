@@ -37,11 +37,11 @@
 //! | `lock` | short exclusive locks |
 //! | `progress` | progress notices of long scans |
 //! | `declare` | SQL functions that create and drop views |
-//! | `define` | SQL functions for views in SQL, and for shared views |
 //! | `query` | a query under this site's names, time zones and collation |
 //! | `shared` | this site's views for the shared definitions |
 //! | `rebuild`, `alter` | SQL functions that rebuild views and change their columns and their `begin` |
 //! | `upcast` | SQL functions for upcasts, and rebuilds of the views that they affect |
+//! | `kept` | the rows that dropped events have left |
 //! | `heap_writer` | rows written without plans, into tables that the user has not extended |
 //! | `as_of` | a view as of an earlier time |
 //! | `history` | the history of a row |
@@ -62,7 +62,6 @@ pub mod contexts;
 pub mod cost;
 pub mod declare;
 mod deferred;
-mod define;
 pub mod difference;
 pub mod duplicate_ids;
 mod fast_path;
@@ -71,6 +70,7 @@ mod guard;
 mod heap_writer;
 pub mod history;
 pub mod ignored;
+pub mod kept;
 mod key_index;
 mod key_locks;
 pub mod left_out;

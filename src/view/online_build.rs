@@ -210,7 +210,7 @@ impl OnlineBuild {
         mut again: BTreeSet<Vec<u8>>,
         clock: &Clock,
     ) -> Result<()> {
-        let counted = Counted::Covered { clock, left_out: &self.left_out };
+        let counted = Counted::Covered { clock, left_out: &self.left_out, at: Visibility::Latest };
         let source = Source { relation, stream, view: &self.view, counted };
         for (key, affected) in unsafe { merge::settle_reverts(source, &mut batch, true)? } {
             catalog::delete_left_out(self.view.number, &affected.left_out)?;
@@ -272,7 +272,7 @@ pub fn with_current_upcasts(mut record: ViewRecord) -> Result<ViewTable> {
     if catalog::has_view_upcasts()? {
         // Another upcast may arrive before the view is visible, so the worker checks after the commit.
         transaction::defer_work(shared::database()?, DeferredWork::MissingTables);
-        record.upcasts = catalog::upcasts(&record.stream)?.texts();
+        record.upcasts = record.current_upcasts()?;
     }
     ViewTable::read(record)
 }

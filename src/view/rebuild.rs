@@ -50,6 +50,7 @@ fn set_begin(view: &ViewTable, begins: Vec<String>) -> Result<()> {
         return Ok(());
     }
     view.refuse_query()?;
+    view.refuse_kept()?;
     if view.record.reducer.is_some() {
         let label = catalog::table_label(view.relation)?;
         let message = format!("cannot set begin of view {label}, because a reducer computes its rows");

@@ -34,12 +34,15 @@ impl<'a> Judge<'a> {
         Ok(Judge { source, new, left_out })
     }
 
-    /// Returns the stored events of an id, unless one of them is left out or still to come. They are read again under
-    /// the lock, since an order to forget may have changed them.
+    /// Returns the stored events of an id, unless one of them is left out, settled or still to come. They are read
+    /// again under the lock, since an order to forget may have changed them.
     fn events(&self, id: Uuid) -> Result<Option<Vec<ReadEvent>>> {
         let Source { relation, stream, view, counted } = self.source;
         // SAFETY: the promise of `new`.
         let events = unsafe { events_of_id(relation, stream, view, id, Visibility::Latest)? };
+        if view.kept().map_or(Ok(false), |kept| kept.has_settled(catalog::kept_now, &events))? {
+            return Ok(None);
+        }
         let counts = counted.rule(stream)?;
         let mut dots = events.iter().map(|event| event.mark.dot(stream.id));
         Ok(dots.all(|dot| counts(&dot) && !self.left_out.contains(&dot)).then_some(events))

@@ -70,7 +70,7 @@ fn define(name: &str, upcast: &Upcast) -> Result<()> {
 }
 
 fn is_outdated(view: &ViewRecord) -> Result<bool> {
-    Ok(catalog::upcasts(&view.stream)?.texts() != view.upcasts)
+    Ok(view.current_upcasts()? != view.upcasts)
 }
 
 /// Returns the tables of the views that were built with other upcasts than their streams have.

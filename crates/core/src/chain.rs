@@ -98,6 +98,8 @@ pub fn content_hash(salt: &[u8; 16], key: Option<&str>, data: &str, meta: &str) 
 
 /// Salt of shortened events.
 pub const NO_SALT: [u8; 16] = [0; 16];
+/// Type of the orders that shorten events.
+pub const FORGOTTEN: &str = "gundb.Forgotten";
 /// Member of a shortened event's meta that has the hash of its original content.
 pub const HASH: &str = "gundb.forgotten";
 

@@ -11,12 +11,14 @@ use gundb_core::retention::{Removal, RetainedLog, RetentionError};
 use gundb_core::sync::filter::Filter;
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
+use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Hlc, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
 use gundb_trust::{Change, Denial};
 use uuid::Uuid;
 
+use crate::kept::{KeptError, LocalView, Unfolded};
 use crate::versions::Counts;
 
 /// The events of a stream that a view shows.
@@ -31,7 +33,7 @@ pub struct ViewWindow {
 /// A site within one transaction. An error undoes the transaction.
 pub trait Backend {
     /// Error of the store.
-    type Error: From<Denial> + From<RetentionError>;
+    type Error: From<Denial> + From<RetentionError> + From<KeptError>;
     /// The site's events, as core reads and changes them.
     type Log: RetainedLog<Error = Self::Error> + LogMut;
 
@@ -86,15 +88,15 @@ pub trait Backend {
 
     // Views.
 
-    /// Returns the names of a stream's views.
+    /// Returns the names of a stream's views, except the kept ones.
     fn view_names(&self, stream: &str) -> Result<Vec<String>, Self::Error>;
-    /// Returns the windows with which a stream's views were built.
+    /// Returns the windows with which those views were built.
     fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>, Self::Error>;
     /// Stores the window that a stream's views are to show.
     fn set_window(&mut self, stream: &str, window: &ViewWindow) -> Result<(), Self::Error>;
     /// Rebuilds those of a stream's views that were built with another window or other upcasts.
     fn rebuild_outdated_views(&mut self, stream: &str) -> Result<(), Self::Error>;
-    /// Rebuilds all views of a stream.
+    /// Rebuilds the views of a stream, except the kept ones.
     fn rebuild_views(&mut self, stream: &str) -> Result<(), Self::Error>;
     /// Returns the cut after which the rows of a tracked table and their open clashes need all events. A site without
     /// such rows returns that of its window.
@@ -102,12 +104,33 @@ pub trait Backend {
     /// Returns the streams for whose rows a cut is stored.
     fn streams_with_cuts(&self) -> Result<BTreeSet<StreamId>, Self::Error>;
 
+    // Kept state.
+
+    /// Returns the kept views of a stream.
+    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>, Self::Error>;
+    /// Rebuilds a view onto the kept state with this id, or else for the window.
+    fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<(), Self::Error>;
+    /// Keeps away whoever appends to a stream or updates its views, until the transaction ends.
+    fn lock_appenders(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Returns the events that the rows of a view lack.
+    fn unfolded(&self, view: &LocalView) -> Result<Unfolded, Self::Error>;
+    /// Deletes a view's references to events that are about to be dropped.
+    fn unindex(&mut self, view: &LocalView, events: &[ReadEvent]) -> Result<(), Self::Error>;
+    /// Returns the values of the entries whose names begin with a text, as of now.
+    fn kept_entries(&self, prefix: &str) -> Result<Vec<Vec<u8>>, Self::Error>;
+    /// Stores an entry. Its name is ASCII.
+    fn put_kept(&mut self, name: &str, value: &[u8]) -> Result<(), Self::Error>;
+    /// Deletes the entries whose names begin with a text.
+    fn delete_kept(&mut self, prefix: &str) -> Result<(), Self::Error>;
+
     // Deleting.
 
     /// Deletes the notes of missing events with these anchors, except those of holes that were taken meanwhile.
     fn delete_missing(&mut self, anchors: &[Dot]) -> Result<(), Self::Error>;
     /// Keeps away whoever changes a stream's settings or events, or builds a view of it, until the transaction ends.
     fn lock_for_deleting(&mut self, stream: &str) -> Result<(), Self::Error>;
+    /// Keeps away whoever changes the settings of a stream, which need not have arrived, until the transaction ends.
+    fn lock_settings(&mut self, stream: &str) -> Result<(), Self::Error>;
     /// Keeps away whoever applies events of these sites, until the transaction ends.
     fn lock_authors(&mut self, authors: &BTreeSet<SiteId>) -> Result<(), Self::Error>;
     /// Stores the note that [`RetainedLog::gate_note`] returns.

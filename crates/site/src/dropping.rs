@@ -1,8 +1,8 @@
 //! Moves the window of a stream's views, and deletes the events before it.
 //!
-//! Invariants: an event is deleted only while no view or table reads it, no view is being built, and nobody applies
-//! events of its site. Its hole is noted in the same transaction. No event of the present run is deleted, and none that
-//! has not passed the stream's [`Gate`].
+//! Invariants: an event is deleted only while no table and no view but [kept] ones read it, no view is being built,
+//! and nobody applies events of its site. Its hole is noted in the same transaction. No event of the present run is
+//! deleted, and none that has not passed the stream's [`Gate`].
 
 use gundb_core::Hlc;
 use gundb_core::forget::Log;
@@ -10,7 +10,10 @@ use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Settings, changes_
 use gundb_replication::signatures::before_dropping;
 
 use crate::retention::may_drop;
-use crate::{Backend, ViewWindow, versions};
+use crate::{Backend, ViewWindow, kept, versions};
+
+/// Maximum events of one deletion in a stream with kept views, since appends wait for it.
+const KEPT_EVENTS_MAX: u64 = 1_000;
 
 /// The result of [`delete_some`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +42,8 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     site.lock_for_deleting(stream)?;
     let (plan, stored) = update_gate(site, stream, |_| ())?;
     let is_table = plan.cut.is_some();
+    let has_kept_views = !site.kept_views(stream)?.is_empty();
+    let events_max = if has_kept_views { events_max.min(KEPT_EVENTS_MAX) } else { events_max };
     let (mut removals, views_since) = site.in_snapshot(|| removals(site, stream, plan, stored, events_max))?;
     if removals.is_empty() || !may_drop(site)? {
         return Ok(Deleted::Nothing);
@@ -49,6 +54,11 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
         return Ok(Deleted::NotOfThisRun);
     }
     site.lock_authors(&removals.iter().map(|removal| removal.first.dot.site).collect())?;
+    if has_kept_views {
+        kept::follow_orders(site, stream)?;
+        site.lock_appenders(stream)?;
+        site.kept_views(stream)?.iter().try_for_each(|view| kept::settle(site, view, &removals))?;
+    }
     let mut are_views_changed = false;
     for removal in &removals {
         let (writes, counts) = site.in_snapshot(|| {

@@ -11,6 +11,7 @@
 //! | [`append`], [`revert`] | the checks of a new event; the plan of a revert |
 //! | [`retention`] | setting a retention, accepting a gap, acknowledging for other sites |
 //! | [`dropping`] | moving the window of views, and deleting the events before it |
+//! | [`kept`] | views that keep what dropped events gave |
 //! | [`versions`] | the versions of keys whose events were dropped |
 //! | [`cutting`] | making and following the cuts of a tracked table, at a site that has its rows |
 //! | [`orders`] | carrying out orders to forget, recalls, acknowledging |
@@ -27,6 +28,7 @@ mod backend;
 pub mod cutting;
 pub mod definitions;
 pub mod dropping;
+pub mod kept;
 pub mod orders;
 pub mod retention;
 pub mod revert;

@@ -10,7 +10,7 @@ use gundb_core::forget::{self, Log, Recall, Record, Unanswered, UpkeepInput};
 use gundb_core::members::{Members, Statement};
 use uuid::Uuid;
 
-use crate::{Backend, versions};
+use crate::{Backend, kept, versions};
 
 /// Pause while something lasts whose end wakes nobody.
 pub(crate) const NOT_YET_MS: u64 = 3_000;
@@ -22,6 +22,8 @@ pub struct Work {
     pub unsearched: Vec<String>,
     /// Streams that may have open orders.
     pub open: Vec<String>,
+    /// Streams that have kept views.
+    pub kept: BTreeSet<String>,
     /// The facts for the steps that follow.
     pub input: UpkeepInput,
 }
@@ -32,7 +34,8 @@ pub fn find_work<B: Backend>(site: &B) -> Result<Option<Work>, B::Error> {
         return Ok(None);
     }
     let input = site.upkeep_input()?;
-    Ok(Some(Work { unsearched: site.unsearched_streams()?, open: site.streams_with_open_orders()?, input }))
+    let kept = kept::states(|prefix: &str| site.kept_entries(prefix))?.into_iter().map(|state| state.stream).collect();
+    Ok(Some(Work { unsearched: site.unsearched_streams()?, open: site.streams_with_open_orders()?, kept, input }))
 }
 
 /// Ends the transfers whose events have come by another way, or whose sender is gone. Their parts may have content that

@@ -195,7 +195,8 @@ pub struct Review {
 #[derive(Default)]
 struct Due {
     obsolete: Vec<Dot>,
-    definitions: Vec<NewEvent>,
+    /// Completed settings, each with its stream.
+    definitions: Vec<(String, NewEvent)>,
     acknowledgement: Option<Statement>,
 }
 
@@ -206,10 +207,21 @@ pub fn review<B: Backend>(site: &mut B) -> Result<Option<Review>, B::Error> {
     let mut due = Due::default();
     let review = site.in_snapshot(|| find_work(site, &input, &mut due))?;
     site.delete_missing(&due.obsolete)?;
-    // Open sessions go on, so that a completed setting does not interrupt the first exchange.
-    due.definitions.into_iter().try_for_each(|event| site.define(event))?;
+    complete(site, &input, due.definitions)?;
     due.acknowledgement.iter().try_for_each(|statement| site.acknowledge(statement))?;
     Ok(review)
+}
+
+/// Appends completed settings. Each replaces the one that it was made from, so the owner must not have changed that.
+fn complete<B: Backend>(site: &mut B, input: &UpkeepInput, found: Vec<(String, NewEvent)>) -> Result<(), B::Error> {
+    if found.is_empty() {
+        return Ok(());
+    }
+    found.iter().try_for_each(|(stream, _)| site.lock_settings(stream))?;
+    let mut now = Due::default();
+    site.in_snapshot(|| find_work(site, input, &mut now))?;
+    // Open sessions go on, so that a completed setting does not interrupt the first exchange.
+    found.into_iter().filter(|one| now.definitions.contains(one)).try_for_each(|(_, event)| site.define(event))
 }
 
 /// Returns false for a copy or a restored dump. It must not speak for the site, and may have been made to look at old
@@ -237,10 +249,10 @@ fn find_work<B: Backend>(site: &B, input: &UpkeepInput, due: &mut Due) -> Result
     let members = B::members(log)?;
     for setting in settings.own() {
         let completed = setting.completed(&members, |peer| site_of_peer(&*site.keys()?, peer))?;
-        due.definitions.extend(completed.map(|setting| setting.event(Uuid::nil())));
+        due.definitions.extend(completed.map(|setting| (setting.stream.clone(), setting.event(Uuid::nil()))));
     }
     let closings = settings.closed_here().filter_map(|name| ClosedHistory::of(&settings, &members, name)?.completed());
-    due.definitions.extend(closings.map(|closing| closing.event(Uuid::nil())));
+    due.definitions.extend(closings.map(|closing| (closing.stream.clone(), closing.event(Uuid::nil()))));
     let due_ms = retention::acknowledgement_due(log, &members, &settings, input)?;
     let mut due_in_ms = due_ms.map(|due_ms| due_ms.saturating_sub(input.now_ms));
     if due_in_ms == Some(0) {

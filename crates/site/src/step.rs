@@ -5,11 +5,11 @@ use std::fmt;
 use gundb_core::forget::{Unanswered, UpkeepInput};
 use gundb_trust::{Change, arrears};
 
-use crate::Backend;
 use crate::dropping::{self, Deleted};
 use crate::orders::{self, Acknowledged, Terms, Work};
 use crate::retention::{self, Review};
 use crate::revocations::{self, Revocations};
+use crate::{Backend, kept};
 
 /// Pause while a stream's views wait for a cut. The last events that it needs may come without a definition.
 const AWAITED_CUT_MS: u64 = 1_000;
@@ -56,6 +56,8 @@ pub enum Step {
     HidePending { stream: String },
     /// [`orders::carry_out`]
     CarryOutOrders { stream: String, input: UpkeepInput },
+    /// [`kept::follow_orders`]
+    ForgetKeptRows { stream: String },
     /// [`orders::answer`]
     AnswerRecall { recall: Unanswered },
     /// [`orders::acknowledge`]
@@ -101,6 +103,7 @@ impl Step {
             Step::SearchForOrders { stream } => site.search_for_orders(stream).map(goes_on),
             Step::HidePending { stream } => site.hide_pending(stream).map(done),
             Step::CarryOutOrders { stream, input } => orders::carry_out(site, stream, input).map(Outcome::Pause),
+            Step::ForgetKeptRows { stream } => kept::follow_orders(site, stream).map(Outcome::Pause),
             Step::AnswerRecall { recall } => orders::answer(site, recall).map(goes_on),
             Step::Acknowledge { terms } => Ok(match orders::acknowledge(site, terms)? {
                 Acknowledged::AfterRecalls(recalls) => Outcome::Recalls(recalls),
@@ -129,6 +132,7 @@ impl Step {
             | Step::SearchForOrders { .. }
             | Step::HidePending { .. }
             | Step::CarryOutOrders { .. }
+            | Step::ForgetKeptRows { .. }
             | Step::AnswerRecall { .. }
             | Step::Acknowledge { .. } => Duty::Orders,
             Step::ReviewRetention | Step::MoveWindow { .. } => Duty::Retention,
@@ -147,7 +151,7 @@ impl fmt::Display for Step {
             Step::EndLeftoverTransfers => f.write_str("end leftover transfers"),
             Step::ReviewArrears => f.write_str("count the events that peers have shown"),
             Step::SearchForOrders { stream } => write!(f, "search stream \"{stream}\""),
-            Step::HidePending { stream } | Step::CarryOutOrders { stream, .. } => {
+            Step::HidePending { stream } | Step::CarryOutOrders { stream, .. } | Step::ForgetKeptRows { stream } => {
                 write!(f, "carry out orders to forget in stream \"{stream}\"")
             }
             Step::AnswerRecall { .. } => f.write_str("answer a recall"),

@@ -210,7 +210,7 @@ impl Upkeep {
     }
 
     fn carry_out_orders<H: Host>(&mut self, host: &mut H) -> Result<Duration, H::Error> {
-        let Work { unsearched, mut open, input } = match host.run(&Step::FindOrders)? {
+        let Work { unsearched, mut open, kept, input } = match host.run(&Step::FindOrders)? {
             Some(Outcome::Orders(Some(work))) => work,
             Some(_) => return Ok(IDLE),
             None => return Ok(self.after_failure(Duration::from_millis(NOT_YET_MS))),
@@ -226,6 +226,9 @@ impl Upkeep {
             host.run(&Step::HidePending { stream: stream.clone() })?;
             let step = Step::CarryOutOrders { stream: stream.clone(), input: input.clone() };
             pause = pause.min(self.pause(host.run(&step)?, Timer::PAUSE_MIN));
+        }
+        for stream in kept {
+            pause = pause.min(self.pause(host.run(&Step::ForgetKeptRows { stream })?, Timer::PAUSE_MIN));
         }
         open.sort();
         self.with_open_orders = open;

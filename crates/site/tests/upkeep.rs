@@ -59,9 +59,12 @@ impl Host for Scripted {
                 Outcome::Revocations(Revocations { has_revoked: self.has_revoked, ..Revocations::default() })
             }
             Step::ReviewLateEvents => Outcome::LateEvents(Vec::new()),
-            Step::FindOrders => {
-                Outcome::Orders(Some(Work { unsearched: Vec::new(), open: streams(), input: UpkeepInput::default() }))
-            }
+            Step::FindOrders => Outcome::Orders(Some(Work {
+                unsearched: Vec::new(),
+                open: streams(),
+                kept: [].into(),
+                input: UpkeepInput::default(),
+            })),
             Step::CarryOutOrders { .. } if self.orders_left > 0 => {
                 self.orders_left -= 1;
                 Outcome::Pause(Some(0))

@@ -63,6 +63,26 @@ impl Collection {
         Some(())
     }
 
+    /// Merges the state of other events. None if it is of another fold, or if members are not in memory.
+    pub fn merge(&mut self, other: Collection) -> Option<()> {
+        match (&mut *self, other) {
+            (Collection::Bag(counts), Collection::Bag(others)) => {
+                others.into_iter().for_each(|(value, more)| *counts.entry(value).or_default() += more);
+            }
+            (Collection::Greatest(_), Collection::Greatest(others)) => {
+                others.into_iter().try_for_each(|(key, value)| self.take(&Operation::Put { key, value }))?;
+            }
+            (Collection::Distinct(count, members), Collection::Distinct(more, mut others))
+                if *count + more == (members.0.len() + others.0.len()) as u64 =>
+            {
+                members.0.append(&mut others.0);
+                *count = members.0.len() as u64;
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+
     /// Takes back an operation of a bag. None if the state cannot contain it.
     pub fn subtract(&mut self, operation: &Operation) -> Option<()> {
         let (Collection::Bag(counts), Operation::Give(value)) = (self, operation) else { return None };

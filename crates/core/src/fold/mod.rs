@@ -19,6 +19,7 @@
 //! | `life` | the events that count in a view with `begin` |
 //! | `revert` | events that take other events out |
 //! | `row` | the state of a row: its existence, its columns, its encoding |
+//! | `kept` | the part of that state which dropped events have given |
 //! | `reduction` | the state of a row that a reducer computes; of the files above it needs only `position` |
 //!
 //! `docs/folds.md` describes the folds for users.
@@ -27,6 +28,7 @@ mod causal;
 mod collection;
 mod conflict;
 mod event;
+mod kept;
 mod kind;
 mod life;
 mod plain;
@@ -41,6 +43,7 @@ use std::str::FromStr;
 
 pub use conflict::{Conflict, DeleteConflict, conflicts, delete_conflicts, is_contested};
 pub use event::{Appended, Effect, FoldEvent, FoldValue, Operation, group_by_id};
+pub use kept::KeptRow;
 pub use kind::Fold;
 pub use life::{LifeAction, LifeEffect, Replacement};
 pub use position::{Causality, Contexts, EventPosition, LazyContexts};

@@ -156,6 +156,9 @@ impl Plain {
                 (None, other) => *own = other,
                 (Some(_), None) => {}
             },
+            (Plain::Collection(own), Plain::Collection(other)) => {
+                own.merge(other).ok_or(FoldError::Operation { column })?;
+            }
             (Plain::List(own), Plain::List(other)) => {
                 for entry in other {
                     own.insert(own.partition_point(|earlier| earlier.order() <= entry.order()), entry);

@@ -325,20 +325,26 @@ impl RowState {
 
     /// Tells a decoded state of [members](Shape::has_members) that it has counted.
     pub fn assume(&mut self, known: &BTreeSet<Uuid>) {
-        for column in &mut self.columns {
-            if let ColumnState::Plain(Plain::Collection(Collection::Distinct(_, members))) = &mut column.state {
-                members.0.extend(known);
-            }
-        }
+        self.member_sets_mut().for_each(|members| members.extend(known));
     }
 
     /// Returns the members that were assumed or merged since the state was decoded, or was empty.
     pub fn members(&self) -> BTreeSet<Uuid> {
-        let sets = self.columns.iter().filter_map(|column| match &column.state {
+        self.member_sets().flatten().copied().collect()
+    }
+
+    pub(super) fn member_sets(&self) -> impl Iterator<Item = &BTreeSet<Uuid>> {
+        self.columns.iter().filter_map(|column| match &column.state {
             ColumnState::Plain(Plain::Collection(Collection::Distinct(_, members))) => Some(&members.0),
             _ => None,
-        });
-        sets.flatten().copied().collect()
+        })
+    }
+
+    pub(super) fn member_sets_mut(&mut self) -> impl Iterator<Item = &mut BTreeSet<Uuid>> {
+        self.columns.iter_mut().filter_map(|column| match &mut column.state {
+            ColumnState::Plain(Plain::Collection(Collection::Distinct(_, members))) => Some(&mut members.0),
+            _ => None,
+        })
     }
 
     /// Returns true if the key has a row, that is, a live event.

@@ -5,7 +5,7 @@ use crate::Event;
 use crate::json::{Json, Object};
 use crate::tracked::ADD;
 use crate::upcast::Upcasts;
-use crate::view::{Path, Root, Step};
+use crate::view::{self, Path, Root, Step, View};
 
 /// Stands between a path and the only event type to which it applies.
 const OF_TYPE: &str = " of ";
@@ -112,6 +112,14 @@ impl Keep {
             None => path.to_string(),
         });
         self.given.iter().map(Path::to_string).chain(implied).collect()
+    }
+
+    /// Returns true if all that a view reads stays, so that an order changes none of its rows.
+    pub fn spares(&self, view: &View) -> bool {
+        view::paths(view).iter().all(|(read, _)| {
+            !matches!(read.root, Root::Data | Root::Meta | Root::Key)
+                || self.given.iter().any(|kept| kept.root == read.root && read.steps.starts_with(&kept.steps))
+        })
     }
 
     /// Returns the parts of an event that stay.

@@ -41,9 +41,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
+use crate::retention::KeptState;
 use crate::{Clock, Dot, Epoch, Event, SiteId, StreamId, happened_before};
 
-pub use crate::chain::{HASH, NO_SALT, stated_hash};
+pub use crate::chain::{FORGOTTEN, HASH, NO_SALT, stated_hash};
 pub use content::{Content, is_shortened};
 pub use destroy::drop_keys;
 pub use hide::{UNEXPLAINED, fill_in, hide, learn, unexplained};
@@ -60,8 +61,6 @@ pub use request::{
 };
 pub use upkeep::{UpkeepInput, run_due};
 
-/// Type of orders.
-pub const FORGOTTEN: &str = "gundb.Forgotten";
 /// Milliseconds of a day.
 pub const DAY_MS: u64 = 86_400_000;
 /// Default time between the arrival of an order and the destruction of the originals.
@@ -103,6 +102,10 @@ pub trait Log {
     fn names(&self, stream: StreamId, ids: &BTreeSet<Uuid>) -> Result<Vec<(Uuid, Uuid)>, Self::Error>;
     /// Returns the originals that are set aside for these dots.
     fn originals(&self, dots: &[Dot]) -> Result<Vec<Event>, Self::Error>;
+    /// Returns the kept state of each view that has one.
+    fn kept_states(&self) -> Result<Vec<KeptState>, Self::Error> {
+        Ok(Vec::new())
+    }
     /// Returns the events that follow the holes of a stream, whether or not they have arrived.
     fn anchors(&self, _stream: StreamId) -> Result<Vec<Dot>, Self::Error> {
         Ok(Vec::new())

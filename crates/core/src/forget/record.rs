@@ -124,6 +124,8 @@ pub enum Progress {
     Unanswered,
     /// Late events wait to be named by their authors.
     LateEvents,
+    /// The kept state of a view may have the content.
+    Kept,
     /// Rows of other tables refer to the forgotten row.
     Referred,
     /// The site does not believe a recall.
@@ -195,6 +197,8 @@ pub struct Request {
     pub(crate) spared: BTreeSet<(SiteId, Dot)>,
     /// Something outside the stream that may still have the content.
     pub obstacle: Option<Obstacle>,
+    /// State of the request in the kept states of views, which only that function looks at.
+    pub(crate) kept: Progress,
 }
 
 impl Request {
@@ -209,7 +213,7 @@ impl Request {
 
     /// Returns the state that follows from what no record has. Readers matter only once the content is destroyed here.
     pub(crate) fn held_up(&self) -> Progress {
-        match self.obstacle {
+        self.kept.max(match self.obstacle {
             Some(Obstacle::Tables(_)) => Progress::Referred,
             _ if !self.late.is_empty() => Progress::LateEvents,
             Some(Obstacle::Consumers(_)) if self.recorded() == Progress::Destroyed => Progress::Unread,
@@ -217,7 +221,17 @@ impl Request {
             Some(Obstacle::Gap) => Progress::LateEvents,
             Some(Obstacle::Parts) => Progress::OpenTransaction,
             _ => Progress::Destroyed,
-        }
+        })
+    }
+
+    /// Returns true if the request has a key, or had one.
+    pub fn is_by_key(&self) -> bool {
+        self.first.is_by_key || self.first.key.is_some()
+    }
+
+    /// Returns true if the first order is trusted or approved, and no order waits for the owner's decision.
+    pub fn is_in_force(&self) -> bool {
+        self.first.has_authority() && !self.records.iter().any(Record::is_hindered)
     }
 
     /// Returns true if the id is that of this request, or of the request whose call has caused it.
@@ -233,7 +247,7 @@ impl Request {
     }
 
     /// Returns true if a person gave a key that no event has had, and has not confirmed it.
-    pub(crate) fn is_unmatched(&self) -> bool {
+    pub fn is_unmatched(&self) -> bool {
         let Record { id, request, with, decision, .. } = self.first;
         id == request
             && with.is_none()
@@ -248,7 +262,7 @@ impl Request {
 
     /// Returns true if whoever holds an event that an order names may take its key for that of the request.
     pub(super) fn vouches_for_key(&self, record: &Record, own: SiteId) -> bool {
-        (self.first.is_by_key || self.first.key.is_some())
+        self.is_by_key()
             && !record.has_other_keys
             && self.suspect(record).is_none()
             && [self.first.dot.site, own].contains(&record.dot.site)
@@ -271,6 +285,7 @@ pub fn requests(mut records: Vec<Record>) -> Vec<Request> {
             late: Vec::new(),
             spared: BTreeSet::new(),
             obstacle: None,
+            kept: Progress::Destroyed,
         };
         requests.entry((record.dot.stream, record.request)).or_insert_with(new).records.push(record);
     }

@@ -387,7 +387,10 @@ pub fn decide<L: LogMut<Error: From<ForgetError>>>(
     request: &Request,
     decision: Decision,
 ) -> Result<(), L::Error> {
-    if decision == Decision::Stop && request.records.iter().all(|record| record.is_destroyed) {
+    if decision == Decision::Stop
+        && request.records.iter().all(|record| record.is_destroyed)
+        && log.kept_states()?.iter().all(|kept| kept.progress(request) == Progress::Destroyed)
+    {
         return Err(ForgetError::Gone(request.first.request).into());
     }
     for record in &request.records {

@@ -153,6 +153,8 @@ codes! {
     TableIncomplete = "table_incomplete", "A table has not fully arrived";
     CutHeldUp = "cut_held_up", "The history of a table is not being cut";
     ViewPartial = "view_partial", "Views lack old events";
+    KeptStateStale = "kept_state_stale", "Kept rows may be wrong";
+    KeptStateUnforgotten = "kept_state_unforgotten", "Kept rows may have forgotten content";
     DeletionAnnounced = "deletion_announced", "Old events will be deleted";
     DeletionUnapproved = "deletion_unapproved", "Old events go slowly until the time is confirmed";
     DroppingHeldUp = "dropping_held_up", "Old events are not being dropped";

@@ -40,6 +40,9 @@ pub struct Statement {
     /// The site's own events in those streams, which its context may not cover.
     #[serde(with = "as_text", skip_serializing_if = "Clock::is_empty")]
     pub(super) holds: Clock,
+    /// Streams whose missed orders may concern a kept state, each with the orders that do not.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    kept: BTreeMap<Uuid, Excused>,
     /// Recalls whose events the site had dropped, until all members are done.
     #[serde(with = "as_text::each", skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) dropped: BTreeSet<Dot>,
@@ -59,6 +62,10 @@ pub struct Statement {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) consents: BTreeMap<String, Consent>,
 }
+
+/// Orders whose content is in no kept state, by the word of the site's owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Excused(#[serde(with = "as_text")] Clock);
 
 /// The stamp from which on something holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,6 +138,11 @@ impl Statement {
     fn progress_of(&self, dot: &Dot, name: impl ToString) -> Option<Progress> {
         let usual = if self.destroyed.covers(dot) { Progress::Destroyed } else { Progress::Waiting };
         self.heard.covers(dot).then(|| self.problems.get(&name.to_string()).copied().unwrap_or(usual))
+    }
+
+    /// Returns true if a kept state may have the content of an order that the site does not get.
+    pub(super) fn may_keep(&self, order: &Dot) -> bool {
+        self.kept.get(&order.stream.0).is_some_and(|excused| !excused.0.covers(order))
     }
 
     /// Returns the part whose change is a reason to acknowledge.
@@ -225,7 +237,18 @@ impl Members {
         statement.dropped = dropped.map(|held| held.dot).collect();
         statement.awaited = self.awaited_strangers(requests);
         self.add_lacked_orders(&mut statement);
+        for kept in self.kept.iter().filter(|kept| kept.lacks_any_of(&statement.missed)) {
+            let all = statement.kept.entry(StreamId::of_name(&kept.stream).0).or_insert(Excused(kept.excused.clone()));
+            all.0 = all.0.meet(&kept.excused);
+        }
         statement
+    }
+
+    /// Returns the last orders that others have acknowledged and this site lacks, in streams of which it has events.
+    pub fn missed_orders(&self) -> Clock {
+        let mut statement = Statement::default();
+        self.add_lacked_orders(&mut statement);
+        statement.missed
     }
 
     /// Adds the orders that others have acknowledged, and that have not come here.

@@ -32,6 +32,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::forget::{Log, has_seen};
+use crate::retention::KeptState;
 use crate::{Clock, Dot, SiteId};
 
 pub(crate) use acknowledgement::Consent;
@@ -68,6 +69,7 @@ pub struct Members {
     /// Up to two acknowledgements of each site, the last one first.
     sites: BTreeMap<SiteId, Vec<Acknowledgement>>,
     recalls: Vec<recalls::StoredRecall>,
+    kept: Vec<KeptState>,
     /// True if other sites do not count this site's last acknowledgement.
     was_restored: bool,
 }
@@ -90,7 +92,7 @@ impl Members {
             sites.insert(site, last);
         }
         let recalls = recalls::StoredRecall::all(log, &clock, &roll)?;
-        Ok(Members { own, clock, roll, sites, recalls, was_restored: restored })
+        Ok(Members { own, clock, roll, sites, recalls, kept: log.kept_states()?, was_restored: restored })
     }
 
     /// Returns all known sites, also the retired ones.

@@ -23,6 +23,7 @@ impl Members {
         let late = late_dots(log, &requests)?;
         for (request, late) in requests.iter_mut().zip(late) {
             request.late = late;
+            request.kept = self.kept.iter().map(|kept| kept.progress(request)).fold(Progress::Destroyed, Progress::max);
             request.spared = self.spared(log, request)?;
             // Whoever began to read afterwards has got nothing.
             if !self.has_reported_destroyed(request) {

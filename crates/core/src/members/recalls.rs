@@ -235,7 +235,8 @@ impl Members {
         if !is_heard && !is_absent && !statement.missed.covers(&first.dot) {
             return None;
         }
-        let (mut worst, mut knows_key) = (None, false);
+        let mut worst = (!is_heard && statement.may_keep(&first.dot)).then_some(Progress::Kept);
+        let mut knows_key = false;
         for record in records {
             if !last.needs_recall(request, record) {
                 worst = worst.max(statement.progress(record));

@@ -102,6 +102,7 @@ impl ErasureState {
             }
             ErasureState::Heard(Progress::Unread) => "a consumer has read the events, but not the order",
             ErasureState::Heard(Progress::Unanswered) => "it has sent the events to a peer that has never answered",
+            ErasureState::Heard(Progress::Kept) => "a kept view may have the content; see the check retention there",
             ErasureState::Heard(Progress::Referred) => "rows of other tables refer to the forgotten row",
             ErasureState::Heard(Progress::Refused) => {
                 "it does not get the order, nor trust its recall; give the order there"

@@ -20,6 +20,7 @@
 //! | `announcement` | the deletions that wait there |
 //! | `holders` | the old events that other sites may still hold |
 //! | `partial` | the views that lack old events |
+//! | `kept` | the views that keep what old events gave |
 //! | `plan` | the events that may be dropped now |
 //! | `status` | the reason why old events stay; the health check |
 
@@ -31,6 +32,7 @@ mod cuts;
 mod gate;
 mod holders;
 mod hole;
+mod kept;
 mod partial;
 mod plan;
 mod setting;
@@ -50,6 +52,7 @@ pub use cut_time::CutTime;
 pub use cuts::{Cuts, HISTORY_CUT, cut_to_restore, late_events, late_rows, uncovered};
 pub use gate::{Delay, Gate};
 pub use hole::{Cause, Hole, chain_before, dropped_by, next_hole, obsolete};
+pub use kept::{KeptContent, KeptState};
 pub use partial::{partial_before, unagreed_views};
 pub use plan::{Plan, Removal, changes_views};
 pub use setting::{

@@ -1,7 +1,8 @@
 //! The holes that a site takes from its peers. Its hello names them.
 //!
 //! Invariant: a site takes a hole only if its owner has given the events up, or if they are older than the site keeps
-//! them and no consumer would read them. Only its keeper makes holes for it, and only if that has no keeper itself.
+//! them and no consumer or kept view
+//! would read them. Only its keeper makes holes for it, and only if that has no keeper itself.
 
 use super::setting::{stamp, window_at};
 use super::{Cause, RetainedLog, Setting, Settings};
@@ -29,7 +30,8 @@ impl Window {
     pub fn all<L: RetainedLog>(log: &L) -> Result<Vec<Window>, L::Error> {
         let mut windows = Vec::new();
         for mut setting in Settings::read(log)?.own().cloned() {
-            if !log.consumers(&setting.stream)?.is_empty() {
+            let is_kept = log.kept_states()?.iter().any(|kept| kept.stream == setting.stream);
+            if is_kept || !log.consumers(&setting.stream)?.is_empty() {
                 setting.keep_ms = None;
             }
             let matters = setting.keep_ms.is_some() || setting.keeper.is_some() || setting.gaps_before.is_some();

@@ -17,6 +17,8 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use uuid::Uuid;
+
 use crate::Hlc;
 use crate::fold::{Effect, EventPosition, FoldEvent, REVERTED};
 use crate::json::{Json, Limits};
@@ -33,6 +35,8 @@ pub const UPCAST_DEFINED: &str = "UpcastDefined";
 pub const DEFINITION_TYPES: [&str; 2] = [UPCAST_DEFINED, TABLE_TRACKED];
 /// Start of the text by which a view records its window.
 const SINCE: &str = "since ";
+/// Start of the text by which a view records its kept state.
+const KEPT: &str = "kept ";
 /// Start of the text by which a view records its cut.
 const CUT: &str = "cut ";
 
@@ -91,11 +95,13 @@ pub struct Upcasts {
     pub since: Option<Hlc>,
     /// The cut at `since`, if the stream is a table's history.
     pub cut: Option<Cut>,
+    /// Id of the [kept state](crate::retention::KeptState) that a view has in place of a window.
+    pub kept: Option<Uuid>,
 }
 
 impl PartialEq for Upcasts {
     fn eq(&self, other: &Upcasts) -> bool {
-        self.all == other.all && self.since == other.since && self.cut == other.cut
+        self.all == other.all && self.since == other.since && self.cut == other.cut && self.kept == other.kept
     }
 }
 
@@ -126,12 +132,18 @@ impl Upcasts {
         Upcasts { all, groups, ..Upcasts::default() }
     }
 
+    /// Returns the upcasts of a stream as they apply to a view with or without kept state.
+    pub fn for_view(self, kept: Option<Uuid>) -> Upcasts {
+        Upcasts { since: self.since.filter(|_| kept.is_none()), kept, ..self }
+    }
+
     /// Returns the form in which a view records the upcasts that it was built with.
     pub fn texts(&self) -> Vec<String> {
         let cut = self.cut.as_ref().map(|cut| format!("{CUT}{}", cut.text()));
         self.iter()
             .map(Upcast::data)
             .chain(cut)
+            .chain(self.kept.map(|id| format!("{KEPT}{id}")))
             .chain(self.since.map(|since| format!("{SINCE}{}", since.to_bits())))
             .collect()
     }
@@ -140,7 +152,8 @@ impl Upcasts {
     pub fn from_texts(texts: &[String]) -> Upcasts {
         let since = texts.last().and_then(|text| Hlc::from_bits(text.strip_prefix(SINCE)?.parse().ok()?));
         let cut = texts.iter().find_map(|text| Cut::parse(text.strip_prefix(CUT)?));
-        Upcasts { since, cut, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
+        let kept = texts.last().and_then(|text| text.strip_prefix(KEPT)?.parse().ok());
+        Upcasts { since, cut, kept, ..Upcasts::of(texts.iter().map(|data| (UPCAST_DEFINED, data.as_str()))) }
     }
 
     /// Returns the upcasts, ordered by type and version.

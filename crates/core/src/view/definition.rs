@@ -128,7 +128,7 @@ impl View {
         if event.kind == REVERTED {
             return reverted_by(&event.id, event.kind, event.meta).map_or(Reading::NotTaken, Reading::Reverts);
         }
-        if event.kind == crate::forget::FORGOTTEN || event.kind == CARRIED {
+        if event.kind == crate::chain::FORGOTTEN || event.kind == CARRIED {
             return Reading::NotTaken;
         }
         if let Some(query) = &self.query {

@@ -3,12 +3,13 @@
 //! Invariant: an event that cannot be folded is left out, and affects no other.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 
 use uuid::Uuid;
 
 use super::definition::View;
 use crate::fold::{
-    Causality, Effect, EventPosition, FoldError, FoldEvent, FoldValue, Outcome, RefoldReason, RowState, Shape,
+    Causality, Effect, EventPosition, FoldError, FoldEvent, FoldValue, KeptRow, Outcome, RefoldReason, RowState, Shape,
     is_reverted,
 };
 
@@ -62,6 +63,16 @@ impl<C: Causality> Folder<'_, C> {
         folded
     }
 
+    /// Like [`Folder::fold`], for a key whose dropped events may have left a row.
+    pub fn fold_onto(&self, kept: Option<KeptRow>, mut events: Vec<FoldEvent>) -> Folded {
+        let Some(kept) = kept else { return self.fold(events) };
+        events.retain(|event| !kept.has_settled(event));
+        events.sort_by_key(|event| event.mark);
+        // Only causal views ask for their events again.
+        let Ok(folded) = self.merge(kept.state, events, |_, _| Ok::<_, Infallible>(Vec::new()));
+        folded
+    }
+
     /// Merges events into the state of a key. Those that cannot be folded are found by halving. If the key must be
     /// folded again, `held` returns all of its stored events that count, including the new ones, but not those at the
     /// given positions.
@@ -73,7 +84,7 @@ impl<C: Causality> Folder<'_, C> {
     ) -> Result<Folded, E> {
         let (mut state, mut values, mut left_out) = (before, None, Vec::new());
         let mut rest = vec![events];
-        while let Some(more) = rest.pop() {
+        while let Some(more) = rest.pop().filter(|more| !more.is_empty()) {
             let merged = match state.merge(&more, self.causality) {
                 Ok(Outcome::Merged(merged)) => self.view.values(&merged).map(|values| (merged, values)),
                 Ok(Outcome::Refold(reason)) => {
@@ -97,9 +108,20 @@ impl<C: Causality> Folder<'_, C> {
 
     /// Returns the rows of a key after each of these events, which must be in total order. Events that cannot be folded
     /// are skipped.
-    pub fn history(&self, mut events: Vec<PastEvent>) -> impl Iterator<Item = (PastEvent, Option<Vec<FoldValue>>)> {
+    pub fn history(&self, events: Vec<PastEvent>) -> impl Iterator<Item = (PastEvent, Option<Vec<FoldValue>>)> {
+        self.history_after(None, events)
+    }
+
+    /// Like [`Folder::history`], for a key whose dropped events may have left a row.
+    pub fn history_after(
+        &self,
+        kept: Option<KeptRow>,
+        mut events: Vec<PastEvent>,
+    ) -> impl Iterator<Item = (PastEvent, Option<Vec<FoldValue>>)> {
+        events.retain(|past| kept.as_ref().zip(past.event.as_ref()).is_none_or(|(kept, one)| !kept.has_settled(one)));
         events.sort_by_key(|past| !matches!(past.event, Some(FoldEvent { effect: Effect::Carried(_), .. })));
-        let (mut state, mut reverts) = (RowState::empty(self.shape), BTreeSet::new());
+        let mut state = kept.as_ref().map_or_else(|| RowState::empty(self.shape), |kept| kept.state.clone());
+        let mut reverts = BTreeSet::new();
         let mut taken: Vec<(Uuid, FoldEvent)> = Vec::with_capacity(events.len());
         events.into_iter().filter_map(move |past| {
             let is_out = |id: &Uuid, reverts: &BTreeSet<Uuid>| {
@@ -117,7 +139,7 @@ impl<C: Causality> Folder<'_, C> {
             taken.extend(past.event.clone().map(|event| (past.id, event)));
             state = merged.unwrap_or_else(|| {
                 let living = taken.iter().filter(|(id, _)| !is_out(id, &reverts));
-                self.fold(living.map(|(_, event)| event.clone()).collect()).state
+                self.fold_onto(kept.clone(), living.map(|(_, event)| event.clone()).collect()).state
             });
             // A column may be unable to hold an intermediate result.
             let values = self.view.values(&state).ok()?;

@@ -66,4 +66,5 @@ pub use query::{Query, QueryError, Rules, Settings, ZoneFile, source_name};
 pub use reading::{ReadError, Reading, RowEffect};
 pub use source::{Definition, DefinitionError, stored_query};
 pub use type_schemas::TypeSchemas;
+pub(crate) use type_schemas::paths;
 pub use undefined_types::undefined_types;

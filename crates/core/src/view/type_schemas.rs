@@ -128,7 +128,7 @@ fn with_branches(mut rest: Vec<&Value>) -> Vec<&Value> {
 }
 
 /// Returns the paths of a view, each with its event type if it is read for only one.
-fn paths(view: &View) -> Vec<(&Path, Option<&str>)> {
+pub(crate) fn paths(view: &View) -> Vec<(&Path, Option<&str>)> {
     let of_key = view.key.0.iter().filter_map(|part| part.path.as_ref());
     let of_filter = view.filter.iter().flat_map(|filter| &filter.0).map(|condition| &condition.path);
     let of_query = view.query.iter().flat_map(|query| query.paths());

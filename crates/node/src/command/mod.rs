@@ -21,6 +21,7 @@ mod help;
 mod init;
 mod invite;
 mod join;
+mod kept;
 mod keys;
 mod manual;
 mod metrics;

@@ -110,7 +110,7 @@ pub fn accept_gap(context: &mut Context, name: &str) -> Result<()> {
     context.out.tell(json!({ "stream": name, "before": before }), line)
 }
 
-fn open(context: &Context) -> Result<Box<dyn Retention>> {
+pub(super) fn open(context: &Context) -> Result<Box<dyn Retention>> {
     Ok(match context.url() {
         Some(url) => Box::new(Connection::dial(url, None)?),
         None => context.writable()?,

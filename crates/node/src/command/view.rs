@@ -6,6 +6,7 @@ use std::sync::Arc;
 use gundb_core::{Clock, quantity};
 use serde_json::json;
 
+use crate::command::kept::Kept;
 use crate::command::progress::Counted;
 use crate::command::rows::Rows;
 use crate::command::text::{check_json, text_of, text_within};
@@ -140,6 +141,8 @@ pub enum View {
         /// Name of the view
         name: String,
     },
+    #[command(flatten)]
+    Kept(Kept),
     /// Drop a view, but not its stream
     Drop {
         /// Name of the view
@@ -228,14 +231,14 @@ impl View {
                 };
                 let site = context.read()?;
                 let views = site.views()?;
-                views.iter().try_for_each(|(name, view)| warn_if_partial(context, site.as_ref(), name, view))?;
+                views.iter().try_for_each(|(name, _)| warn_if_partial(context, site.as_ref(), name))?;
                 let rows: Vec<_> = views.into_iter().map(row).collect();
                 context.out.table(&["view", "stream", "key", "columns", "strict"], &rows)
             }
             View::Show { name, rows } => {
                 let site = context.read()?;
                 let view = find(site.as_ref(), &name)?;
-                warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
+                warn_if_partial(context, site.as_ref(), &name)?;
                 rows.show(context, site.as_ref(), &view, None)
             }
             View::At { name, time, clock, rows } => {
@@ -248,7 +251,7 @@ impl View {
                     }
                     (None, None) => site.clock()?,
                 };
-                warn_if_partial(context, site.as_ref(), &name, &view.definition)?;
+                warn_if_partial(context, site.as_ref(), &name)?;
                 rows.show(context, site.as_ref(), &view, Some(&clock))
             }
             View::History { name, key } => {
@@ -293,6 +296,7 @@ impl View {
                     .out
                     .tell(json!({ "view": name, "rows": rows }), format!("view {name} has {}", quantity(rows, "row")))
             }
+            View::Kept(command) => command.run(context),
             View::Drop { name } => {
                 let site = context.site()?;
                 site.drop_view(&name)?;
@@ -345,8 +349,8 @@ fn define(
 }
 
 /// Warns if a view lacks the old events of its stream.
-fn warn_if_partial(context: &Context, site: &dyn Site, name: &str, view: &Definition) -> Result<()> {
-    if let Some(before) = site.partial_before_ms(&view.stream)?.and_then(crate::site::forgetting::time) {
+pub(super) fn warn_if_partial(context: &Context, site: &dyn Site, name: &str) -> Result<()> {
+    if let Some(before) = site.partial_before_ms(name)?.and_then(crate::site::forgetting::time) {
         context.warn(&format!("view \"{name}\" is partial: this site does not keep its events from before {before}"));
     }
     Ok(())

@@ -64,8 +64,8 @@ impl Site for Edge {
         Ok(rows)
     }
 
-    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
-        Ok(self.partial_before(stream)?.map(Hlc::millis))
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
+        Ok(self.partial_before(&*Edge::view(self, view)?)?.map(Hlc::millis))
     }
 
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {

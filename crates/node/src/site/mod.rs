@@ -76,8 +76,8 @@ pub trait Site {
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
         Ok(Vec::new())
     }
-    /// Returns the time before which the views of a stream lack events, in milliseconds since 1970.
-    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>>;
+    /// Returns the time before which a view lacks events, in milliseconds since 1970.
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>>;
     fn stream_name(&self, stream: StreamId) -> Result<Option<String>>;
     /// Returns all known sites, including this one.
     fn sites(&self) -> Result<Vec<KnownSite>>;

@@ -5,11 +5,12 @@ use gundb_core::retention::{self, Blocker, RetainedLog, Settings};
 use std::collections::BTreeMap;
 
 use crate::error::{Error, Result};
-use crate::site::Site;
 use crate::site::postgres::connection::{Connection, Record, Value};
-use crate::store::forget::ReadLog;
+use crate::site::postgres::views::Known;
+use crate::store::forget::{Parts, ReadLog};
+use crate::store::reader::kept_entries;
 use crate::store::transaction::now_ms;
-use crate::store::{Edge, NewRetention};
+use crate::store::{Edge, KeptChange, NewRetention};
 
 /// A stream of which a site drops old events or has dropped some, as in `gundb.retention`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,11 +31,17 @@ pub trait Retention {
     fn approve_deletion(&self, stream: &str) -> Result<u64>;
     /// Returns the time before which events may be missing, in milliseconds since 1970.
     fn accept_gap(&self, stream: &str) -> Result<u64>;
+    /// Begins or changes the kept state of a view.
+    fn change_kept(&self, view: &str, change: &KeptChange) -> Result<()>;
     /// Returns the streams by name.
     fn retention(&self) -> Result<Vec<RetainedStream>>;
 }
 
 impl Retention for Edge {
+    fn change_kept(&self, view: &str, change: &KeptChange) -> Result<()> {
+        Edge::change_kept(self, view, change)
+    }
+
     fn set_retention(&self, new: &NewRetention) -> Result<bool> {
         Edge::set_retention(self, new).map(|()| self.shown().definitions.streams.contains_key(&new.stream))
     }
@@ -72,15 +79,21 @@ pub(crate) fn finding(edge: &Edge) -> Result<Finding> {
     let settings = Settings::read(&log)?;
     let named = |(id, before)| (definitions.name(id).map_or_else(|| id.0.to_string(), str::to_owned), before);
     let gaps = Vec::from_iter(retention::gaps(&log, &settings, now_ms())?.into_iter().map(named));
-    let views = Site::views(edge)?;
+    let (kept, others): (Vec<_>, _) = edge.shown().views.0.values().cloned().partition(|view| view.kept().is_some());
     let views_of = |stream: &str| {
-        Ok(views.iter().filter(|(_, view)| view.stream == stream).map(|(name, _)| name.clone()).collect())
+        Ok(others.iter().filter(|view| view.definition.stream == stream).map(|view| view.name.clone()).collect())
     };
+    let mut of_views = retention::unagreed_views(&log, &settings, views_of, Tool::Shell)?;
+    for view in kept {
+        let missed = log.members()?.missed_orders();
+        let entries = kept_entries(log.parts().0);
+        of_views.extend(gundb_site::kept::problems(&log, entries, &view.local(), &missed, Tool::Shell)?);
+    }
     Ok(retention::finding(
         &gaps,
         &settings,
         &blockers(edge, &log, &settings)?,
-        retention::unagreed_views(&log, &settings, views_of, Tool::Shell)?,
+        of_views,
         |site| definitions.site_name(site),
         Tool::Shell,
     ))
@@ -94,16 +107,11 @@ fn blockers(edge: &Edge, log: &ReadLog, settings: &Settings) -> Result<BTreeMap<
     }
 }
 
-/// Returns [`Site::partial_before_ms`] of a database. One before 0.5.0 knows only its windows.
-pub(super) fn partial_before_ms(connection: &Connection, stream: &str) -> Result<Option<u64>> {
-    if connection.value("SELECT (pg_catalog.to_regproc('gundb.partial_before') IS NULL)::text", &[])? {
-        return Ok(connection.retention()?.iter().find(|one| one.stream == stream).and_then(|one| one.since_ms));
-    }
-    let statement = "SELECT (pg_catalog.date_part('epoch', gundb.partial_before($1)) * 1000)::bigint::text";
-    connection.row(statement, &[Value::Text(stream)])?.number(0)
-}
-
 impl Retention for Connection {
+    fn change_kept(&self, view: &str, change: &KeptChange) -> Result<()> {
+        Known::find(self, view)?.change_kept(self, change)
+    }
+
     fn set_retention(&self, new: &NewRetention) -> Result<bool> {
         let keep = new.keep.map(|keep| format!("{} milliseconds", keep.as_millis()));
         let statement = format!(
@@ -112,8 +120,10 @@ impl Retention for Connection {
             new.shrink_views
         );
         let values = [Value::Text(&new.stream), Value::Maybe(keep.as_deref()), Value::Maybe(new.kept_by.as_deref())];
-        let for_shell =
-            |hint: String| hint.replace("add shrink_views => true", "run gundb stream retain with --shrink-views");
+        let for_shell = |hint: String| {
+            hint.replace("add shrink_views => true", "run gundb stream retain with --shrink-views")
+                .replace("call gundb.keep_view", "run gundb view keep")
+        };
         self.value(&statement, &values).map_err(|error| Error { hint: error.hint.map(for_shell), ..error })
     }
 

@@ -17,7 +17,7 @@ use crate::site::Site;
 use crate::site::forgetting::Forgetting;
 use crate::site::retention::Retention;
 use crate::site::trust::Trust;
-use crate::store::{Dismissal, Edge, NewRetention};
+use crate::store::{Dismissal, Edge, KeptChange, NewRetention};
 
 /// A call of the method of the same name.
 #[derive(Serialize, Deserialize)]
@@ -31,6 +31,7 @@ pub enum Task {
     SetRetention { new: NewRetention },
     ApproveDeletion { stream: String },
     AcceptGap { stream: String },
+    ChangeKept { view: String, change: KeptChange },
     RetireSite { name: String },
     RevokeSite { name: String, undo: bool },
     RestoreRevoked { name: String, before_ms: Option<u64>, ids: Option<Vec<Uuid>> },
@@ -61,6 +62,7 @@ impl Task {
             Task::SetRetention { new } => json!(Retention::set_retention(edge, &new)?),
             Task::ApproveDeletion { stream } => json!(edge.approve_deletion(&stream)?),
             Task::AcceptGap { stream } => json!(Retention::accept_gap(edge, &stream)?),
+            Task::ChangeKept { view, change } => json!(edge.change_kept(&view, &change)?),
             Task::RetireSite { name } => json!(Forgetting::retire_site(edge, &name)?),
             Task::RevokeSite { name, undo } => json!(edge.revoke_site(&name, undo)?),
             Task::RestoreRevoked { name, before_ms, ids } => {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use gundb_core::forget::DAY_MS;
@@ -13,9 +14,11 @@ use gundb_core::retention::{Removal, RetainedLog};
 use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
+use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::ConfiguredLink;
 use gundb_replication::signatures::{SignedLog, Writes};
+use gundb_site::kept::{LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
@@ -24,15 +27,20 @@ use uuid::Uuid;
 use crate::error::{Error, Result};
 use crate::progress::Progress;
 use crate::store::keys::{self, Keys};
-use crate::store::reader::Reader;
+use crate::store::reader::{Reader, kept_entries};
 use crate::store::retention::deleting;
 use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
 use crate::store::transfers;
 use crate::store::writer_state::number_of;
 use crate::store::{FILE, dropped_keys, forget, links, meta_keys};
-use crate::view::{fold_anew, rebuild_outdated};
+use crate::view::{View, fold_anew, kept, rebuild_onto, rebuild_outdated, unindex};
 
 impl StoreTransaction<'_, '_> {
+    /// Returns the views of a stream that show its window.
+    fn window_views(&self, stream: &str) -> impl Iterator<Item = &Arc<View>> {
+        self.state.views.of_stream(StreamId::of_name(stream)).filter(|view| view.kept().is_none())
+    }
+
     fn stored_number(&self, key: &str) -> Result<Option<u64>> {
         self.tables.meta(key)?.map(|bytes| number_of(&bytes)).transpose()
     }
@@ -132,11 +140,11 @@ impl Backend for StoreTransaction<'_, '_> {
     }
 
     fn view_names(&self, stream: &str) -> Result<Vec<String>> {
-        Ok(self.state.views.of_stream(StreamId::of_name(stream)).map(|view| view.name.clone()).collect())
+        Ok(self.window_views(stream).map(|view| view.name.clone()).collect())
     }
 
     fn view_windows(&self, stream: &str) -> Result<Vec<ViewWindow>> {
-        let views = self.state.views.of_stream(StreamId::of_name(stream));
+        let views = self.window_views(stream);
         Ok(views.map(|view| ViewWindow { since: view.upcasts.since, cut: view.upcasts.cut.clone() }).collect())
     }
 
@@ -155,7 +163,7 @@ impl Backend for StoreTransaction<'_, '_> {
     }
 
     fn rebuild_views(&mut self, stream: &str) -> Result<()> {
-        let views = Vec::from_iter(self.state.views.of_stream(StreamId::of_name(stream)).cloned());
+        let views = Vec::from_iter(self.window_views(stream).cloned());
         views.iter().try_for_each(|view| fold_anew(self, view, &Progress::default()))
     }
 
@@ -168,11 +176,52 @@ impl Backend for StoreTransaction<'_, '_> {
         Ok(BTreeSet::new())
     }
 
+    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>> {
+        let views = self.state.views.of_stream(StreamId::of_name(stream));
+        Ok(views.filter(|view| view.kept().is_some()).map(|view| view.local()).collect())
+    }
+
+    fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<()> {
+        rebuild_onto(self, &view.name, kept)
+    }
+
+    fn lock_appenders(&mut self, _: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn unfolded(&self, view: &LocalView) -> Result<Unfolded> {
+        kept::unfolded(&*self.tables, self.state.views.view(&view.name)?)
+    }
+
+    fn unindex(&mut self, view: &LocalView, events: &[ReadEvent]) -> Result<()> {
+        self.change();
+        let view = self.state.views.view(&view.name)?.clone();
+        unindex(self, &view, events)
+    }
+
+    fn kept_entries(&self, prefix: &str) -> Result<Vec<Vec<u8>>> {
+        kept_entries(&*self.tables)(prefix)
+    }
+
+    fn put_kept(&mut self, name: &str, value: &[u8]) -> Result<()> {
+        self.put_meta(&meta_keys::kept(name), value)
+    }
+
+    fn delete_kept(&mut self, prefix: &str) -> Result<()> {
+        self.change();
+        let start = meta_keys::kept(prefix);
+        Ok(self.tables.meta.retain_in(start.as_str()..format!("{start}~").as_str(), |_, _| false)?)
+    }
+
     fn delete_missing(&mut self, anchors: &[Dot]) -> Result<()> {
         anchors.iter().try_for_each(|anchor| self.remove_meta(&meta_keys::hole(anchor)))
     }
 
     fn lock_for_deleting(&mut self, _: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn lock_settings(&mut self, _: &str) -> Result<()> {
         Ok(())
     }
 

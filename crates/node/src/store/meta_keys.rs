@@ -150,3 +150,8 @@ pub fn member(view: u32, key: &[u8], member: &Uuid) -> String {
 pub fn failure(view: u32, key: &[u8]) -> String {
     format!("failure {view} {}", HEXLOWER.encode(key))
 }
+
+/// Key of an [entry](gundb_site::kept) of kept state.
+pub fn kept(name: &str) -> String {
+    format!("kept {name}")
+}

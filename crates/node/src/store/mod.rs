@@ -102,7 +102,7 @@ pub use frames::DATA_BYTES_MAX;
 pub(crate) use page::has_passed_copy;
 pub use page::{Reading, Selection};
 pub use restamp::{Dismissal, Restamped};
-pub use retention::request::NewRetention;
+pub use retention::request::{KeptChange, NewRetention};
 pub use writer::{Durability, Shown};
 
 use crate::durable::{create_directories, sync_directory};

@@ -17,6 +17,7 @@ use gundb_core::{
 };
 use gundb_replication::session::sender::bytes_of;
 use gundb_replication::{Coordinates, Snapshot, StoreError};
+use gundb_site::kept::Entries;
 use gundb_trust::signatures::lane_of as lane_of_dot;
 use redb::{ReadTransaction, ReadableTable, Table, WriteTransaction};
 use uuid::Uuid;
@@ -639,4 +640,9 @@ pub(super) fn originals(reader: &dyn Reader, dots: &[Dot]) -> Result<Vec<Event>>
 /// Returns the records of orders to forget whose keys begin with a text.
 pub(super) fn records(reader: &dyn Reader, prefix: &str) -> Result<Vec<Record>> {
     reader.metas(prefix)?.iter().map(|bytes| serde_json::from_slice(bytes).map_err(Error::damaged)).collect()
+}
+
+/// Returns the entries of the kept states of views.
+pub fn kept_entries(reader: &dyn Reader) -> impl Entries<Error> {
+    |prefix: &str| reader.metas(&meta_keys::kept(prefix))
 }

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use gundb_core::fold::{FoldValue, REVERTED, RowState, revert_id};
 use gundb_core::view::{Folder, PastEvent, decode_key, encode_key};
 use gundb_core::{Clock, Datum, Dot, Hlc, Json};
+use gundb_site::kept::Page;
 use uuid::Uuid;
 
 use crate::error::{Error, Kind, Reason, Result};
 use crate::store::Edge;
-use crate::store::reader::{ReadSnapshot, Reader};
+use crate::store::reader::{ReadSnapshot, Reader, kept_entries};
 use crate::view::View;
 use crate::view::folding::{Counted, contexts, events_of_key, is_out, refold};
 use crate::view::reading::{mark, read, reverts};
@@ -193,8 +194,13 @@ impl Edge {
     }
 }
 
-/// Fails for a past moment at which the stream had no event that the view still reads.
+/// Fails for a past moment at which the stream had no event that the view still reads, or lacked a kept one.
 fn refuse_before_window(snapshot: &ReadSnapshot, view: &View, clock: &Clock) -> Result<()> {
+    if let Some(kept) = view.kept() {
+        let state = kept.state(kept_entries(snapshot))?;
+        let since = state.refuses(clock, &Reader::clock(snapshot)?);
+        return since.map_or(Ok(()), |since| Err(not_kept(since)));
+    }
     let Some(since) = snapshot.window(view.stream)? else { return Ok(()) };
     // Carried rows are written long after the moment for which they stand.
     let (mut is_present, has_rows) = (true, view.upcasts.cut.as_ref().is_none_or(|cut| cut.is_within(clock)));
@@ -205,12 +211,13 @@ fn refuse_before_window(snapshot: &ReadSnapshot, view: &View, clock: &Clock) -> 
         }
         is_present &= seq == head.last.seq;
     }
-    if is_present {
-        return Ok(());
-    }
-    Err(Error::new(Kind::NotFound, "this site no longer keeps the events of that moment")
+    if is_present { Ok(()) } else { Err(not_kept(since)) }
+}
+
+fn not_kept(since: Hlc) -> Error {
+    Error::new(Kind::NotFound, "this site no longer keeps the events of that moment")
         .hint(format!("It keeps those since {}. Ask a site that keeps all events.", since.time_text()))
-        .reason(Reason::NotHeld))
+        .reason(Reason::NotHeld)
 }
 
 /// Returns a JSON object with these entries, in order.
@@ -229,7 +236,7 @@ fn all_keys(snapshot: &ReadSnapshot, view: &View) -> Result<BTreeSet<Vec<u8>>> {
     keys_from_events(snapshot, view, &mut |_, _| Ok(()))
 }
 
-/// Returns the keys of all events in the stream, and reports events that are missing from the index.
+/// Returns the keys of all events and kept rows, and reports events that are missing from the index.
 fn keys_from_events(
     snapshot: &ReadSnapshot,
     view: &View,
@@ -241,6 +248,10 @@ fn keys_from_events(
         Ok(true)
     })?;
     let mut keys = BTreeSet::from_iter(view.parsed.key.total());
+    let mut page = Page::default();
+    while let kept @ [_, ..] = &view.kept_keys(snapshot, &mut page)?[..] {
+        keys.extend(kept.iter().cloned());
+    }
     for (number, head) in snapshot.lanes(Some(view.stream))? {
         snapshot.each_event((number, &head.lane), (1, head.last.seq), &mut |place, event| {
             for (key, _) in read(view, &event)?.keys() {
@@ -273,7 +284,7 @@ pub(super) fn history(snapshot: &ReadSnapshot, view: &View, key: &[u8]) -> Resul
     let contexts = contexts(snapshot, view.stream);
     let folder = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts };
     let (mut changes, mut before) = (Vec::new(), None);
-    for (PastEvent { id, mark, .. }, values) in folder.history(events) {
+    for (PastEvent { id, mark, .. }, values) in folder.history_after(view.kept_row(snapshot, key)?, events) {
         if values != before {
             let kind = kinds.get(&id).cloned().unwrap_or_else(|| REVERTED.to_owned());
             changes.push(Change { dot: mark.dot(view.stream), hlc: mark.hlc, kind, id, values: values.clone() });

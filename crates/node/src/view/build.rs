@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use gundb_core::Clock;
 use gundb_core::view::{Misspellings, Reading};
+use gundb_site::kept::Page;
 
 use crate::error::{Error, Kind, Result};
 use crate::progress::Progress;
@@ -60,6 +61,7 @@ impl Edge {
         let name = name.to_owned();
         self.writer.call(false, move |writing| {
             let view = writing.state.views.view(&name)?.clone();
+            view.refuse_kept(None)?;
             remove(writing, &view)?;
             // A shared view may have waited for the name.
             follow_shared(writing)
@@ -109,7 +111,7 @@ pub fn add(
 ) -> Result<()> {
     let upcasts = writing.state.definitions.stream(&definition.stream)?.upcasts.clone();
     let view = View { upcasts, ..View::new(name.to_owned(), writing.next_group()?, definition.clone())? };
-    writing.tables.view.insert(name, view.kept()?.as_slice())?;
+    writing.tables.view.insert(name, view.encode()?.as_slice())?;
     build(writing, &view, progress)?;
     let mut views = writing.state.views.0.clone();
     views.insert(name.to_owned(), Arc::new(view));
@@ -189,6 +191,10 @@ fn build(writing: &mut StoreTransaction<'_, '_>, view: &View, progress: &Progres
     self_check::mark_due(writing, view)?;
     if let Some(total) = view.parsed.key.total() {
         return fold_again(writing, view, &total, EventSource::Others);
+    }
+    let mut page = Page::default();
+    while let keys @ [_, ..] = &view.kept_keys(&*writing.tables, &mut page)?[..] {
+        keys.iter().try_for_each(|key| fold_again(writing, view, key, EventSource::Others))?;
     }
     let mut after = None;
     loop {

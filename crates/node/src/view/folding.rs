@@ -87,7 +87,8 @@ pub fn living(reader: &impl Reader, view: &View, key: &[u8], covered: Covered<'_
 pub fn refold_judging(reader: &impl Reader, view: &View, key: &[u8]) -> Result<(Folded, bool)> {
     let (contexts, events) = (contexts(reader, view.stream), living(reader, view, key, None)?);
     let is_contested = view.shape.has_conflicts() && is_contested(&view.shape.folds, &events, &contexts);
-    let folded = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts }.fold(events);
+    let folded = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts }
+        .fold_onto(view.kept_row(reader, key)?, events);
     let is_contested = is_contested || view.shape.has_conflicts() && !folded.left_out.is_empty();
     contexts.check().map(|()| (folded, is_contested))
 }
@@ -96,7 +97,7 @@ pub fn refold_judging(reader: &impl Reader, view: &View, key: &[u8]) -> Result<(
 pub fn refold(reader: &impl Reader, view: &View, key: &[u8], covered: Covered<'_>) -> Result<Folded> {
     let contexts = contexts(reader, view.stream);
     let folder = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts };
-    let folded = folder.fold(living(reader, view, key, covered)?);
+    let folded = folder.fold_onto(view.kept_row(reader, key)?, living(reader, view, key, covered)?);
     contexts.check()?;
     Ok(folded)
 }

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::meta_keys;
-use crate::store::reader::Reader;
+use crate::store::reader::{Reader, kept_entries};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::{EventSource, StoreTransaction};
 use crate::view::folding::{contexts, is_out, living, refold_judging};
@@ -69,11 +69,15 @@ pub fn maintain(
             leave_out(writing, view, &event.mark, &event.reason, whose)?;
         }
         let mut stored = Stored { reader: &*writing.tables, view, is_reverting, are_fresh: whose.are_fresh() };
+        let late = view.kept().map(|kept| kept.late_reverts(kept_entries(stored.reader), &mut stored, &batch.reverts));
         for (key, update) in batch.decide(&mut stored)? {
             match update {
                 Update::Merge(events) => merge(writing, view, &key, events, whose)?,
                 Update::Refold(_) => fold_again(writing, view, &key, whose)?,
             }
+        }
+        for (name, id) in late.transpose()?.unwrap_or_default() {
+            writing.put_meta(&meta_keys::kept(&name), id.as_bytes())?;
         }
     }
     Ok(())
@@ -170,12 +174,28 @@ fn leave_out(
         return Err(Error::new(Kind::Invalid, format!("view \"{}\" cannot fold the event: {reason}", view.name))
             .hint("Correct the event, or create the view without --strict, which leaves such events out."));
     }
+    let place = address_of(writing, view, mark)?;
+    writing.tables.left_out.insert((view.group, place.0), reason)?;
+    Ok(())
+}
+
+/// Removes events from the index of a view, and from those that it leaves out.
+pub fn unindex(writing: &mut StoreTransaction<'_, '_>, view: &View, events: &[ReadEvent]) -> Result<()> {
+    for event in events {
+        let place = address_of(writing, view, &event.mark)?;
+        writing.tables.left_out.remove((view.group, place.0))?;
+        for (key, _) in event.keys() {
+            writing.tables.keyed.remove(&keyed_bytes(view.group, hash(key), place))?;
+        }
+    }
+    Ok(())
+}
+
+fn address_of(writing: &StoreTransaction<'_, '_>, view: &View, mark: &EventPosition) -> Result<EventAddress> {
     let lane = LaneKey { site: mark.site, stream: view.stream, lane: mark.lane };
     let number = writing.state.lanes.get(&lane).map(|(number, _)| *number);
     let place = number.and_then(|number| EventAddress::new(number, mark.seq));
-    let place = place.ok_or_else(|| Error::damaged("an event of a view has no lane"))?;
-    writing.tables.left_out.insert((view.group, place.0), reason)?;
-    Ok(())
+    place.ok_or_else(|| Error::damaged("an event of a view has no lane"))
 }
 
 /// Stores the state of a key, and the events that it lacks.

@@ -10,6 +10,7 @@
 //! | `folding` | a key's events, and the state folded from them |
 //! | `maintain` | updates when events are stored |
 //! | `notes` | members of `count(DISTINCT)`, and rows that cannot be computed |
+//! | `keep`, `kept` | the calls for views that keep what dropped events gave; the reading of their kept rows |
 //! | `query` | a query under this store's names and time zones |
 //! | `build` | creating, dropping and rebuilding views |
 //! | `as_of` | current and past rows, a key's history, consistency checks |
@@ -27,6 +28,8 @@ mod build;
 mod conflict;
 pub(crate) mod contested;
 mod folding;
+mod keep;
+pub(crate) mod kept;
 mod maintain;
 mod notes;
 mod query;
@@ -52,8 +55,10 @@ use crate::error::{Error, Kind, Result};
 pub use as_of::{Change, Row, key_values, shown};
 pub use build::fold_anew;
 pub use gundb_core::view::Definition;
+pub(crate) use maintain::unindex;
 pub use maintain::{maintain, replace};
 pub use shared::follow_shared;
+pub(crate) use upcast::rebuild_onto;
 pub use upcast::rebuild_outdated;
 
 #[derive(Debug)]
@@ -74,7 +79,7 @@ const REDUCED_COLUMNS: &str = r#"{"state": {"fold": "lww", "value": "state"}}"#;
 
 /// Stored form of a definition.
 #[derive(Serialize, Deserialize)]
-struct Kept {
+struct Stored {
     group: u32,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     upcasts: Vec<String>,
@@ -84,8 +89,8 @@ struct Kept {
 
 impl View {
     /// Decodes a stored definition.
-    pub fn read(name: String, kept: &[u8]) -> Result<View> {
-        let Kept { group, upcasts, definition } = serde_json::from_slice(kept).map_err(Error::damaged)?;
+    pub fn read(name: String, stored: &[u8]) -> Result<View> {
+        let Stored { group, upcasts, definition } = serde_json::from_slice(stored).map_err(Error::damaged)?;
         Ok(View {
             upcasts: Upcasts::from_texts(&upcasts),
             ..View::new(name, group, definition).map_err(Error::damaged)?
@@ -118,9 +123,9 @@ impl View {
         Ok(View { name, group, stream, definition, parsed, shape, upcasts: Upcasts::default() })
     }
 
-    fn kept(&self) -> Result<Vec<u8>> {
-        let kept = Kept { group: self.group, upcasts: self.upcasts.texts(), definition: self.definition.clone() };
-        serde_json::to_vec(&kept).map_err(|why| Error::new(Kind::Invalid, why.to_string()))
+    fn encode(&self) -> Result<Vec<u8>> {
+        let stored = Stored { group: self.group, upcasts: self.upcasts.texts(), definition: self.definition.clone() };
+        serde_json::to_vec(&stored).map_err(|why| Error::new(Kind::Invalid, why.to_string()))
     }
 }
 

@@ -16,6 +16,7 @@ use gundb_core::self_check::{
 };
 use gundb_core::view::{Folded, Folder, decode_key};
 use gundb_core::{Clock, LaneKey, Seq};
+use gundb_site::kept::Page;
 
 use crate::error::{Error, Result};
 use crate::store::corruption::catch_corruption;
@@ -45,6 +46,8 @@ pub struct Walk {
 enum Stage {
     /// Compares the keys in the view's index, from this hash on.
     Keys(u64),
+    /// Looks for missing rows among the keys of kept rows, from this page on.
+    Kept(Page),
     /// Looks for rows without events, after this key.
     Rows(Option<Vec<u8>>),
     /// Looks for events that the index lacks, among these seqs of lanes.
@@ -87,6 +90,7 @@ impl Walk {
     fn step(&mut self, snapshot: &ReadSnapshot) -> Result<bool> {
         self.stage = match std::mem::replace(&mut self.stage, Stage::Events(Vec::new())) {
             Stage::Keys(from) => self.compare_keys(snapshot, from)?,
+            Stage::Kept(page) => self.compare_kept(snapshot, page)?,
             Stage::Rows(after) => self.compare_rows(snapshot, after.as_deref())?,
             Stage::Events(mut lanes) => {
                 let Some(lane) = lanes.pop() else { return Ok(false) };
@@ -127,7 +131,17 @@ impl Walk {
                 false => fold(snapshot, view, &key, Some(clock)).map(|(_, contribution)| [contribution]),
             })?;
         }
-        Ok(next.map_or(Stage::Rows(None), Stage::Keys))
+        next.map_or_else(|| self.compare_kept(snapshot, Page::default()), |next| Ok(Stage::Keys(next)))
+    }
+
+    fn compare_kept(&mut self, snapshot: &ReadSnapshot, mut page: Page) -> Result<Stage> {
+        let keys = self.view.kept_keys(snapshot, &mut page)?;
+        for key in &keys {
+            if Reader::row(snapshot, self.view.group, key)?.is_none() && differs(snapshot, &self.view, key, None)? {
+                self.suspects.add(key, None);
+            }
+        }
+        Ok(if keys.is_empty() { Stage::Rows(None) } else { Stage::Kept(page) })
     }
 
     fn compare_rows(&mut self, snapshot: &ReadSnapshot, after: Option<&[u8]>) -> Result<Stage> {
@@ -198,8 +212,8 @@ fn fold(reader: &impl Reader, view: &View, key: &[u8], clock: Option<&Clock>) ->
         }
     }
     let contexts = contexts(reader, view.stream);
-    let Folded { state, values, .. } =
-        Folder { view: &view.parsed, shape: &view.shape, causality: &contexts }.fold(events);
+    let Folded { state, values, .. } = Folder { view: &view.parsed, shape: &view.shape, causality: &contexts }
+        .fold_onto(view.kept_row(reader, key)?, events);
     contexts.check()?;
     Ok((state, Contribution::of_view_row(marks, &decode_key(key)?, values.as_deref())))
 }

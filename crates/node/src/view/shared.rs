@@ -13,7 +13,7 @@ use crate::store::transaction::StoreTransaction;
 use crate::store::writer_state::Views;
 use crate::store::{Edge, append, meta_keys};
 use crate::view::build::{add, remove};
-use crate::view::{Definition, invalid};
+use crate::view::{Definition, invalid, rebuild_onto};
 
 impl Edge {
     /// Defines a version of a shared view, and builds it. Returns false if it has this version or a later one.
@@ -72,7 +72,8 @@ impl Edge {
         let (shown, snapshot, mut problems) = (self.shown(), self.snapshot()?, Vec::new());
         problems.clone_from(&shown.definitions.ignored_views);
         let all = &shown.definitions.views;
-        for shared in all.iter().filter(|shared| shared.content != Content::Withdrawn) {
+        let is_kept = |name: &String| shown.views.0.get(name).is_some_and(|view| view.kept().is_some());
+        for shared in all.iter().filter(|shared| shared.content != Content::Withdrawn || is_kept(&shared.name)) {
             let is_needed =
                 shown.definitions.streams.contains_key(&shared.stream) || shown.views.0.contains_key(&shared.name);
             if is_needed && !is_settled(&snapshot, shared)? {
@@ -85,7 +86,12 @@ impl Edge {
 }
 
 fn append_definition(writing: &mut StoreTransaction<'_, '_>, view: &SharedView) -> Result<()> {
+    writing.state.views.0.get(&view.name).map_or(Ok(()), |local| local.refuse_kept(definition_of(view)))?;
     append::define(writing, VIEW_DEFINED, &view.stream, &serde_json::from_str(&view.data).map_err(Error::damaged)?)
+}
+
+fn definition_of(shared: &SharedView) -> Option<&Definition> {
+    if let Content::Defined(definition) = &shared.content { Some(definition) } else { None }
 }
 
 fn is_settled(reader: &impl Reader, shared: &SharedView) -> Result<bool> {
@@ -98,7 +104,10 @@ fn obstacle(all: &SharedViews, views: &Views, shared: &SharedView) -> Option<Str
         return Some(format!("cannot read version {}: {why}", shared.version));
     }
     let local = views.0.get(&shared.name)?;
-    (!all.has_definition(&shared.name, &local.definition)).then(|| "another view of this store has its name".to_owned())
+    if !all.has_definition(&shared.name, &local.definition) {
+        return Some("another view of this store has its name".to_owned());
+    }
+    local.refuse_kept(definition_of(shared)).err().map(|error| error.message)
 }
 
 /// Builds, replaces and drops views as the shared definitions say.
@@ -117,8 +126,10 @@ pub fn follow_shared(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
         writing.change();
         let local = writing.state.views.0.get(&shared.name).cloned();
         if local.as_ref().map(|view| &view.definition) != wanted {
+            let kept = local.as_ref().and_then(|view| view.upcasts.kept);
             local.map_or(Ok(()), |view| remove(writing, &view))?;
             wanted.map_or(Ok(()), |definition| add(writing, &shared.name, definition, &Progress::default()))?;
+            kept.map_or(Ok(()), |_| rebuild_onto(writing, &shared.name, kept))?;
         }
         writing.put_meta(&meta_keys::settled(&shared.name), shared.data.as_bytes())?;
     }

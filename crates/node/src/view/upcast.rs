@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use uuid::Uuid;
+
 use crate::error::Result;
 use crate::progress::Progress;
 use crate::store::definitions::Definitions;
@@ -15,21 +17,29 @@ use crate::view::{View, fold_anew};
 impl View {
     /// Returns whether the view was built with other upcasts than its stream has.
     pub(crate) fn is_outdated(&self, definitions: &Definitions) -> bool {
-        definitions.streams.get(&self.definition.stream).is_some_and(|stream| stream.upcasts != self.upcasts)
+        definitions
+            .streams
+            .get(&self.definition.stream)
+            .is_some_and(|stream| stream.upcasts.clone().for_view(self.upcasts.kept) != self.upcasts)
     }
 }
 
 /// Rebuilds the views that are outdated.
 pub fn rebuild_outdated(writing: &mut StoreTransaction<'_, '_>) -> Result<()> {
     let (views, definitions) = (writing.state.views.clone(), writing.state.definitions.clone());
-    for old in views.0.values().filter(|view| view.is_outdated(&definitions)) {
-        let upcasts = definitions.stream(&old.definition.stream)?.upcasts.clone();
-        let view = View { upcasts, ..View::new(old.name.clone(), old.group, old.definition.clone())? };
-        fold_anew(writing, &view, &Progress::default())?;
-        writing.tables.view.insert(view.name.as_str(), view.kept()?.as_slice())?;
-        let mut views = writing.state.views.0.clone();
-        views.insert(view.name.clone(), Arc::new(view));
-        writing.state.views = Arc::new(Views(views));
-    }
+    let mut outdated = views.0.values().filter(|view| view.is_outdated(&definitions));
+    outdated.try_for_each(|view| rebuild_onto(writing, &view.name, view.upcasts.kept))
+}
+
+/// Rebuilds a view with its stream's upcasts: onto the kept state with this id, or else for the window.
+pub fn rebuild_onto(writing: &mut StoreTransaction<'_, '_>, name: &str, kept: Option<Uuid>) -> Result<()> {
+    let old = writing.state.views.view(name)?;
+    let upcasts = writing.state.definitions.stream(&old.definition.stream)?.upcasts.clone().for_view(kept);
+    let view = View { upcasts, ..View::new(old.name.clone(), old.group, old.definition.clone())? };
+    fold_anew(writing, &view, &Progress::default())?;
+    writing.tables.view.insert(name, view.encode()?.as_slice())?;
+    let mut views = writing.state.views.0.clone();
+    views.insert(view.name.clone(), Arc::new(view));
+    writing.state.views = Arc::new(Views(views));
     Ok(())
 }

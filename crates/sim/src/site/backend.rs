@@ -9,9 +9,11 @@ use gundb_core::retention::Removal;
 use gundb_core::sync::filter::{Filter, system_stream};
 use gundb_core::sync::transfer::{self, Transfers};
 use gundb_core::tracked::Cut;
+use gundb_core::view::ReadEvent;
 use gundb_core::{Dot, Run, SiteId, StreamId};
 use gundb_replication::signatures::{SignedLog, Writes};
 use gundb_replication::{ConfiguredLink, Snapshot};
+use gundb_site::kept::{KeptError, LocalView, Unfolded};
 use gundb_site::versions::Counts;
 use gundb_site::{Backend, ViewWindow};
 use gundb_trust::Change;
@@ -23,6 +25,12 @@ use crate::forget::Mutation;
 use crate::forget::STREAM_NAME;
 use crate::random::Random;
 use crate::{Failure, fleet, retention};
+
+impl From<KeptError> for Failure {
+    fn from(error: KeptError) -> Failure {
+        Failure::new("a site without views has no kept state", error.to_string())
+    }
+}
 
 impl Backend for Site {
     type Error = Failure;
@@ -136,6 +144,42 @@ impl Backend for Site {
 
     fn view_names(&self, _: &str) -> Result<Vec<String>, Failure> {
         Ok(Vec::new())
+    }
+
+    fn kept_views(&self, _: &str) -> Result<Vec<LocalView>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn rebuild_view(&mut self, _: &LocalView, _: Option<Uuid>) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn lock_appenders(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn lock_settings(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn unfolded(&self, _: &LocalView) -> Result<Unfolded, Failure> {
+        Ok(Unfolded::default())
+    }
+
+    fn unindex(&mut self, _: &LocalView, _: &[ReadEvent]) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn kept_entries(&self, _: &str) -> Result<Vec<Vec<u8>>, Failure> {
+        Ok(Vec::new())
+    }
+
+    fn put_kept(&mut self, _: &str, _: &[u8]) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn delete_kept(&mut self, _: &str) -> Result<(), Failure> {
+        Ok(())
     }
 
     fn view_windows(&self, _: &str) -> Result<Vec<ViewWindow>, Failure> {

@@ -350,6 +350,23 @@ async fn earlier_closing_of_a_history_announces_its_deletion_and_waits() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn worker_that_completes_a_setting_does_not_undo_a_concurrent_change() {
+    const SETTINGS: &str =
+        "SELECT count(*) FROM gundb.definition WHERE type = 'RetentionSet' AND data->>'stream' = 'sales'";
+    let world = World::new().await;
+    let owner = world.server.connect("hub").await;
+    owner.run("SELECT gundb.set_retention('sales', '1 day')").await;
+    owner.run("BEGIN; SELECT gundb.set_retention('sales', '900 days')").await;
+    // With the first events, the worker states the setting again. The second call wakes it.
+    world.hub.run(&format!("{SELL}; SELECT gundb.set_retention('prices', NULL)")).await;
+    let waits = "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%look for old events'";
+    until(&world.hub, &format!("SELECT EXISTS ({waits}) OR ({SETTINGS}) > 1")).await;
+    owner.run("COMMIT").await;
+    until(&world.hub, &format!("SELECT ({SETTINGS}) = 3")).await;
+    assert_eq!(world.hub.value("SELECT keep FROM gundb.retention WHERE stream = 'sales'").await, "900 days");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn device_with_a_retention_may_call_only_once_a_day() {
     const HAS_PLEDGED: &str = "SELECT data #> '{pledges,sales}' IS NOT NULL FROM gundb.event
                                 WHERE type = 'Acknowledged' AND site = gundb.site_id() ORDER BY hlc DESC LIMIT 1";

@@ -148,3 +148,17 @@ async fn order_of_a_site_that_lacks_an_upcast_is_reported_until_it_is_given_agai
         assert!(!site.value(CHECK).await.contains("drops values"));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn invited_database_is_warned_that_its_hub_ignores_its_views() {
+    let cluster = Cluster::listening(&Postgres::fifteen(), &[]);
+    let (hub, clinic) = (cluster.database("hub").await, cluster.database("clinic").await);
+    hub.run("SELECT gundb.set_site_name('hub'), gundb.create_stream('tickets')").await;
+    let code =
+        hub.value(&format!("SELECT gundb.invite('clinic', 'postgres://127.0.0.1:{}/hub')", cluster.port())).await;
+    clinic.run(&format!("SELECT gundb.join('{code}')")).await;
+    until(&clinic, "SELECT (gundb.sync_now('hub') AND to_regclass('tickets') IS NOT NULL)::text", "true").await;
+    let define = format!("SELECT gundb.define_view('sales', $${SALES}$$)");
+    let output = cluster.client("psql").args(["-Xd", "clinic", "-c", &define]).output().expect("psql");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("site \"hub\" ignores this change"), "{output:?}");
+}

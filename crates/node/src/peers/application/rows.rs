@@ -16,7 +16,7 @@ pub(super) fn list(edge: &Edge, caller: &Caller) -> Result<wire::ViewsResponse, 
     let mut views = Vec::new();
     for view in shown.views.0.values().filter(|view| caller.read.matches(&view.definition.stream)) {
         let mut names = view.column_names().map(str::to_owned);
-        let partial_before = edge.partial_before(&view.definition.stream).map_err(refusal)?;
+        let partial_before = edge.partial_before(view).map_err(refusal)?;
         views.push(wire::ListedView {
             name: view.name.clone(),
             stream: view.definition.stream.clone(),
@@ -87,5 +87,5 @@ pub(super) fn partial_before(
     request: &wire::ViewRequest,
 ) -> Result<Option<String>, Refusal> {
     let Ok((view, _)) = selection(edge, caller, request) else { return Ok(None) };
-    Ok(edge.partial_before(&view.definition.stream).map_err(refusal)?.map(|before| before.time_text()))
+    Ok(edge.partial_before(&view).map_err(refusal)?.map(|before| before.time_text()))
 }

@@ -32,7 +32,7 @@ mod inspect;
 pub mod peers;
 mod range;
 mod values;
-mod views;
+pub(super) mod views;
 
 use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, HashMap};
@@ -127,8 +127,8 @@ impl Site for Database {
         events::streams(&self.connection)
     }
 
-    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
-        crate::site::retention::partial_before_ms(&self.connection, stream)
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
+        views::Known::find(&self.connection, view)?.partial_before_ms(&self.connection)
     }
 
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {
@@ -284,8 +284,9 @@ impl Site for Database {
 
     /// The server has warned with the definition, of all views at once.
     fn path_warnings(&self, _: &str) -> Vec<String> {
-        let is_of_paths =
-            |warning: &String| ["an upcast", "schema", "tracked table"].iter().any(|it| warning.contains(it));
+        let is_of_paths = |warning: &String| {
+            ["an upcast", "schema", "tracked table", "accept = own"].iter().any(|it| warning.contains(it))
+        };
         self.connection.warnings().into_iter().filter(is_of_paths).collect()
     }
 

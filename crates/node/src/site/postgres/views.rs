@@ -8,6 +8,8 @@ use crate::site::Found;
 use crate::site::postgres::connection::{Connection, Record, Value, quoted};
 use crate::site::postgres::range::clauses;
 use crate::site::postgres::values;
+use crate::site::retention::Retention;
+use crate::store::KeptChange;
 use crate::view::range::RowRange;
 use crate::view::{Change, Definition, Row, View, key_values, shown};
 
@@ -242,6 +244,27 @@ impl Known {
 
     pub fn rebuild(&self, connection: &Connection) -> Result<u64> {
         connection.value("SELECT gundb.rebuild_view($1::oid::regclass)::text", &[Value::Text(&self.relation)])
+    }
+
+    /// An extension before 0.5.0 knows only its windows.
+    pub fn partial_before_ms(&self, connection: &Connection) -> Result<Option<u64>> {
+        if connection.value("SELECT (pg_catalog.to_regproc('gundb.partial_before') IS NULL)::text", &[])? {
+            let stream = &self.view.definition.stream;
+            return Ok(connection.retention()?.iter().find(|one| one.stream == *stream).and_then(|one| one.since_ms));
+        }
+        let statement = "SELECT (pg_catalog.date_part('epoch', gundb.partial_before($1::oid)) * 1000)::bigint::text";
+        connection.row(statement, &[Value::Text(&self.relation)])?.number(0)
+    }
+
+    pub fn change_kept(&self, connection: &Connection, change: &KeptChange) -> Result<()> {
+        let (call, text) = match change {
+            KeptChange::Keep => ("keep_view($1::oid)", None),
+            KeptChange::Discard => ("discard_kept_state($1::oid)", None),
+            KeptChange::DiscardRow(key) => ("discard_kept_row($1::oid, $2)", Some(key)),
+            KeptChange::Accept(problem) => ("accept_kept_state($1::oid, $2)", Some(problem)),
+        };
+        let values = Vec::from_iter([&self.relation].into_iter().chain(text).map(|text| Value::Text(text)));
+        connection.row(&format!("SELECT gundb.{call}"), &values).map(drop)
     }
 
     pub fn drop(&self, connection: &Connection) -> Result<()> {

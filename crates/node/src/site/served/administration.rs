@@ -15,6 +15,7 @@ use crate::site::retention::{RetainedStream, Retention};
 use crate::site::served::Served;
 use crate::site::task::Task;
 use crate::site::trust::{Rows, Trust, export_sealed};
+use crate::store::KeptChange;
 use crate::store::NewRetention;
 
 impl Forgetting for Served {
@@ -62,6 +63,10 @@ impl Retention for Served {
 
     fn approve_deletion(&self, stream: &str) -> Result<u64> {
         self.run(&Task::ApproveDeletion { stream: stream.to_owned() })
+    }
+
+    fn change_kept(&self, view: &str, change: &KeptChange) -> Result<()> {
+        self.run(&Task::ChangeKept { view: view.to_owned(), change: change.clone() })
     }
 
     fn accept_gap(&self, stream: &str) -> Result<u64> {

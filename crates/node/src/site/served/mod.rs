@@ -209,8 +209,8 @@ impl Site for Served {
         self.reader().streams()
     }
 
-    fn partial_before_ms(&self, stream: &str) -> Result<Option<u64>> {
-        self.reader().partial_before_ms(stream)
+    fn partial_before_ms(&self, view: &str) -> Result<Option<u64>> {
+        self.reader().partial_before_ms(view)
     }
 
     fn retained_streams(&self) -> Result<Vec<RetainedStream>> {

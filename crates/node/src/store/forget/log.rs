@@ -7,7 +7,7 @@ use gundb_core::bundle::decode_hello;
 use gundb_core::forget::{self, ForgetError, Log, LogMut, NewEvent, Record, Request};
 use gundb_core::members::{self, KnownSites, Members, Readers};
 use gundb_core::record::encode_event;
-use gundb_core::retention::{Hole, RetainedLog};
+use gundb_core::retention::{Hole, KeptState, RetainedLog};
 use gundb_core::sync::message::Hello;
 use gundb_core::sync::transfer::Transfers;
 use gundb_core::tracked::Cut;
@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use crate::error::{Error, Kind, Result};
 use crate::store::keys::{Keys, distrust};
-use crate::store::reader::{ReadSnapshot, Reader, originals, records};
+use crate::store::reader::{ReadSnapshot, Reader, kept_entries, originals, records};
 use crate::store::tables::{EventAddress, hash, keyed_bytes};
 use crate::store::transaction::StoreTransaction;
 use crate::store::{Definitions, Shown, append, consume, frames, links, meta_keys};
@@ -124,6 +124,10 @@ macro_rules! log {
                     let orders = self.parts().0.meta(&meta_keys::naming(stream, id))?.unwrap_or_default();
                     Ok(orders.as_chunks().0.iter().map(|order| (*id, Uuid::from_bytes(*order))).collect())
                 })
+            }
+
+            fn kept_states(&self) -> Result<Vec<KeptState>> {
+                gundb_site::kept::states(kept_entries(self.parts().0))
             }
 
             fn anchors(&self, stream: StreamId) -> Result<Vec<Dot>> {

@@ -1,6 +1,6 @@
 //! Deletes the events of a removal, with all that belongs to them. [`gundb_site::dropping`] says which.
 //!
-//! Invariant: no view reads these events, so no view's index has them.
+//! Invariant: no view's index has these events.
 
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `deleting` | deleting events with all that belongs to them |
-//! | `request` | the request for a retention |
+//! | `request` | the requests for a retention, and for kept state |
 
 pub(super) mod deleting;
 pub(super) mod request;
@@ -13,7 +13,7 @@ pub(super) mod request;
 use std::collections::BTreeSet;
 
 use gundb_core::forget::Log;
-use gundb_core::retention::{Final, RetainedLog, RetentionError, Settings, gaps, partial_before};
+use gundb_core::retention::{Final, RetentionError, Settings, gaps};
 use gundb_core::sync::filter::SYSTEM_STREAM;
 use gundb_core::{Clock, Hlc, StreamId, StreamName};
 use gundb_site::retention::{self, NewSetting};
@@ -30,9 +30,13 @@ impl From<RetentionError> for Error {
         use RetentionError::{Definitions, Itself, Keep, Views};
         let (kind, hint) = match error {
             Definitions | Keep | Itself => (Kind::Invalid, error.hint()),
-            Views(_) => {
-                (Kind::Conflict, Some("If that is what you want, run gundb stream retain with --shrink-views."))
-            }
+            Views(_) => (
+                Kind::Conflict,
+                Some(
+                    "If that is what you want, run gundb stream retain with --shrink-views. To keep a view's old rows, \
+                     run gundb view keep first.",
+                ),
+            ),
             _ => (Kind::Conflict, error.hint()),
         };
         let action =
@@ -61,15 +65,6 @@ impl Edge {
     pub(crate) fn check_retention(&self, new: &NewRetention) -> Result<()> {
         let new = new.clone();
         self.writer.call(false, move |writing| retention::check(writing, new.setting(writing)?).map(drop))
-    }
-
-    /// Returns the stamp before which the views of a stream lack events, since this site does not keep them.
-    pub fn partial_before(&self, stream: &str) -> Result<Option<Hlc>> {
-        if !self.shown().definitions.has_retention {
-            return Ok(None);
-        }
-        let log = self.log()?;
-        Ok(partial_before(log.since(stream)?, &log.holes(Some(StreamId::of_name(stream)))?))
     }
 
     /// Returns the version of a key: the number of its events, with those that this site has dropped and counted.

@@ -1,4 +1,4 @@
-//! The request for a retention.
+//! The requests for a retention, and for kept state.
 
 use std::time::Duration;
 
@@ -16,4 +16,17 @@ pub struct NewRetention {
     pub keeper_is_peer: bool,
     /// True if the stream's views may show less than they do now.
     pub shrink_views: bool,
+}
+
+/// A change of a view's kept state.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum KeptChange {
+    /// Lets the view keep what its events gave when they are dropped.
+    Keep,
+    /// Ends that, and deletes the kept state.
+    Discard,
+    /// Deletes what dropped events gave to the row of this key.
+    DiscardRow(String),
+    /// Ends a problem, by the word that the health check gives for it.
+    Accept(String),
 }

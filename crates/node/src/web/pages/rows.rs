@@ -56,7 +56,7 @@ pub fn page(viewer: &Viewer, site: &dyn Inspect, query: &str) -> Result<Markup> 
             }
         }
     };
-    let partial_before_ms = if shown.tracked_key.is_some() { None } else { site.partial_before_ms(&shown.stream)? };
+    let partial_before_ms = if shown.tracked_key.is_some() { None } else { site.partial_before_ms(&shown.name)? };
     // Health has one such problem for the whole site. Its message names the views.
     let ignored = viewer.summary.problems.iter().find(|problem| problem.code == Some(Code::EventsIgnored));
     Ok(html! {

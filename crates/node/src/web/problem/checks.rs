@@ -49,7 +49,7 @@ fn card(check: &str, first: &health::Problem, all: &[&health::Problem]) -> Probl
         }
         (Code::Overlaps | Code::KeyGivenTwice, _) => Some(("Show overlaps".to_owned(), "/tables#overlaps".to_owned())),
         // The page Streams knows nothing of these. The card has the steps.
-        (Code::RetentionGap | Code::ViewPartial, _) => None,
+        (Code::RetentionGap | Code::ViewPartial | Code::KeptStateStale | Code::KeptStateUnforgotten, _) => None,
         _ if section == Section::Sites => None,
         _ => Some((format!("Open {}", section.title()), section.path().to_owned())),
     };

@@ -5,6 +5,7 @@ use crate::error::{Error, Result, state};
 use crate::pg::boundary;
 use crate::pg::call::ret;
 use crate::pg::spi::{self, as_owner};
+use crate::replication::keyring;
 use crate::view::declare::{self, own_stream, own_view_alone};
 use crate::view::table::{ViewTable, invalid_definition};
 use crate::view::{query, shared};
@@ -73,11 +74,23 @@ sql_function! {
             if current.content == Content::Withdrawn {
                 return boundary::notice(format!("view \"{name}\" is already withdrawn, skipping"));
             }
-            catalog::define_view(&current.withdrawal())?;
+            append(&current.withdrawal())?;
             shared::follow(&catalog::shared_views()?, &name).map(drop)
         })?;
         Ok(call.void())
     }
+}
+
+/// Appends a version of a shared view, and warns if the site that has invited this one will ignore it.
+fn append(view: &SharedView) -> Result<()> {
+    catalog::define_view(view)?;
+    let Some(inviter) = keyring::read(gundb_trust::distrusting_inviter)? else { return Ok(()) };
+    let message = format!(
+        "site \"{}\" ignores this change of view \"{}\", because it has invited this site with accept = own",
+        catalog::name_of_site(&inviter)?,
+        view.name
+    );
+    boundary::warning_with_hint(message, "To give all sites the same rows, define a higher version there.")
 }
 
 fn refuse_without(function: &str) -> Result<()> {
@@ -116,7 +129,7 @@ fn define(new: &SharedView, local: Option<Oid>) -> Result<Option<Oid>> {
         Verdict::Outdated(notice) => return boundary::notice(notice).map(|()| share.relation),
         Verdict::Current if share.relation.is_none() => {}
         Verdict::Current => boundary::notice(format!("view \"{name}\" already has this definition, skipping"))?,
-        Verdict::New => catalog::define_view(new)?,
+        Verdict::New => append(new)?,
     }
     if local.is_some() && share.relation.is_some_and(|made| Some(made) != local) {
         let message = format!("another view is shared under the name \"{name}\"");

@@ -1,0 +1,105 @@
+//! The owner's calls: beginning kept state, discarding it, and accepting its problems.
+
+use gundb_core::fold::KeptRow;
+use gundb_core::forget::NewEvent;
+use gundb_core::retention::{KeptState, is_tracked};
+use gundb_core::{Json, StreamId};
+use gundb_trust::signatures::new_hellos;
+use uuid::Uuid;
+
+use super::entries::of_site;
+use super::health::{DEFINITION, LEFT_OUT, MISSED_ORDERS, RESTORED, REVERTS};
+use super::{Kept, KeptError, LocalView, forgetting};
+use crate::Backend;
+
+/// A call about the kept state of a view.
+#[derive(Debug, Clone)]
+pub enum Action {
+    /// Begins a state with this new id, unless the view has one.
+    Keep(Uuid),
+    /// Deletes the state, so that the view shows the window.
+    Discard,
+    /// Deletes the kept row of an encoded key.
+    DiscardRow(Vec<u8>),
+    /// Ends a problem, by the word that the health check gives for it.
+    Accept(String),
+}
+
+/// Carries out a call, and records it.
+pub fn perform<B: Backend>(site: &mut B, view: &LocalView, action: &Action) -> Result<(), B::Error> {
+    site.lock_for_deleting(&view.stream)?;
+    let deed = match action {
+        Action::Keep(_) if view.upcasts.kept.is_some() => return Ok(()),
+        Action::Keep(id) => keep(site, view, *id).map(|()| "kept".to_owned())?,
+        Action::Discard => {
+            view.kept()?.delete(site)?;
+            switch(site, view, None).map(|()| "discarded".to_owned())?
+        }
+        Action::DiscardRow(key) => discard_row(site, view, key).map(|()| "discarded a row".to_owned())?,
+        Action::Accept(problem) => accept(site, view, problem).map(|()| format!("accepted {problem}"))?,
+    };
+    // No site acts on this event. It wakes the upkeep, which tells other sites of orders that are done now.
+    let [name, deed] = [view.name.clone(), deed].map(Json::String);
+    site.define(NewEvent {
+        id: Uuid::nil(),
+        kind: "KeptStateChanged".to_owned(),
+        key: None,
+        data: format!(r#"{{"view": {name}, "action": {deed}}}"#),
+        meta: "{}".to_owned(),
+    })
+}
+
+/// Empties the kept states of a stream whose events are all deleted.
+pub fn reset<B: Backend>(site: &mut B, stream: &str) -> Result<(), B::Error> {
+    site.kept_views(stream)?.iter().try_for_each(|view| begin(site, view.kept()?, stream))
+}
+
+fn begin<B: Backend>(site: &mut B, kept: Kept<'_>, stream: &str) -> Result<(), B::Error> {
+    kept.delete(site)?;
+    kept.put_state(site, &KeptState { id: kept.id, stream: stream.to_owned(), ..KeptState::default() })
+}
+
+fn keep<B: Backend>(site: &mut B, view: &LocalView, id: Uuid) -> Result<(), B::Error> {
+    let unfit = |why| Err(KeptError::Unfit(view.name.clone(), why).into());
+    if view.view.shape().is_causal() {
+        return unfit("its rows depend on which events their authors had seen");
+    }
+    if site.in_snapshot(|| is_tracked(&*site.log()?, &view.stream))? {
+        return unfit("its stream is the history of a table");
+    }
+    begin(site, Kept { id, view: &view.view }, &view.stream)?;
+    switch(site, view, Some(id))
+}
+
+/// Sessions begin anew, since a site with a kept view lets no peer skip old events.
+fn switch<B: Backend>(site: &mut B, view: &LocalView, kept: Option<Uuid>) -> Result<(), B::Error> {
+    site.rebuild_view(view, kept)?;
+    site.change_keys(new_hellos(site.now_ms()))
+}
+
+fn discard_row<B: Backend>(site: &mut B, view: &LocalView, key: &[u8]) -> Result<(), B::Error> {
+    let kept = view.kept()?;
+    let row = kept.row(of_site(site), key)?.filter(|row| row.state.exists());
+    let settled = row.ok_or_else(|| KeptError::NoRow(view.name.clone()))?.settled;
+    kept.put_row(site, &kept.shown(), &KeptRow { settled, ..KeptRow::empty(&view.view.shape(), key) })?;
+    site.rebuild_view(view, Some(kept.id))
+}
+
+fn accept<B: Backend>(site: &mut B, view: &LocalView, problem: &str) -> Result<(), B::Error> {
+    forgetting::follow_orders(site, &view.stream)?;
+    let kept = view.kept()?;
+    let mut state = kept.state(of_site(site))?;
+    match (problem, problem.parse()) {
+        (REVERTS, _) => site.delete_kept(&kept.reverts())?,
+        (LEFT_OUT, _) => state.left_out = 0,
+        (DEFINITION, _) => state.basis = view.basis(),
+        (MISSED_ORDERS, _) => {
+            let missed = site.in_snapshot(|| Ok(B::members(&*site.log()?)?.missed_orders()))?;
+            state.excused = state.excused.join(&missed.restrict_to_streams(|id| id == StreamId::of_name(&view.stream)));
+        }
+        (RESTORED, _) => return forgetting::accept_restored(site, view),
+        (_, Ok(id)) => return forgetting::accept(site, view, id),
+        _ => return Err(KeptError::NoProblem(view.name.clone(), problem.to_owned()).into()),
+    }
+    kept.put_state(site, &state)
+}

@@ -1,0 +1,88 @@
+//! Warnings about all that kept state cannot follow. Each lasts until the owner accepts it, or discards the state.
+
+use gundb_core::health::{Code, Problem, Tool};
+use gundb_core::members::restored_ms;
+use gundb_core::retention::{KeptContent, KeptState, RetainedLog};
+use gundb_core::{Clock, quantity};
+
+use super::forgetting::requests_of;
+use super::{Entries, KeptError, LocalView};
+
+// The words by which the owner accepts problems. That of an order is its id.
+pub(super) const REVERTS: &str = "reverts";
+pub(super) const LEFT_OUT: &str = "left-out";
+pub(super) const DEFINITION: &str = "definition";
+pub(super) const MISSED_ORDERS: &str = "missed-orders";
+pub(super) const RESTORED: &str = "restored";
+
+/// Returns the problems of a kept view, for the health check `retention`, given the orders that this site has missed.
+pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
+    log: &L,
+    entries: impl Entries<L::Error>,
+    view: &LocalView,
+    missed: &Clock,
+    tool: Tool,
+) -> Result<Vec<Problem>, L::Error> {
+    let kept = view.kept()?;
+    let state = kept.state(&entries)?;
+    let mut problems = stale(view, &state, &entries(&kept.reverts())?, tool);
+    let name = &view.name;
+    let warning = |message: String| Problem::warning(Code::KeptStateUnforgotten, message).about(name);
+    let may_have = |what: &str, word: &str| {
+        let name = tool.quote(name);
+        let discard = tool.either(
+            format!("SELECT gundb.discard_kept_row({name}, 'KEY');"),
+            format!("gundb view discard-kept {name} --key KEY"),
+        );
+        warning(format!("The kept rows of view {} may have content of {what}.", view.name))
+            .command("Discard each row that tells of it by", discard)
+            .command("Once none does, run", accept(view, word, tool))
+    };
+    if state.lacks_any_of(missed) {
+        problems.push(may_have("orders to forget that this site does not get", MISSED_ORDERS));
+    }
+    for request in if state.requests.is_empty() { Vec::new() } else { requests_of(log, &view.stream)? } {
+        let id = request.first.request.to_string();
+        problems.push(match state.requests.get(&request.first.request) {
+            Some(KeptContent::Unknown) => may_have(&format!("order {id}, which stays open"), &id),
+            Some(KeptContent::Hidden) if restored_ms(log, [&request])?.is_some() => {
+                warning(format!("Order {id} was restored with events that the hidden rows of view {name} have too."))
+                    .command("If all old events have come back, destroy those rows by", accept(view, RESTORED, tool))
+                    .command("To show them, so that some events count twice, run", accept(view, &id, tool))
+            }
+            Some(KeptContent::Hidden) if !request.is_in_force() => {
+                warning(format!("Order {id} hides kept rows of view {name}, and is stopped or not trusted."))
+                    .command("To show the rows again, run", accept(view, &id, tool))
+                    .command("To destroy them, run", tool.call("approve_forgetting", "forgotten approve", &id))
+            }
+            _ => continue,
+        });
+    }
+    Ok(problems)
+}
+
+/// Returns the reasons why rows may differ from those of a site that dropped nothing.
+fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], tool: Tool) -> Vec<Problem> {
+    let reverts = reverted.first().map(|id| {
+        let count = quantity(reverted.len() as u64, "revert");
+        (REVERTS, format!("cannot follow {count} of dropped events, such as event {}", String::from_utf8_lossy(id)))
+    });
+    let left_out = (state.left_out > 0)
+        .then(|| (LEFT_OUT, format!("lack {} that the view could not use", quantity(state.left_out, "dropped event"))));
+    let definition = (!state.clock.is_empty() && state.basis != view.basis())
+        .then(|| (DEFINITION, "were computed under earlier upcasts or time zones".to_owned()));
+    let problem = |(word, fault): (&str, String)| {
+        Problem::warning(Code::KeptStateStale, format!("The kept rows of view {} {fault}.", view.name))
+            .about(&view.name)
+            .command("To go on with them as they are, run", accept(view, word, tool))
+    };
+    [reverts, left_out, definition].into_iter().flatten().map(problem).collect()
+}
+
+fn accept(view: &LocalView, word: &str, tool: Tool) -> String {
+    let name = tool.quote(&view.name);
+    tool.either(
+        format!("SELECT gundb.accept_kept_state({name}, '{word}');"),
+        format!("gundb view accept-kept {name} {word}"),
+    )
+}
