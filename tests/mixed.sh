@@ -34,5 +34,5 @@ if printf '%s\n' 0.4.0 "$release" | sort --check=quiet --version-sort; then
 else
     set -- "$@" --skip rows_of_a_query
 fi
-# shellcheck disable=SC2086 # several words
-cargo test ${GUNDB_PACKAGES:--p gundb-clusters} --test clusters -- --ignored "$@"
+export GUNDB_PACKAGES=--workspace
+cargo test $GUNDB_PACKAGES --test clusters -- --ignored "$@"
