@@ -24,6 +24,12 @@ CREATE FUNCTION gundb.discard_kept_state(view regclass) RETURNS void
 COMMENT ON FUNCTION gundb.discard_kept_state(regclass) IS
     'Ends gundb.keep_view, and deletes for good what dropped events gave to the view.';
 
+CREATE FUNCTION gundb.kept_keys(view regclass) RETURNS SETOF text
+    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_kept_keys';
+COMMENT ON FUNCTION gundb.kept_keys(regclass) IS
+    'Returns the keys of a kept view to which dropped events gave something, also those whose rows HAVING hides. The '
+    'caller must own the view.';
+
 CREATE FUNCTION gundb.discard_kept_row(view regclass, key text) RETURNS void
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'gundb_discard_kept_row';
 COMMENT ON FUNCTION gundb.discard_kept_row(regclass, text) IS

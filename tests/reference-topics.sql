@@ -60,7 +60,7 @@ INSERT INTO topic (page, title, introduction, names) VALUES
        clock_covers, clock_join, clock_meet, clock_difference, clock_digest, clock_entries, events_after, hlc_now,
        hlc_bound, causal_sort, min, max, min_hlc, max_hlc}'),
     (2, 'Kept state', '[Figures that outlive their events](kept-views.md) has the rules.',
-     '{accept_kept_state, discard_kept_row, discard_kept_state}'),
+     '{kept_keys, accept_kept_state, discard_kept_row, discard_kept_state}'),
     (2, 'Details of a site', 'What health and views rest on.',
      '{inspect_bundle, upcast, upcasts, outdated_views, view_digest, moment_at, standing, clock_stats, why_local, table_options,
        transaction_of}'),

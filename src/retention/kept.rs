@@ -6,7 +6,7 @@ use crate::pg::call::{Call, ret};
 use crate::pg::{boundary, random, spi};
 use crate::site::Site;
 use crate::view::as_of::Wanted;
-use crate::view::declare::{own_stream, own_view_alone};
+use crate::view::declare::{own_stream, own_view, own_view_alone};
 use crate::view::table::ViewTable;
 use crate::{catalog, monitoring, sql_function};
 use gundb_core::{Hlc, StreamId, retention};
@@ -33,6 +33,17 @@ sql_function! {
 sql_function! {
     /// `discard_kept_state(view)`
     fn gundb_discard_kept_state(call) { perform(call, |_| Ok(Action::Discard)).map(|_| call.void()) }
+}
+
+sql_function! {
+    /// `kept_keys(view)`
+    fn gundb_kept_keys(call) {
+        let rows = call.values();
+        for key in own_view(call)?.local()?.kept()?.key_texts(catalog::kept_in_snapshot)? {
+            rows.push(&[Some(ret::text(&key))]);
+        }
+        Ok(rows.done())
+    }
 }
 
 sql_function! {

@@ -24,7 +24,7 @@ use crate::state::place::{self, Standing, standing};
 use crate::state::shared;
 use crate::view::table::ViewTable;
 use crate::view::upcast::rebuild_outdated;
-use crate::view::{kept, lock};
+use crate::view::{kept, lock, refold_keys};
 use core::ops::Deref;
 use gundb_core::copy_detection::Location;
 use gundb_core::forget::{NewEvent, Request, UpkeepInput};
@@ -202,13 +202,19 @@ impl Backend for Site {
         catalog::streams_with_cuts()
     }
 
-    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>> {
-        let views = catalog::views_of(stream)?.into_iter().filter(|view| view.kept().is_some());
+    fn local_views(&self, stream: &str, are_kept: bool) -> Result<Vec<LocalView>> {
+        let views = catalog::views_of(stream)?
+            .into_iter()
+            .filter(|view| view.kept().is_some() == are_kept && view.reducer.is_none());
         views.map(|view| ViewTable::read(view)?.local()).collect()
     }
 
     fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<()> {
         kept::rebuild(view, kept)
+    }
+
+    fn refold(&mut self, view: &LocalView, keys: &[Vec<u8>], order: &Dot) -> Result<()> {
+        refold_keys(&ViewTable::read(kept::record_of(view)?)?, keys, order)
     }
 
     fn lock_appenders(&mut self, stream: &str) -> Result<()> {

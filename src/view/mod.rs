@@ -99,5 +99,5 @@ pub use applied::{apply_all_deferred, bring_in};
 pub use build::empty;
 pub use declare::refuse_unfit;
 pub use maintain::{after_insert, fold_appended, postponed};
-pub use replaced::{is_behind, replace_events};
+pub use replaced::{is_behind, refold_keys, replace_events};
 pub use table::changed as table_changed;

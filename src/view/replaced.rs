@@ -11,7 +11,7 @@ use crate::pg::spi::Mode;
 use crate::state::stream::Stream;
 use crate::state::transaction;
 use crate::view::applied::apply_deferred;
-use crate::view::batch::{left_out_records, shown};
+use crate::view::batch::{left_out_records, shown, values_of_key};
 use crate::view::duplicate_ids::events_of_ids;
 use crate::view::fold::Origin;
 use crate::view::key_locks;
@@ -94,13 +94,25 @@ unsafe fn file(
         catalog::insert_left_out(view.number, &left_out_records(stream.id, new.left_out), false, &BTreeMap::new())?;
     }
     old.groups.append(&mut new.groups);
+    defer(view, old.groups.keys(), order)
+}
+
+/// Folds encoded keys again whose kept rows an order has changed.
+pub fn refold_keys(view: &ViewTable, keys: &[Vec<u8>], order: &Dot) -> Result<()> {
+    defer(view, keys.iter(), order)?;
+    apply_deferred(view, Origin::Applied).map(drop)
+}
+
+fn defer<'a>(view: &ViewTable, keys: impl Iterator<Item = &'a Vec<u8>>, order: &Dot) -> Result<()> {
     let why = AttemptError::new(state::LOCK_NOT_AVAILABLE, "the key was locked when its events were forgotten".into());
-    let late = old.groups.into_iter().map(|(key, group)| LateEvent {
-        key,
-        shown: shown(&group.key),
-        dot: *order,
-        again: true,
-        why: why.clone(),
-    });
-    key_locks::defer(view, &late.collect::<Vec<_>>())
+    let late = |key: &Vec<u8>| {
+        Ok(LateEvent {
+            key: key.clone(),
+            shown: shown(&values_of_key(key)?),
+            dot: *order,
+            again: true,
+            why: why.clone(),
+        })
+    };
+    key_locks::defer(view, &keys.map(late).collect::<Result<Vec<_>>>()?)
 }

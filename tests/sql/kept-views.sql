@@ -85,9 +85,13 @@ SELECT gundb.stop_forgetting(:'wrong'), gundb.accept_kept_state('highest', :'wro
 SELECT * FROM highest ORDER BY key;
 SELECT stream, action FROM gundb.forget_preview('fridge');
 
--- A restore brings them back by itself.
+-- An approval hides them again, and a restore brings them back by itself.
 SELECT gundb.set_retention('readings', NULL);
 SELECT id AS wrong FROM gundb.forget('readings', key => 'cellar') \gset
+CALL pg_temp.await('count(*) = 1 FROM highest');
+SELECT gundb.stop_forgetting(:'wrong'), gundb.accept_kept_state('highest', :'wrong');
+SELECT gundb.kept_keys('highest');
+SELECT gundb.approve_forgetting(:'wrong');
 CALL pg_temp.await('count(*) = 1 FROM highest');
 SELECT FROM gundb.restore_forgotten(:'wrong');
 CALL pg_temp.await($$c = 12 FROM highest WHERE key = 'cellar'$$);
@@ -97,6 +101,21 @@ SELECT id AS mild FROM gundb.forget('readings', key => 'cellar', keep => '{@key,
 SET client_min_messages = error;
 SELECT FROM gundb.forget('readings', ids => ARRAY[:'mild'::uuid]);
 CALL pg_temp.await($$count(*) = 2 FROM gundb.problem WHERE message LIKE '%may have content of order%'$$);
+
+-- After a change of upcasts, the paths of an order no longer say what the rows have.
+SELECT gundb.define_upcast('readings', 'Read', 2, '[{"rename": "t", "to": "c"}]');
+SELECT gundb.accept_kept_state('highest', 'definition');
+SELECT FROM gundb.forget('readings', key => 'fridge', keep => '{@key, c}');
+CALL pg_temp.await($$count(*) = 2 FROM gundb.problem WHERE message LIKE '%highest%may have content of order%'$$);
+
+-- An order is stuck while the view's table holds on to a row.
+CREATE TABLE alarm (key text REFERENCES highest);
+INSERT INTO alarm VALUES ('fridge');
+SELECT FROM gundb.forget('readings', key => 'fridge');
+CALL pg_temp.await($$count(*) = 1 FROM gundb.problem WHERE code = 'order_stuck'$$);
+DROP TABLE alarm;
+SELECT FROM gundb.retry_pending();
+CALL pg_temp.await($$count(*) = 0 FROM highest WHERE key = 'fridge'$$);
 
 SELECT gundb.reset();
 SELECT kept, gundb.rebuild_view(view) FROM gundb.view;

@@ -106,10 +106,12 @@ pub trait Backend {
 
     // Kept state.
 
-    /// Returns the kept views of a stream.
-    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>, Self::Error>;
+    /// Returns the views of a stream that are kept, or else those that are not and have no reducer.
+    fn local_views(&self, stream: &str, are_kept: bool) -> Result<Vec<LocalView>, Self::Error>;
     /// Rebuilds a view onto the kept state with this id, or else for the window.
     fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<(), Self::Error>;
+    /// Folds encoded keys again because of an order. It is [pending](Backend::pending_orders) until their rows follow.
+    fn refold(&mut self, view: &LocalView, keys: &[Vec<u8>], order: &Dot) -> Result<(), Self::Error>;
     /// Keeps away whoever appends to a stream or updates its views, until the transaction ends.
     fn lock_appenders(&mut self, stream: &str) -> Result<(), Self::Error>;
     /// Returns the events that the rows of a view lack.

@@ -28,6 +28,7 @@ pub enum Deleted {
 
 /// Moves the window if that is due, and rebuilds the views for it. Returns true if they wait for a cut.
 pub fn move_window<B: Backend>(site: &mut B, stream: &str) -> Result<bool, B::Error> {
+    kept::resume(site, stream)?;
     let (plan, stored) = site.in_snapshot(|| plan_and_window(site, &*site.log()?, stream))?;
     let awaits_cut = plan.awaits_cut();
     let window = ViewWindow { since: plan.since, cut: plan.cut };
@@ -42,7 +43,7 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     site.lock_for_deleting(stream)?;
     let (plan, stored) = update_gate(site, stream, |_| ())?;
     let is_table = plan.cut.is_some();
-    let has_kept_views = !site.kept_views(stream)?.is_empty();
+    let has_kept_views = !site.local_views(stream, true)?.is_empty();
     let events_max = if has_kept_views { events_max.min(KEPT_EVENTS_MAX) } else { events_max };
     let (mut removals, views_since) = site.in_snapshot(|| removals(site, stream, plan, stored, events_max))?;
     if removals.is_empty() || !may_drop(site)? {
@@ -57,7 +58,7 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
     if has_kept_views {
         kept::follow_orders(site, stream)?;
         site.lock_appenders(stream)?;
-        site.kept_views(stream)?.iter().try_for_each(|view| kept::settle(site, view, &removals))?;
+        site.local_views(stream, true)?.iter().try_for_each(|view| kept::settle(site, view, &removals))?;
     }
     let mut are_views_changed = false;
     for removal in &removals {

@@ -1,16 +1,23 @@
-//! `gundb view keep`, `discard-kept` and `accept-kept`
+//! `gundb view keep`, `kept-keys`, `discard-kept` and `accept-kept`
 
 use serde_json::json;
 
 use crate::command::view::warn_if_partial;
 use crate::command::{Context, retention};
 use crate::error::Result;
-use crate::store::KeptChange;
+use crate::site::postgres::connection::{Connection, Value};
+use crate::store::{Edge, KeptChange};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Kept {
     /// Let a view of this site keep what its events gave when they are dropped
     Keep {
+        /// Name of the view
+        name: String,
+    },
+    /// List the keys of a kept view to which dropped events gave something
+    #[command(name = "kept-keys")]
+    Keys {
         /// Name of the view
         name: String,
     },
@@ -39,6 +46,7 @@ pub enum Kept {
 impl Kept {
     pub fn run(self, context: &mut Context) -> Result<()> {
         let (name, change, outcome) = match self {
+            Kept::Keys { name } => return list(context, &name),
             Kept::Keep { name } => (name, KeptChange::Keep, "keeps what dropped events gave"),
             Kept::Discard { name, key: None, .. } => (name, KeptChange::Discard, "has no kept state any more"),
             Kept::Discard { name, key: Some(key), .. } => (name, KeptChange::DiscardRow(key), "has lost that kept row"),
@@ -49,4 +57,16 @@ impl Kept {
         warn_if_partial(context, site.as_ref(), &name)?;
         context.out.tell(json!({ "view": name }), format!("view {name} {outcome}"))
     }
+}
+
+fn list(context: &mut Context, name: &str) -> Result<()> {
+    let keys: Vec<String> = match context.url() {
+        Some(url) => {
+            let rows =
+                Connection::dial(url, None)?.rows("SELECT gundb.kept_keys($1::regclass)", &[Value::Text(name)])?;
+            rows.iter().map(|row| row.parsed(0)).collect::<Result<_>>()?
+        }
+        None => Edge::open_to_read(&context.store, context.options)?.kept_keys(name)?,
+    };
+    context.out.table(&["key"], &Vec::from_iter(keys.iter().map(|key| vec![json!(key)])))
 }

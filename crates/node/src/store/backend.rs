@@ -29,11 +29,11 @@ use crate::progress::Progress;
 use crate::store::keys::{self, Keys};
 use crate::store::reader::{Reader, kept_entries};
 use crate::store::retention::deleting;
-use crate::store::transaction::{StoreTransaction, now_ms, uuid_v7};
+use crate::store::transaction::{EventSource, StoreTransaction, now_ms, uuid_v7};
 use crate::store::transfers;
 use crate::store::writer_state::number_of;
 use crate::store::{FILE, dropped_keys, forget, links, meta_keys};
-use crate::view::{View, fold_anew, kept, rebuild_onto, rebuild_outdated, unindex};
+use crate::view::{View, fold_again, fold_anew, kept, rebuild_onto, rebuild_outdated, unindex};
 
 impl StoreTransaction<'_, '_> {
     /// Returns the views of a stream that show its window.
@@ -176,13 +176,18 @@ impl Backend for StoreTransaction<'_, '_> {
         Ok(BTreeSet::new())
     }
 
-    fn kept_views(&self, stream: &str) -> Result<Vec<LocalView>> {
+    fn local_views(&self, stream: &str, are_kept: bool) -> Result<Vec<LocalView>> {
         let views = self.state.views.of_stream(StreamId::of_name(stream));
-        Ok(views.filter(|view| view.kept().is_some()).map(|view| view.local()).collect())
+        Ok(views.filter(|view| view.kept().is_some() == are_kept).map(|view| view.local()).collect())
     }
 
     fn rebuild_view(&mut self, view: &LocalView, kept: Option<Uuid>) -> Result<()> {
         rebuild_onto(self, &view.name, kept)
+    }
+
+    fn refold(&mut self, view: &LocalView, keys: &[Vec<u8>], _: &Dot) -> Result<()> {
+        let view = self.state.views.view(&view.name)?.clone();
+        keys.iter().try_for_each(|key| fold_again(self, &view, key, EventSource::Others))
     }
 
     fn lock_appenders(&mut self, _: &str) -> Result<()> {

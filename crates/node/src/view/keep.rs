@@ -30,6 +30,11 @@ impl Edge {
         })
     }
 
+    /// Returns the keys of a kept view to which dropped events gave something.
+    pub fn kept_keys(&self, name: &str) -> Result<Vec<String>> {
+        self.view(name)?.local().kept()?.key_texts(kept_entries(&self.snapshot()?))
+    }
+
     /// Returns the stamp before which a view lacks events, since this site does not keep them.
     pub fn partial_before(&self, view: &View) -> Result<Option<Hlc>> {
         if !self.shown().definitions.has_retention {

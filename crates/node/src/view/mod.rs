@@ -55,7 +55,7 @@ use crate::error::{Error, Kind, Result};
 pub use as_of::{Change, Row, key_values, shown};
 pub use build::fold_anew;
 pub use gundb_core::view::Definition;
-pub(crate) use maintain::unindex;
+pub(crate) use maintain::{fold_again, unindex};
 pub use maintain::{maintain, replace};
 pub use shared::follow_shared;
 pub(crate) use upcast::rebuild_onto;

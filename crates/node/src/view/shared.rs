@@ -107,7 +107,10 @@ fn obstacle(all: &SharedViews, views: &Views, shared: &SharedView) -> Option<Str
     if !all.has_definition(&shared.name, &local.definition) {
         return Some("another view of this store has its name".to_owned());
     }
-    local.refuse_kept(definition_of(shared)).err().map(|error| error.message)
+    local
+        .refuse_kept(definition_of(shared))
+        .err()
+        .map(|error| format!("{}; gundb view discard-kept ends that", error.message))
 }
 
 /// Builds, replaces and drops views as the shared definitions say.

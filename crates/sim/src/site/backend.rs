@@ -146,7 +146,11 @@ impl Backend for Site {
         Ok(Vec::new())
     }
 
-    fn kept_views(&self, _: &str) -> Result<Vec<LocalView>, Failure> {
+    fn refold(&mut self, _: &LocalView, _: &[Vec<u8>], _: &Dot) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    fn local_views(&self, _: &str, _: bool) -> Result<Vec<LocalView>, Failure> {
         Ok(Vec::new())
     }
 

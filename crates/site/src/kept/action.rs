@@ -1,9 +1,12 @@
 //! The owner's calls: beginning kept state, discarding it, and accepting its problems.
 
+use std::collections::BTreeMap;
+
 use gundb_core::fold::KeptRow;
-use gundb_core::forget::NewEvent;
+use gundb_core::forget::{Log, NewEvent};
 use gundb_core::retention::{KeptState, is_tracked};
-use gundb_core::{Json, StreamId};
+use gundb_core::sync::filter::system_stream;
+use gundb_core::{Event, Json, Limits, StreamId};
 use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;
 
@@ -11,6 +14,10 @@ use super::entries::of_site;
 use super::health::{DEFINITION, LEFT_OUT, MISSED_ORDERS, RESTORED, REVERTS};
 use super::{Kept, KeptError, LocalView, forgetting};
 use crate::Backend;
+
+// Actions in the events that record the calls.
+const KEPT: &str = "kept";
+const DISCARDED: &str = "discarded";
 
 /// A call about the kept state of a view.
 #[derive(Debug, Clone)]
@@ -30,28 +37,69 @@ pub fn perform<B: Backend>(site: &mut B, view: &LocalView, action: &Action) -> R
     site.lock_for_deleting(&view.stream)?;
     let deed = match action {
         Action::Keep(_) if view.upcasts.kept.is_some() => return Ok(()),
-        Action::Keep(id) => keep(site, view, *id).map(|()| "kept".to_owned())?,
+        Action::Keep(id) => keep(site, view, *id).map(|()| KEPT.to_owned())?,
         Action::Discard => {
             view.kept()?.delete(site)?;
-            switch(site, view, None).map(|()| "discarded".to_owned())?
+            switch(site, view, None).map(|()| DISCARDED.to_owned())?
         }
         Action::DiscardRow(key) => discard_row(site, view, key).map(|()| "discarded a row".to_owned())?,
         Action::Accept(problem) => accept(site, view, problem).map(|()| format!("accepted {problem}"))?,
     };
-    // No site acts on this event. It wakes the upkeep, which tells other sites of orders that are done now.
+    // The event also wakes the upkeep, which tells other sites of orders that are done now.
+    let id = if let Action::Keep(id) = action { *id } else { view.kept()?.id };
     let [name, deed] = [view.name.clone(), deed].map(Json::String);
     site.define(NewEvent {
         id: Uuid::nil(),
         kind: "KeptStateChanged".to_owned(),
-        key: None,
-        data: format!(r#"{{"view": {name}, "action": {deed}}}"#),
+        key: Some(key_of(&view.stream)),
+        data: format!(r#"{{"view": {name}, "state": "{id}", "action": {deed}}}"#),
         meta: "{}".to_owned(),
     })
 }
 
+/// Keeps the views again that were kept after the backup from which this site was restored. Peers bring its retention
+/// back, so they bring these calls too.
+pub(crate) fn resume<B: Backend>(site: &mut B, stream: &str) -> Result<(), B::Error> {
+    if site.in_snapshot(|| lost_states(&*site.log()?, stream))?.is_empty() {
+        return Ok(());
+    }
+    site.lock_for_deleting(stream)?;
+    let lost = site.in_snapshot(|| lost_states(&*site.log()?, stream))?;
+    for view in site.local_views(stream, false)?.iter().filter(|view| !view.view.shape().is_causal()) {
+        lost.get(&view.name).map_or(Ok(()), |id| keep(site, view, *id))?;
+    }
+    Ok(())
+}
+
+/// Returns the ids of the states that this site has begun and not discarded, and lacks, by the names of their views.
+fn lost_states<L: Log>(log: &L, stream: &str) -> Result<BTreeMap<String, Uuid>, L::Error> {
+    let read = |event: &Event| {
+        let Json::Object(data) = Json::parse(&event.data, Limits::default()).ok()? else { return None };
+        let text = |name| if let Json::String(text) = data.get(name)? { Some(text.clone()) } else { None };
+        Some((text("view")?, text("state")?.parse::<Uuid>().ok()?, text("action")?))
+    };
+    let mut calls = log.events_of_key(system_stream(), &key_of(stream), usize::MAX)?;
+    calls.sort_by(Event::cmp_total);
+    let mut lost = BTreeMap::new();
+    for (view, id, action) in calls.iter().filter(|event| event.dot.site == log.site()).filter_map(read) {
+        match action.as_str() {
+            KEPT => drop(lost.insert(view, id)),
+            DISCARDED => lost.retain(|_, other| *other != id),
+            _ => {}
+        }
+    }
+    let states = log.kept_states()?;
+    lost.retain(|_, id| states.iter().all(|state| state.id != *id));
+    Ok(lost)
+}
+
+fn key_of(stream: &str) -> String {
+    format!("kept/{}", StreamId::of_name(stream))
+}
+
 /// Empties the kept states of a stream whose events are all deleted.
 pub fn reset<B: Backend>(site: &mut B, stream: &str) -> Result<(), B::Error> {
-    site.kept_views(stream)?.iter().try_for_each(|view| begin(site, view.kept()?, stream))
+    site.local_views(stream, true)?.iter().try_for_each(|view| begin(site, view.kept()?, stream))
 }
 
 fn begin<B: Backend>(site: &mut B, kept: Kept<'_>, stream: &str) -> Result<(), B::Error> {
@@ -92,7 +140,11 @@ fn accept<B: Backend>(site: &mut B, view: &LocalView, problem: &str) -> Result<(
     match (problem, problem.parse()) {
         (REVERTS, _) => site.delete_kept(&kept.reverts())?,
         (LEFT_OUT, _) => state.left_out = 0,
-        (DEFINITION, _) => state.basis = view.basis(),
+        (DEFINITION, _) => {
+            if std::mem::replace(&mut state.basis, view.basis()) != state.basis && !state.clock.is_empty() {
+                site.put_kept(&kept.mixed(), &[])?;
+            }
+        }
         (MISSED_ORDERS, _) => {
             let missed = site.in_snapshot(|| Ok(B::members(&*site.log()?)?.missed_orders()))?;
             state.excused = state.excused.join(&missed.restrict_to_streams(|id| id == StreamId::of_name(&view.stream)));

@@ -6,11 +6,12 @@
 //! | `ID row HASH` | a [`KeptRow`] |
 //! | `ID hidden HASH` | such a row, which an order to forget has set aside |
 //! | `ID revert REVERT` | the id of the event that a revert came too late for, as text |
+//! | `ID mixed` | nothing; it exists once rows were computed under other upcasts or rules than the notes say |
 
 use gundb_core::fold::KeptRow;
 use gundb_core::retention::KeptState;
 use gundb_core::upcast::Upcasts;
-use gundb_core::view::View;
+use gundb_core::view::{View, decode_key};
 use uuid::Uuid;
 
 use super::{KeptError, damaged};
@@ -83,6 +84,18 @@ impl<'a> Kept<'a> {
         Ok(keys)
     }
 
+    /// Returns the texts of the keys to which dropped events gave something, in order.
+    pub fn key_texts<E: From<KeptError>>(self, entries: impl Entries<E>) -> Result<Vec<String>, E> {
+        let mut texts = Vec::new();
+        for byte in 0..=u8::MAX {
+            for row in rows(&entries, &format!("{}{byte:02x}", self.shown()))?.iter().filter(|row| row.state.exists()) {
+                texts.push(self.view.key.text(&decode_key(&row.key).map_err(damaged)?));
+            }
+        }
+        texts.sort();
+        Ok(texts)
+    }
+
     pub(super) fn put_state<B: Backend>(self, site: &mut B, state: &KeptState) -> Result<(), B::Error> {
         site.put_kept(&self.state_name(), &state.encode())
     }
@@ -100,8 +113,14 @@ impl<'a> Kept<'a> {
     }
 
     /// Moves the states with a key of events between the shown and the hidden rows. Settled events stay settled.
-    /// Returns false if there are none.
-    pub(super) fn move_rows<B: Backend>(self, site: &mut B, key: &str, from: &str, to: &str) -> Result<bool, B::Error> {
+    /// Returns their encoded keys.
+    pub(super) fn move_rows<B: Backend>(
+        self,
+        site: &mut B,
+        key: &str,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<Vec<u8>>, B::Error> {
         let mut all = rows(of_site(site), &format!("{from}{}", KeptState::name_of_event_key(key)))?;
         all.retain(|row| row.state.exists());
         for row in &mut all {
@@ -112,7 +131,7 @@ impl<'a> Kept<'a> {
             self.put_row(site, from, row)?;
             self.put_row(site, to, &moved)?;
         }
-        Ok(!all.is_empty())
+        Ok(all.into_iter().map(|row| row.key).collect())
     }
 
     /// Deletes all entries.
@@ -131,6 +150,10 @@ impl<'a> Kept<'a> {
 
     pub(super) fn reverts(self) -> String {
         format!("{} revert ", self.id)
+    }
+
+    pub(super) fn mixed(self) -> String {
+        format!("{} mixed", self.id)
     }
 
     fn state_name(self) -> String {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use gundb_core::StreamId;
-use gundb_core::forget::{Keep, Log, Record, Request, requests};
+use gundb_core::forget::{Keep, Log, Record, Request, requests, restored_id};
 use gundb_core::members::restored_ms;
 use gundb_core::retention::{KeptContent, KeptState, RetainedLog};
 use uuid::Uuid;
@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::entries::of_site;
 use super::{Kept, KeptError, LocalView, damaged};
 use crate::Backend;
+use crate::orders::NOT_YET_MS;
 
 /// Does what is due for the orders of a stream in its kept states. Returns the milliseconds until more is.
 pub fn follow_orders<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u64>, B::Error> {
@@ -21,16 +22,14 @@ pub fn follow_orders<B: Backend>(site: &mut B, stream: &str) -> Result<Option<u6
         let log = &*site.log()?;
         Ok((requests_of(log, stream)?, log.kept_states()?))
     })?;
-    let has_work = |state: &KeptState| {
-        state.requests.values().any(|content| *content != KeptContent::Unknown)
-            || !requests.iter().all(|request| state.has_reviewed(request))
-    };
+    let has_work =
+        |state: &KeptState| !state.requests.is_empty() || !requests.iter().all(|request| state.has_reviewed(request));
     if !states.iter().any(|state| state.stream == stream && has_work(state)) {
         return Ok(None);
     }
     site.lock_for_deleting(stream)?;
     let mut pauses_ms = Vec::new();
-    for view in site.kept_views(stream)? {
+    for view in site.local_views(stream, true)? {
         change(site, &view, |forgetting| {
             let all = forgetting.requests;
             all.iter().try_for_each(|request| forgetting.review(request))?;
@@ -88,13 +87,13 @@ pub(super) fn requests_of<L: RetainedLog>(log: &L, stream: &str) -> Result<Vec<R
 /// A kept state, with the requests of its locked stream.
 struct Forgetting<'a, B> {
     site: &'a mut B,
+    view: &'a LocalView,
     kept: Kept<'a>,
     requests: &'a [Request],
     state: KeptState,
-    has_moved_rows: bool,
 }
 
-/// Runs `work`, stores its changes, and brings the view up to date with them.
+/// Runs `work`, and stores its changes.
 fn change<B: Backend>(
     site: &mut B,
     view: &LocalView,
@@ -103,23 +102,27 @@ fn change<B: Backend>(
     let kept = view.kept()?;
     let requests = &site.in_snapshot(|| requests_of(&*site.log()?, &view.stream))?;
     let before = kept.state(of_site(site))?;
-    let mut forgetting = Forgetting { site, kept, requests, state: before.clone(), has_moved_rows: false };
+    let mut forgetting = Forgetting { site, view, kept, requests, state: before.clone() };
     work(&mut forgetting)?;
-    let Forgetting { state, has_moved_rows, .. } = forgetting;
-    if state != before {
-        kept.put_state(site, &state)?;
-    }
-    if has_moved_rows { site.rebuild_view(view, Some(kept.id)) } else { Ok(()) }
+    let state = forgetting.state;
+    if state == before { Ok(()) } else { kept.put_state(site, &state) }
 }
 
 impl<B: Backend> Forgetting<'_, B> {
     /// Compares the new orders of a request with the rows.
     fn review(&mut self, request: &Request) -> Result<(), B::Error> {
-        if self.state.has_reviewed(request) || self.state.clock.is_empty() || self.is_spared_by(request) {
+        if self.state.has_reviewed(request) || self.state.clock.is_empty() {
             return Ok(());
         }
         let (old, new): (Vec<_>, _) = request.records.iter().partition(|one| self.state.reviewed.covers(&one.dot));
-        if request.first.key.is_some() && self.kept.view.key.event_key().is_some() {
+        if self.is_spared_by(request) {
+            // Under an earlier upcast, a path that stays may have led to a value that does not.
+            let is_mixed =
+                self.state.basis != self.view.basis() || !self.site.kept_entries(&self.kept.mixed())?.is_empty();
+            if !is_mixed {
+                return Ok(());
+            }
+        } else if request.first.key.is_some() && self.kept.view.key.event_key().is_some() {
             // No late event is dropped unnamed, so rows that come after the first look are of the key's new life.
             return if old.is_empty() { self.hide(request) } else { Ok(()) };
         }
@@ -134,20 +137,26 @@ impl<B: Backend> Forgetting<'_, B> {
 
     /// Takes the rows of a request's key a step further. Returns the rest of their waiting time.
     fn advance(&mut self, request: &Request) -> Result<Option<u64>, B::Error> {
-        let Some(content @ (KeptContent::Hidden | KeptContent::Shown)) = self.content(request) else { return Ok(None) };
+        let Some(content) = self.content(request) else { return Ok(None) };
         if self.is_restored(request)? {
-            // Otherwise events may have come back that the rows have too, and the owner decides.
-            if content == KeptContent::Shown || !self.may_have(&self.ids(&request.records)?)? {
+            // If events have come back that hidden rows have too, the owner decides.
+            if content != KeptContent::Hidden {
+                self.state.requests.remove(&request.first.request);
+            } else if !self.may_have(&self.restored_ids(request)?)? {
                 self.state.requests.remove(&request.first.request);
                 self.show(request)?;
             }
             return Ok(None);
         }
-        if !request.is_in_force() {
+        if content == KeptContent::Unknown || !request.is_in_force() {
             return Ok(None);
         }
         if content == KeptContent::Shown {
             self.hide(request)?;
+        }
+        let pending = self.site.in_snapshot(|| B::pending_orders(&*self.site.log()?, request.first.dot.stream))?;
+        if pending.contains(&request.first.id) {
+            return Ok(Some(NOT_YET_MS));
         }
         let due_ms = request.first.since_ms.saturating_add(self.site.upkeep_input()?.forget_after_ms);
         match due_ms.saturating_sub(self.site.now_ms()) {
@@ -160,7 +169,7 @@ impl<B: Backend> Forgetting<'_, B> {
         let kept = self.kept;
         if kept.has_event_key(of_site(self.site), key_of(request)?)? {
             self.state.requests.insert(request.first.request, KeptContent::Hidden);
-            self.has_moved_rows |= kept.move_rows(self.site, key_of(request)?, &kept.shown(), &kept.hidden())?;
+            self.move_rows(request, &kept.shown(), &kept.hidden())?;
         }
         Ok(())
     }
@@ -170,9 +179,14 @@ impl<B: Backend> Forgetting<'_, B> {
         let kept = self.kept;
         let mut of_key = self.requests.iter().filter(|other| other.first.key == request.first.key);
         if of_key.all(|other| self.content(other) != Some(KeptContent::Hidden)) {
-            self.has_moved_rows |= kept.move_rows(self.site, key_of(request)?, &kept.hidden(), &kept.shown())?;
+            self.move_rows(request, &kept.hidden(), &kept.shown())?;
         }
         Ok(())
+    }
+
+    fn move_rows(&mut self, request: &Request, from: &str, to: &str) -> Result<(), B::Error> {
+        let keys = self.kept.move_rows(self.site, key_of(request)?, from, to)?;
+        if keys.is_empty() { Ok(()) } else { self.site.refold(self.view, &keys, &request.first.dot) }
     }
 
     fn destroy(&mut self, request: &Request) -> Result<(), B::Error> {
@@ -208,6 +222,15 @@ impl<B: Backend> Forgetting<'_, B> {
         let held = self.site.in_snapshot(|| self.site.log()?.events_of_ids(stream, ids))?;
         Ok(held.iter().any(|event| self.state.clock.covers(&event.dot) && Some(event.hlc) <= self.state.settled_until)
             || *ids != held.iter().map(|event| event.id).collect())
+    }
+
+    /// Returns the ids of a request whose content was appended again.
+    fn restored_ids(&self, request: &Request) -> Result<BTreeSet<Uuid>, B::Error> {
+        let ids = self.ids(&request.records)?;
+        let wanted = ids.iter().map(restored_id).collect();
+        let copies = self.site.in_snapshot(|| self.site.log()?.events_of_ids(request.first.dot.stream, &wanted))?;
+        let copies = BTreeSet::from_iter(copies.iter().map(|copy| copy.id));
+        Ok(ids.into_iter().filter(|id| copies.contains(&restored_id(id))).collect())
     }
 
     fn ids<'r>(&self, orders: impl IntoIterator<Item = &'r Record>) -> Result<BTreeSet<Uuid>, B::Error> {

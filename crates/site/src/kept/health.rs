@@ -25,7 +25,7 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
 ) -> Result<Vec<Problem>, L::Error> {
     let kept = view.kept()?;
     let state = kept.state(&entries)?;
-    let mut problems = stale(view, &state, &entries(&kept.reverts())?, tool);
+    let mut problems = Vec::new();
     let name = &view.name;
     let warning = |message: String| Problem::warning(Code::KeptStateUnforgotten, message).about(name);
     let may_have = |what: &str, word: &str| {
@@ -35,6 +35,10 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             format!("gundb view discard-kept {name} --key KEY"),
         );
         warning(format!("The kept rows of view {} may have content of {what}.", view.name))
+            .command(
+                "The view may not show them all. List them by",
+                tool.call("kept_keys", "view kept-keys", &view.name),
+            )
             .command("Discard each row that tells of it by", discard)
             .command("Once none does, run", accept(view, word, tool))
     };
@@ -43,13 +47,19 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
     }
     for request in if state.requests.is_empty() { Vec::new() } else { requests_of(log, &view.stream)? } {
         let id = request.first.request.to_string();
+        let hidden = request.first.key.as_ref().map(|key| kept.hidden() + &KeptState::name_of_event_key(key));
+        let is_lost = || hidden.map_or(Ok(false), |hidden| entries(&hidden).map(|rows| rows.is_empty()));
         problems.push(match state.requests.get(&request.first.request) {
             Some(KeptContent::Unknown) => may_have(&format!("order {id}, which stays open"), &id),
-            Some(KeptContent::Hidden) if restored_ms(log, [&request])?.is_some() => {
-                warning(format!("Order {id} was restored with events that the hidden rows of view {name} have too."))
-                    .command("If all old events have come back, destroy those rows by", accept(view, RESTORED, tool))
-                    .command("To show them, so that some events count twice, run", accept(view, &id, tool))
+            Some(KeptContent::Hidden) if !request.is_in_force() && is_lost()? => {
+                warning(format!("The rows of view {name} that order {id} has hidden are gone, as after a dump."))
+                    .command("A base backup may have them. To do without them, run", accept(view, &id, tool))
             }
+            Some(KeptContent::Hidden) if restored_ms(log, [&request])?.is_some() => warning(format!(
+                "Order {id} was restored with events that the hidden rows of view {name} may have too."
+            ))
+            .command("If all old events have come back, destroy those rows by", accept(view, RESTORED, tool))
+            .command("To show them, so that some events count twice, run", accept(view, &id, tool)),
             Some(KeptContent::Hidden) if !request.is_in_force() => {
                 warning(format!("Order {id} hides kept rows of view {name}, and is stopped or not trusted."))
                     .command("To show the rows again, run", accept(view, &id, tool))
@@ -58,6 +68,7 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             _ => continue,
         });
     }
+    problems.extend(stale(view, &state, &entries(&kept.reverts())?, tool));
     Ok(problems)
 }
 
@@ -65,7 +76,14 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
 fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], tool: Tool) -> Vec<Problem> {
     let reverts = reverted.first().map(|id| {
         let count = quantity(reverted.len() as u64, "revert");
-        (REVERTS, format!("cannot follow {count} of dropped events, such as event {}", String::from_utf8_lossy(id)))
+        let id = String::from_utf8_lossy(id);
+        (
+            REVERTS,
+            format!(
+                "cannot follow {count} of dropped events, such as {id}. These still count, \
+                 and twice if they were forgotten and restored"
+            ),
+        )
     });
     let left_out = (state.left_out > 0)
         .then(|| (LEFT_OUT, format!("lack {} that the view could not use", quantity(state.left_out, "dropped event"))));

@@ -26,6 +26,7 @@ use gundb_core::health::Tool;
 use gundb_core::upcast::{Upcast, Upcasts};
 use gundb_core::view::View;
 
+pub(crate) use action::resume;
 pub use action::{Action, perform, reset};
 pub use entries::{Entries, Kept, Page, states};
 pub use forgetting::follow_orders;
@@ -48,7 +49,8 @@ pub struct LocalView {
 }
 
 impl LocalView {
-    fn kept(&self) -> Result<Kept<'_>, KeptError> {
+    /// Returns the kept state, which the view must have.
+    pub fn kept(&self) -> Result<Kept<'_>, KeptError> {
         Kept::of(&self.view, &self.upcasts).ok_or_else(|| KeptError::NotKept(self.name.clone()))
     }
 

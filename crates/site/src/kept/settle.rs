@@ -39,6 +39,9 @@ pub(crate) fn settle<B: Backend>(site: &mut B, view: &LocalView, removals: &[Rem
         kept.put_row(site, &kept.shown(), &row)?;
     }
     site.unindex(view, &dropped)?;
+    if state.basis != view.basis() {
+        site.put_kept(&kept.mixed(), &[])?;
+    }
     kept.put_state(site, &state)
 }
 

@@ -181,6 +181,16 @@ async fn kept_rows_are_forgotten_and_all_that_they_cannot_follow_is_told() {
     fleet.assert_like_hub("total").await;
     fleet.until_each_says(&["forgotten"], "the waiting time is not over").await;
     fleet.each_says(&["view", "accept-kept", "by_key", &ann], "the order is in force");
+
+    // The hub's further order names the dropped event too, but the shop restores only the one that it holds.
+    hub.run(&sale("'eve'", 40, 7, "again")).await;
+    fleet.sync().await;
+    let wrong = fleet.shop.value("SELECT id FROM gundb.forget('sales', key => 'eve', keep => '{n}')").await;
+    until(&fleet.shop, "SELECT count(*) > 1 FROM sales WHERE type = 'gundb.Forgotten'").await;
+    until(&fleet.shop, "SELECT count(*) = 0 FROM by_key WHERE key = 'eve'").await;
+    fleet.shop.run(&format!("SELECT gundb.restore_forgotten('{wrong}')")).await;
+    fleet.until_each_says(&["view", "kept-keys", "by_key"], "eve").await;
+
     let bob = hub.value("SELECT id FROM gundb.forget('sales', key => 'bob')").await;
     fleet.until_each_says(&["--json", "health"], &format!("may have content of order {bob}")).await;
     fleet.shop.run("ALTER SYSTEM SET gundb.forget_after = '1s'").await;
@@ -234,4 +244,20 @@ async fn order_stays_open_for_a_kept_view_behind_a_filter() {
     shop.run("SELECT gundb.discard_kept_row('by_key', 'ann'), gundb.accept_kept_state('by_key', 'missed-orders')")
         .await;
     until(&world.hub, "SELECT bool_and(state = 'destroyed') FROM gundb.forgotten").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_from_before_keeping_gets_that_back_with_the_retention() {
+    let world = World::new().await;
+    world.hub.run(&format!("SELECT gundb.define_view('total', $${}$$)", VIEWS[1].1)).await;
+    let till = world.enrol("till").await;
+    let copied = std::process::Command::new("cp").args(["-a", &world.path(&till), &world.path("backup")]).status();
+    assert!(copied.expect("cp").success());
+    world.device(&till, &["view", "keep", "total"]);
+    world.device(&till, &["stream", "retain", "sales", "30d", "--kept-by", "hub"]);
+    world.sync(&till);
+    has(world.sync("backup"), "everything was exchanged");
+    has(world.device("backup", &["view", "drop", "total"]), "keeps what dropped events gave");
+    world.device("backup", &["view", "discard-kept", "total", "--all"]);
+    has(world.device("backup", &["view", "drop", "total"]), "view total dropped");
 }
