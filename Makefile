@@ -314,7 +314,7 @@ test-long: $(VERSIONS:%=extension-%) ## What make test leaves out, and the long 
 	@tests/regress.sh 18
 	@NEXTEST_PROFILE=long GUNDB_EVERY_VERSION=1 tests/clusters.sh
 	@NEXTEST_PROFILE=long GUNDB_BACKEND_KILLS=1000 GUNDB_SERVER_KILLS=50 GUNDB_EVENTS=1000000 GUNDB_STREAMS=40000 GUNDB_ORDERS=100 \
-	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 GUNDB_QUERIES=50000 GUNDB_DAYS_AT_ONCE=1 \
+	GUNDB_RESTORES=20 GUNDB_LARGE=1000000 GUNDB_HISTORIES=12 GUNDB_FORGOTTEN=100001 GUNDB_QUERIES=50000 GUNDB_DAYS_AT_ONCE=14 \
 	    tests/clusters.sh --nocapture kills streams first_append order_of_arrival lost not_received come_back until_they \
 	    same_hub large_transaction causally_consistent key_with_many_events random_queries year_of_daily
 	@GUNDB_DEVICES=300 cargo test --release -p gundb-node --test node-tests -- --nocapture devices_join
