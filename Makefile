@@ -67,7 +67,7 @@ installcheck: ## Test what install put there, on a temporary server of that Post
 	@tests/installcheck.sh $(PG_CONFIG) $(TESTS)
 
 binary: ## Build the program gundb as it is shipped: target/binary/gundb (about ten minutes)
-	cargo build --profile binary -p gundb-node
+	packaging/binary.sh
 
 binary-arm64: ## The same for 64-bit ARM: target/aarch64-unknown-linux-gnu/binary/gundb
 	@packaging/arm64.sh
@@ -346,7 +346,7 @@ bench-clashes: compare-tables
 bench-all: setup ## Every benchmark, and one table of all ratios with their targets (35 minutes once built)
 	@tests/setup.sh bench
 	@tests/extension.sh install target/pg/15/bin/pg_config release
-	@cargo build --profile binary -p gundb-node
+	@packaging/binary.sh
 	@cargo bench --no-run --profile binary -p gundb-node --bench edge
 	@cargo build -p gundb-clusters --bin cable
 	@benches/all.sh
@@ -377,7 +377,7 @@ bench-edge: ## The edge node: its store beside bare redb, and the binary: size, 
 
 bench-import: setup ## A CSV file of a million rows into a PostgreSQL site, beside INSERT … SELECT of the same (minutes)
 	@tests/extension.sh install target/pg/15/bin/pg_config release
-	@cargo build --profile binary -p gundb-node
+	@packaging/binary.sh
 	@benches/import.sh
 
 bench-tables: setup ## A tracked table beside the plain one and a hand-written audit trigger (ROWS=… for some)
@@ -404,7 +404,7 @@ bench-self-check: setup ## The self-check of a million rows: at once, by the wor
 
 bench-advice: setup ## gundb table advise on 500 tables with a million events
 	@tests/extension.sh install target/pg/15/bin/pg_config release
-	@cargo build --profile binary -p gundb-node
+	@packaging/binary.sh
 	@benches/advice.sh
 
 bench-console: setup binary ## The console's first page with 300 peers and 1,000 streams, and what 50 viewers cost

@@ -23,7 +23,7 @@ for part; do
             GUNDB_BENCH_DIRECTORY=$place cargo bench --quiet --profile binary -p gundb-node --bench edge
             ;;
         whole)
-            cargo build --quiet --profile binary -p gundb-node
+            packaging/binary.sh --quiet
             # shellcheck source=tests/cluster.sh
             source tests/cluster.sh
             files=$(mktemp -d "$place/edge.XXXXXX")

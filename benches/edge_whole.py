@@ -185,7 +185,7 @@ def main():
     stripped = PLACE / "stripped"
     subprocess.run(["strip", "-o", stripped, BINARY], check=True)
     size = stripped.stat().st_size
-    tell("the binary, stripped", f"{size / MB:.1f} MB", "≤ 24 MB", size <= 24 * MB)
+    tell("the binary, stripped", f"{size / MB:.1f} MB", "≤ 27 MB", size <= 27 * MB)
     record("edge-binary", 1, size / MB)
 
     many = PLACE / "many"

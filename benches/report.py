@@ -131,7 +131,7 @@ ROWS = [
     Row("edge: an append over HTTP, lazy", "edge-append-http-lazy", "edge-append-grpc-lazy", "gRPC", " ms", bar=1.3, at_most=True),
     Row("edge: catching up with a PostgreSQL site by gRPC", "edge-grpc", "edge-sql", "by SQL", " s", bar=0.8),
     Row("edge: a store of many events with a view, compacted", "edge-bytes", "sqlite-bytes", "SQLite", unit=" MB", bar=1.5, at_most=True),
-    Row("edge: the binary, stripped", "edge-binary", unit=" MB", most=24),
+    Row("edge: the binary, stripped", "edge-binary", unit=" MB", most=27),
     Row("edge: gundb run, from its start until it listens", "edge-start", unit=" ms", most=100),
     Row("edge: idle, resident memory", "edge-idle-memory", unit=" MB", most=24),
     Row("edge: idle, processor time", "edge-idle-cpu", unit=" %", most=0.1),

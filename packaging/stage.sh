@@ -31,7 +31,7 @@ stage_server() {
 stage_edge() {
     local target=${CARGO_TARGET_DIR:-target} usr=$directory/usr
     if [[ $profile == release ]]; then
-        cargo build --profile binary -p gundb-node
+        packaging/binary.sh
         target+=/binary
     else
         cargo build -p gundb-node

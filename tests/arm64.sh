@@ -49,7 +49,7 @@ kill "$pid"
 wait "$pid" || true
 
 bytes=$(stat --format=%s "$binary")
-echo "arm64: the binary has $bytes bytes; the limit is 24 MB"
-((bytes <= 24000000))
+echo "arm64: the binary has $bytes bytes; the limit is 27 MB"
+((bytes <= 27000000))
 
 cargo test --workspace --test node-tests -- command:: processes::

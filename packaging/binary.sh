@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Builds the program as it is shipped: target/binary/gundb. Arguments go to cargo.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# Packed relocations save 0.6 MB. They need glibc 2.36, and on Debian 12 the linker has them only for x86-64.
+flags=()
+if [[ $(uname -m) == x86_64 ]] && libc=$(getconf GNU_LIBC_VERSION 2>/dev/null) &&
+    printf '%s\n' 'glibc 2.36' "$libc" | sort --check=quiet --version-sort; then
+    flags=(-C 'link-arg=-Wl,-z,pack-relative-relocs')
+fi
+cargo rustc --profile binary -p gundb-node --bin gundb "$@" -- "${flags[@]}"
