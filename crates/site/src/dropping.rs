@@ -10,7 +10,7 @@ use gundb_core::retention::{Gate, Plan, Removal, RetainedLog, Settings, changes_
 use gundb_replication::signatures::before_dropping;
 
 use crate::retention::may_drop;
-use crate::{Backend, ViewWindow, kept, versions};
+use crate::{Backend, ViewWindow, kept, orders, versions};
 
 /// Maximum events of one deletion in a stream with kept views, since appends wait for it.
 const KEPT_EVENTS_MAX: u64 = 1_000;
@@ -60,6 +60,7 @@ pub fn delete_some<B: Backend>(site: &mut B, stream: &str, events_max: u64) -> R
         site.lock_appenders(stream)?;
         site.local_views(stream, true)?.iter().try_for_each(|view| kept::settle(site, view, &removals))?;
     }
+    orders::note_restores(site, stream, &removals)?;
     let mut are_views_changed = false;
     for removal in &removals {
         let (writes, counts) = site.in_snapshot(|| {

@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use gundb_core::StreamId;
-use gundb_core::forget::{self, Log, Recall, Record, Unanswered, UpkeepInput};
-use gundb_core::members::{Members, Statement};
+use gundb_core::forget::{self, Log, LogMut, Recall, Record, Unanswered, UpkeepInput};
+use gundb_core::members::{Members, Statement, restored_ms};
+use gundb_core::retention::Removal;
 use uuid::Uuid;
 
 use crate::{Backend, kept, versions};
@@ -71,6 +72,30 @@ pub fn carry_out<B: Backend>(site: &mut B, stream: &str, input: &UpkeepInput) ->
         Ok((next_ms.map(|next_ms| next_ms.saturating_sub(now_ms)), keys))
     })?;
     versions::forget(site, stream, &keys).map(|()| pause_ms)
+}
+
+/// Notes the restores whose events are about to be dropped. Their orders would otherwise seem to have left no content.
+pub(crate) fn note_restores<B: Backend>(site: &mut B, stream: &str, removals: &[Removal]) -> Result<(), B::Error> {
+    let stream = StreamId::of_name(stream);
+    let restored = site.in_snapshot(|| {
+        let log = &*site.log()?;
+        let mut requests = forget::requests(log.records()?);
+        requests.retain(|request| request.first.dot.stream == stream && request.first.restored_ms.is_none());
+        let mut dropped = BTreeSet::new();
+        for removal in removals.iter().filter(|_| !requests.is_empty()) {
+            // Restored events have derived ids.
+            dropped.extend(site.ids_of(removal)?.into_iter().filter(|id| id.get_version_num() == 5));
+        }
+        let mut restored = Vec::new();
+        for request in requests.iter().filter(|_| !dropped.is_empty()) {
+            let ids = request.records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
+            if ids.iter().flatten().any(|id| dropped.contains(&forget::restored_id(id))) {
+                restored.push(Record { restored_ms: restored_ms(log, [request])?, ..request.first.clone() });
+            }
+        }
+        Ok(restored)
+    })?;
+    restored.iter().try_for_each(|record| site.change_stream(stream, |log, _| log.put_record(record)))
 }
 
 /// Gives an order for recalled events.

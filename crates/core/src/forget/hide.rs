@@ -51,6 +51,7 @@ pub fn learn<L: LogMut>(log: &mut L, event: &Event, is_trusted: bool, now_ms: u6
         firsts: BTreeSet::new(),
         receipt: None,
         is_settled: false,
+        restored_ms: None,
         is_destroyed: false,
     })?;
     Ok(ids)

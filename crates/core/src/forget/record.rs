@@ -69,6 +69,9 @@ pub struct Record {
     /// The result at this site. Only the first order of a request has it.
     #[serde(default)]
     pub(crate) receipt: Option<Receipt>,
+    /// Time of a restore, noted before this site dropped events that tell of it. Only the first order has it.
+    #[serde(default)]
+    pub restored_ms: Option<u64>,
     /// True once the transactions that were open then have ended, and their events are hidden too.
     pub is_settled: bool,
     pub(crate) is_destroyed: bool,

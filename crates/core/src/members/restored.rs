@@ -11,6 +11,9 @@ pub fn restored_ms<'a, L: Log>(
     requests: impl IntoIterator<Item = &'a Request>,
 ) -> Result<Option<u64>, L::Error> {
     for Request { first, records, .. } in requests {
+        if first.restored_ms.is_some() {
+            return Ok(first.restored_ms);
+        }
         let parts = records.iter().map(|record| record.ids(log)).collect::<Result<Vec<_>, _>>()?;
         let named: BTreeSet<_> = parts.iter().flatten().collect();
         for ids in &parts {

@@ -23,6 +23,9 @@ pub struct KeptState {
     /// The last events on which the rows depend. It is empty until an event is dropped.
     #[serde(with = "as_text")]
     pub clock: Clock,
+    /// The last events that stayed when their ids were settled. The rows know them only by their positions.
+    #[serde(with = "as_text", default)]
+    pub marked: Clock,
     /// The greatest stamp of an event whose id is settled.
     #[serde(with = "as_text::optional")]
     pub settled_until: Option<Hlc>,

@@ -11,7 +11,7 @@ use gundb_trust::signatures::new_hellos;
 use uuid::Uuid;
 
 use super::entries::of_site;
-use super::health::{DEFINITION, LEFT_OUT, MISSED_ORDERS, RESTORED, REVERTS};
+use super::health::{DEFINITION, LEFT_OUT, MISSED_ORDERS, RESTAMPED, RESTORED, REVERTS};
 use super::{Kept, KeptError, LocalView, forgetting};
 use crate::Backend;
 
@@ -149,6 +149,7 @@ fn accept<B: Backend>(site: &mut B, view: &LocalView, problem: &str) -> Result<(
             let missed = site.in_snapshot(|| Ok(B::members(&*site.log()?)?.missed_orders()))?;
             state.excused = state.excused.join(&missed.restrict_to_streams(|id| id == StreamId::of_name(&view.stream)));
         }
+        (RESTAMPED, _) => state.marked = state.marked.meet(&site.in_snapshot(|| site.log()?.clock())?),
         (RESTORED, _) => return forgetting::accept_restored(site, view),
         (_, Ok(id)) => return forgetting::accept(site, view, id),
         _ => return Err(KeptError::NoProblem(view.name.clone(), problem.to_owned()).into()),

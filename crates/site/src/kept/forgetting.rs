@@ -139,10 +139,10 @@ impl<B: Backend> Forgetting<'_, B> {
     fn advance(&mut self, request: &Request) -> Result<Option<u64>, B::Error> {
         let Some(content) = self.content(request) else { return Ok(None) };
         if self.is_restored(request)? {
-            // If events have come back that hidden rows have too, the owner decides.
+            // If events have come back that hidden rows have too, or dropping has made that unknown, the owner decides.
             if content != KeptContent::Hidden {
                 self.state.requests.remove(&request.first.request);
-            } else if !self.may_have(&self.restored_ids(request)?)? {
+            } else if request.first.restored_ms.is_none() && !self.may_have(&self.restored_ids(request)?)? {
                 self.state.requests.remove(&request.first.request);
                 self.show(request)?;
             }

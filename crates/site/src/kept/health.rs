@@ -14,6 +14,7 @@ pub(super) const LEFT_OUT: &str = "left-out";
 pub(super) const DEFINITION: &str = "definition";
 pub(super) const MISSED_ORDERS: &str = "missed-orders";
 pub(super) const RESTORED: &str = "restored";
+pub(super) const RESTAMPED: &str = "restamped";
 
 /// Returns the problems of a kept view, for the health check `retention`, given the orders that this site has missed.
 pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
@@ -50,6 +51,10 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
         let hidden = request.first.key.as_ref().map(|key| kept.hidden() + &KeptState::name_of_event_key(key));
         let is_lost = || hidden.map_or(Ok(false), |hidden| entries(&hidden).map(|rows| rows.is_empty()));
         problems.push(match state.requests.get(&request.first.request) {
+            Some(KeptContent::Unknown) if request.is_by_key() && request.first.key.is_none() => {
+                may_have(&format!("order {id}, which stays open and has come without its key"), &id)
+                    .advise("The rows are those that the view lacks at a site which keeps all events.")
+            }
             Some(KeptContent::Unknown) => may_have(&format!("order {id}, which stays open"), &id),
             Some(KeptContent::Hidden) if !request.is_in_force() && is_lost()? => {
                 warning(format!("The rows of view {name} that order {id} has hidden are gone, as after a dump."))
@@ -68,12 +73,12 @@ pub fn problems<L: RetainedLog<Error: From<KeptError>>>(
             _ => continue,
         });
     }
-    problems.extend(stale(view, &state, &entries(&kept.reverts())?, tool));
+    problems.extend(stale(view, &state, &entries(&kept.reverts())?, &log.clock()?, tool));
     Ok(problems)
 }
 
 /// Returns the reasons why rows may differ from those of a site that dropped nothing.
-fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], tool: Tool) -> Vec<Problem> {
+fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], held: &Clock, tool: Tool) -> Vec<Problem> {
     let reverts = reverted.first().map(|id| {
         let count = quantity(reverted.len() as u64, "revert");
         let id = String::from_utf8_lossy(id);
@@ -89,12 +94,14 @@ fn stale(view: &LocalView, state: &KeptState, reverted: &[Vec<u8>], tool: Tool) 
         .then(|| (LEFT_OUT, format!("lack {} that the view could not use", quantity(state.left_out, "dropped event"))));
     let definition = (!state.clock.is_empty() && state.basis != view.basis())
         .then(|| (DEFINITION, "were computed under earlier upcasts or time zones".to_owned()));
+    let restamped = (!state.marked.difference(held).is_empty())
+        .then(|| (RESTAMPED, "have ids that a restamp has appended again, and which now count once more".to_owned()));
     let problem = |(word, fault): (&str, String)| {
         Problem::warning(Code::KeptStateStale, format!("The kept rows of view {} {fault}.", view.name))
             .about(&view.name)
             .command("To go on with them as they are, run", accept(view, word, tool))
     };
-    [reverts, left_out, definition].into_iter().flatten().map(problem).collect()
+    [reverts, left_out, definition, restamped].into_iter().flatten().map(problem).collect()
 }
 
 fn accept(view: &LocalView, word: &str, tool: Tool) -> String {

@@ -118,6 +118,9 @@ impl<'a> Settling<'a> {
                 let (KeptRow { settled, .. }, _) = self.row(site, key)?;
                 was_settled |= if is_dropped { settled.remove(&event.mark) } else { !settled.insert(event.mark) };
                 self.state.settled_until = self.state.settled_until.max(Some(event.mark.hlc));
+                if !is_dropped {
+                    self.state.marked.advance(&dot);
+                }
             }
             self.state.clock.advance(&dot);
             self.dropped.extend(is_dropped.then(|| event.clone()));

@@ -64,14 +64,18 @@ impl Fleet {
         until(&self.shop, "SELECT gundb.sync_now('hub')").await;
     }
 
+    async fn set_day(&mut self, day: i64) {
+        self.day = day;
+        [&self.world.devices, &self.world.machine].iter().for_each(|one| one.set_clock(day * 86_400));
+        // Events of the system stream wake the workers.
+        self.world.hub.run("SELECT gundb.append('prices', 'Set'), gundb.set_retention('prices', NULL)").await;
+    }
+
     /// Lets days pass, and waits until no lane has two events that are over 35 days old.
     async fn pass(&mut self, days: i64) {
         const OLD: &str = "FROM sales WHERE hlc::timestamptz < now() - interval '35 days'";
         self.sync().await;
-        self.day += days;
-        [&self.world.devices, &self.world.machine].iter().for_each(|one| one.set_clock(self.day * 86_400));
-        // Events of the system stream wake the workers.
-        self.world.hub.run("SELECT gundb.append('prices', 'Set'), gundb.set_retention('prices', NULL)").await;
+        self.set_day(self.day + days).await;
         let is_dropped = format!("SELECT count(*) = count(DISTINCT (site, lane)) {OLD}");
         let most = format!("SELECT (SELECT count(*) FROM sales) - count(*) + count(DISTINCT (site, lane)) {OLD}");
         let most = self.world.hub.number(&most).await as usize;
@@ -224,6 +228,54 @@ async fn kept_rows_are_forgotten_and_all_that_they_cannot_follow_is_told() {
     fleet.each_says(&["view", "discard-kept", "total", "--all"], "is partial");
     fleet.until_each_says(&["view", "list"], "SELECT count(*) AS events FROM sales").await;
     fleet.each_says(&["view", "keep", "total"], "is partial");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_is_remembered_after_its_events_are_dropped() {
+    let mut fleet = Fleet::new().await;
+    fleet.world.hub.run(&(sale("'ann'", 0, 1, "ann") + &sale("'bob'", 0, 2, "bob"))).await;
+    fleet.pass(40).await;
+    let hub = &fleet.world.hub;
+    let id = hub.value("SELECT id FROM gundb.forget('sales', key => 'ann', keep => '{n}')").await;
+    fleet.assert_like_hub("by_key").await;
+    hub.run(&format!("SELECT gundb.restore_forgotten('{id}'); {}", sale("'bob'", 40, 3, "last"))).await;
+    let undecided = format!("Order {id} was restored with events");
+    fleet.until_each_says(&["--json", "health"], &undecided).await;
+    fleet.set_day(80).await;
+    eventually(async || {
+        fleet.world.sync("till");
+        fleet.each_says(&["stream", "approve-deletion", "sales"], "may go now");
+        let read = |store: &String| fleet.world.device(store, &["--json", "read", "sales", "--key", "ann"]);
+        fleet.keeping.iter().map(read).find(|events| events.contains("Sold"))
+    })
+    .await;
+    fleet.each_says(&["--json", "health"], &undecided);
+    assert_eq!(fleet.shop.value("SELECT state FROM gundb.forgotten WHERE site = 'hub'").await, "restored");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restamp_of_a_settled_id_is_told() {
+    let mut fleet = Fleet::new().await;
+    let id = "00000000-0000-0000-0000-000000000001";
+    fleet
+        .world
+        .hub
+        .run(&format!("SELECT gundb.append('sales', 'Sold', id => '{id}'); {}", sale("'a'", 0, 1, "a")))
+        .await;
+    fleet.world.devices.set_clock(400 * 86_400);
+    fleet.world.device("till", &["append", "sales", "Sold", "--id", id]);
+    fleet.set_day(40).await;
+    eventually(async || {
+        fleet.world.sync("till");
+        fleet.world.device("till", &["stream", "approve-deletion", "sales"]);
+        Some(fleet.world.device("till", &["--json", "view", "kept-keys", "daily"]))
+            .filter(|keys| !keys.contains("NULL"))
+    })
+    .await;
+    has(fleet.world.device("till", &["restamp"]), "appended again");
+    has(fleet.world.device("till", &["--json", "health"]), "accept-kept total restamped");
+    fleet.world.device("till", &["view", "accept-kept", "total", "restamped"]);
+    assert!(!fleet.world.device("till", &["--json", "health"]).contains("total restamped"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
